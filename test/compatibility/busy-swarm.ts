@@ -1,18 +1,27 @@
-import { randomUUID } from 'node:crypto';
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { unpack } from 'msgpackr';
 import type { Answers, BlackboardJson, ReadingJson, Swarm, TaskCommand } from '../../src/index.ts';
 import { commandKinds } from './command-kinds.ts';
+import {
+  claimTask,
+  eventually,
+  type HashFact,
+  hashOf,
+  leaseOn,
+  placeIn,
+  settled,
+  stateOf,
+  taskOf,
+  tasksOf,
+  UNREACHABLE,
+  USAGE,
+  WEEK_MS,
+  withSwarm,
+} from './driver.ts';
 import { outliveEverybody } from './lasting-authority.ts';
-import type { Release } from './record.ts';
-
-/** State hash of the recorded release at one index of its log. */
-export interface HashFact {
-  readonly index: number;
-  readonly stateHash: string;
-}
+import { useLevel5 } from './level-5.ts';
+import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
   /** The kinds of command that the release knows; the log contains each of them. */
@@ -41,13 +50,6 @@ capabilities: [leader_election, building]
 ---
 Build.
 `;
-/** A port that cannot be listened on: tests that open the log dial the addresses in it, on any machine. */
-const UNREACHABLE = 'wss://127.0.0.1:0';
-const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
-const USAGE = {
-  ...{ turns: 1, inputTokens: 900, outputTokens: 80, cacheReadTokens: 7, cacheWriteTokens: 5 },
-  costMicros: 1_234,
-};
 /** Kind of the request that stores a blob: docs/wire.md. */
 const STORE_BLOB = 5;
 
@@ -57,11 +59,7 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
   const agent = join(folder, 'builder.md');
   writeFileSync(agent, AGENT);
   const run = (args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<string> =>
-    release.run(args, {
-      RAFT_MANAGER_DIR: state,
-      RAFT_MANAGER_TRUST_DIR: join(folder, 'trust'),
-      ...environment,
-    });
+    release.run(args, placeIn(folder, environment));
   const json = async <T>(args: readonly string[]): Promise<T> => JSON.parse(await run([...args, '--json'])) as T;
   const hashes: HashFact[] = [];
 
@@ -71,6 +69,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
   await run(['up', '--agent-file', agent]);
   await withSwarm(release, state, async (swarm) => {
     await work(swarm);
+    hashes.push(await hashOf(swarm));
+    await useLevel5(swarm);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));
@@ -132,7 +132,6 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     return factsOf(release, swarm);
   });
   await run(['down']);
-  rmSync(join(folder, 'trust'), { recursive: true, force: true });
   return {
     ...{ commandKinds: commandKinds(release.folder), hashes, voters: [...voters].sort() },
     blobs: readdirSync(join(state, 'swarm/nodes/builder-1/blobs')),
@@ -149,17 +148,7 @@ export function copyLog(wal: string, to: string): void {
 async function work(swarm: Swarm): Promise<void> {
   const capabilities = ['writing'];
   const submit = (id: string, more: object = {}): Promise<unknown> => swarm.execute(taskOf(id, more));
-  const claim = async (taskId: string, leaseMs = WEEK_MS): Promise<{ taskId: string; fence: number }> => {
-    const claimant = { id: 'writer', capabilities };
-    const { fence } = await swarm.execute({
-      kind: 'claim',
-      requestId: randomUUID(),
-      claimant,
-      taskId,
-      leaseMs,
-    });
-    return { taskId, fence };
-  };
+  const claim = (taskId: string) => claimTask(swarm, taskId);
   const result = { output: 'said', hooks: [] };
 
   await swarm.execute({
@@ -224,7 +213,7 @@ async function work(swarm: Swarm): Promise<void> {
   });
   const spent = { ...USAGE, inputTokens: 3_000 };
   await swarm.execute({ kind: 'save-turn', ...(await claim('costly')), turn: 1, usage: spent });
-  await claim('slow', 100);
+  await claimTask(swarm, 'slow', { leaseMs: 100 });
   await swarm.execute({ kind: 'release', ...(await claim('handed-back')), reason: 'no time', usage: USAGE });
   await swarm.execute({ kind: 'fail', ...(await claim('again')), ...result, reason: 'no', next: 'final' });
   await swarm.execute({ kind: 'retry', taskId: 'again' });
@@ -310,14 +299,13 @@ async function share({ api }: Release, swarm: Swarm): Promise<void> {
 type Looked = Omit<BusySwarmFacts, 'commandKinds' | 'hashes' | 'voters' | 'blobs'>;
 
 async function factsOf({ api }: Release, swarm: Swarm): Promise<Looked> {
-  const tasks = await swarm.query({ kind: 'tasks' });
   const documents = api.crdt(swarm);
   const records = NAMESPACES.map(async (namespace) => [namespace, await swarm.query({ kind: 'records', namespace })]);
   const { notes, progress } = await documents.blackboard();
   return {
     last: await hashOf(swarm),
     overview: await swarm.query({ kind: 'overview' }),
-    tasks: await Promise.all(tasks.map(({ id }) => swarm.query({ kind: 'task', id }))),
+    tasks: await tasksOf(swarm),
     reservations: await swarm.query({ kind: 'reservations' }),
     members: await swarm.query({ kind: 'members' }),
     records: Object.fromEntries(await Promise.all(records)),
@@ -331,53 +319,10 @@ async function factsOf({ api }: Release, swarm: Swarm): Promise<Looked> {
   };
 }
 
-function taskOf(id: string, more: object): Extract<TaskCommand, { kind: 'submit' }> {
-  const spec = { id, title: `Task ${id}`, requires: [], priority: 'normal', dependsOn: [], env: {} } as const;
-  return { kind: 'submit', key: `key of ${id}`, tasks: [{ ...spec, ...more }] };
-}
-
-async function stateOf(swarm: Swarm, id: string): Promise<string | undefined> {
-  return (await swarm.query({ kind: 'task', id }))?.state;
-}
-
-async function leaseOn(swarm: Swarm, taskId: string): Promise<{ readonly taskId: string; readonly fence: number }> {
-  const task = await swarm.query({ kind: 'task', id: taskId });
-  return { taskId, fence: task?.fence ?? 0 };
-}
-
-async function settled(swarm: Swarm, ids: readonly string[]): Promise<void> {
-  await eventually(`the ends of ${ids.join(', ')}`, async () => {
-    const states = await Promise.all(ids.map((id) => stateOf(swarm, id)));
-    return states.every((state) => ['completed', 'failed', 'blocked'].includes(String(state)));
-  });
-}
-
-async function hashOf(swarm: Swarm): Promise<HashFact> {
-  const { appliedIndex, stateHash } = await swarm.query({ kind: 'overview' });
-  return { index: appliedIndex, stateHash };
-}
-
 /** Waits for a command in the log, and returns its index. */
 function indexOf(swarm: Swarm, isWanted: (command: TaskCommand) => boolean): Promise<number> {
   return eventually('a command in the log', async () => {
     const { lines } = await swarm.query({ kind: 'log', from: 1, limit: 10_000 });
     return lines.find(({ command }) => command !== null && isWanted(command as TaskCommand))?.index;
   });
-}
-
-async function withSwarm<T>({ api }: Release, dir: string, use: (swarm: Swarm) => Promise<T>): Promise<T> {
-  const swarm = await api.connectSwarm({ dir, name: 'recorder' });
-  try {
-    return await use(swarm);
-  } finally {
-    await swarm.close();
-  }
-}
-
-async function eventually<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-  for (const deadline = performance.now() + 60_000; performance.now() < deadline; await delay(50)) {
-    const found = await look();
-    if (found !== undefined && found !== false) return found;
-  }
-  throw new Error(`timed out waiting for ${what}`);
 }

@@ -2,17 +2,29 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import type { TaskDetail } from '../../src/tasks/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 
 /** Commits of the recorded releases. */
 export const RELEASES: readonly string[] = readdirSync(RECORDINGS);
 
-/** Original path of the recorded folders, which their `swarm.json` contains. */
+/** The releases that have a recording of `subject`. The first release had neither etcd nor worktrees. */
+export function releasesWith(subject: string): readonly string[] {
+  return RELEASES.filter((release) => existsSync(join(RECORDINGS, release, `${subject}.json`)));
+}
+
+/** Original path of the recorded folders. */
 export const RECORDED_IN = '/tmp/raft-manager-recorded';
 
-/** Packs a folder without its log files for people. */
-export function pack(folder: string): Buffer {
+/**
+ * Files of raft-manager and git with absolute paths. Not `mark.json`: its path is signed, and a state folder at another
+ * path is accepted as one that was moved.
+ */
+const WITH_PATHS = /\/((swarm|run|worktree|trust)\.json|slot-\d+|gitdir|\.git)$/;
+
+/** Packs a folder without its log files for people. Throws if a file contains one of the `forbidden` texts. */
+export function pack(folder: string, forbidden: readonly string[]): Buffer {
   const options = [
     '--sort=name',
     '--owner=0',
@@ -22,23 +34,31 @@ export function pack(folder: string): Buffer {
     '--exclude=supervisor.log',
   ];
   const archive = execFileSync('tar', [...options, '-c', '-C', folder, '.'], { maxBuffer: 2 ** 30 });
+  const found = forbidden.find((text) => archive.includes(text));
+  if (found !== undefined) throw new Error(`a file in ${folder} contains ${found}`);
   // Three nodes have almost equal logs: a compression window over all of them stores the content once.
   const params = { [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS };
   return brotliCompressSync(archive, { params });
 }
 
-/** Unpacks a recorded folder, and returns the facts that its release reported. */
+/** Unpacks a recorded folder, replaces its original path by `folder`, and returns the facts that its release reported. */
 export function unpack<Facts>(release: string, subject: string, folder: string): Facts {
   const recording = join(RECORDINGS, release, subject);
   const archive = brotliDecompressSync(readFileSync(`${recording}.tar.br`));
   execFileSync('tar', ['-x', '-p', '-C', folder], { input: archive });
-  const roster = join(folder, 'state/swarm/swarm.json');
-  // Replaces the recorded path by that of this folder.
-  if (existsSync(roster))
-    writeFileSync(roster, readFileSync(roster, 'utf8').replaceAll(join(RECORDED_IN, subject), folder));
+  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (entry.isFile() && WITH_PATHS.test(path))
+      writeFileSync(path, readFileSync(path, 'utf8').replaceAll(join(RECORDED_IN, subject), folder));
+  }
   return readFacts(release, subject);
 }
 
 export function readFacts<Facts>(release: string, subject: string): Facts {
   return JSON.parse(readFileSync(join(RECORDINGS, release, `${subject}.json`), 'utf8')) as Facts;
+}
+
+/** Recorded tasks as the state machine has them: without `session`, which a running instance adds. */
+export function asStored(tasks: readonly (TaskDetail | null)[]): readonly TaskDetail[] {
+  return tasks.filter((task) => task !== null).map(({ session: _session, ...stored }) => stored);
 }

@@ -2,8 +2,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pack, unpack } from 'msgpackr';
 import type { TaskCommand } from '../../src/index.ts';
-import { copyLog, type HashFact } from './busy-swarm.ts';
-import type { Release } from './record.ts';
+import { copyLog } from './busy-swarm.ts';
+import { type HashFact, placeIn } from './driver.ts';
+import type { Release } from './release.ts';
 
 export interface RefusedSessionsFacts {
   readonly last: HashFact;
@@ -29,7 +30,7 @@ type Result = { readonly ok: true } | { readonly ok: false; readonly code: strin
  */
 export async function recordRefusedSessions(release: Release, folder: string): Promise<RefusedSessionsFacts> {
   const state = join(folder, 'state');
-  const run = (...args: string[]): Promise<string> => release.run(args, { RAFT_MANAGER_DIR: state });
+  const run = (...args: string[]): Promise<string> => release.run(args, placeIn(folder));
   await run('up', '--agents', '1');
   const swarm = await release.api.connectSwarm({ dir: state, name: 'recorder' });
   const send = async (id: string, [sequence, ack]: readonly [number, number], body: TaskCommand): Promise<string> => {
@@ -79,6 +80,6 @@ export async function recordRefusedSessions(release: Release, folder: string): P
   await swarm.close();
   await run('down');
   copyLog(join(state, 'swarm/nodes/raft-manager-1/wal'), join(folder, 'refused-sessions'));
-  rmSync(state, { recursive: true });
+  for (const unused of [state, join(folder, 'trust')]) rmSync(unused, { recursive: true });
   return { last: { index, stateHash }, outcomes };
 }

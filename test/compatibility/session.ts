@@ -177,8 +177,17 @@ const SESSION: readonly (readonly (string | Step)[])[] = [
   ['members replace builder-1 $third --timeout 60s --json'],
   ['members add builder-1 --timeout 60s --json'],
   ['members remove builder-1 --timeout 60s --json'],
-  ['transfer --timeout 60s', 'swarm pause --reason enough'],
-  ['down'],
+  ['task add four --run true --gate me --json', 'review --json'],
+  [
+    ...['review approve waits-for-gate --json', 'review answer odd again --json', 'review retry costly --json'],
+    ...['review drop four --json', 'review drop nothing --json'],
+  ],
+  ['hooks run helper.md pre --task x --json', 'swarm budget --budget-usd 200 --json', 'swarm resume --json'],
+  ['hooks deny helper.md --json'],
+  ['hooks allow helper.md --json', 'transfer --timeout 60s --json'],
+  ['transfer --timeout 60s', 'swarm pause --reason enough', 'swarm pause --reason enough --json'],
+  ['down', 'up --agents 1 --dir small --json'],
+  ['down --dir small --json'],
   ['down --dir state', 'security init --dir fresh --json', 'init --json'],
   [words('run tasks.yaml --agents 1 --json'), 'run missing.yaml', 'init --undo --json'],
 ];
@@ -216,6 +225,11 @@ export async function holdSession(
     if (group.includes(UP)) await whenUp?.();
   }
   return answers;
+}
+
+/** Runs one line without variables, and describes its result. */
+export function answerTo(line: string, start: SessionOptions['start']): Promise<Answered> {
+  return take({ line }, new Map(), start);
 }
 
 async function take(

@@ -4,8 +4,11 @@ import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import { type CommandTree, treeOf } from './command-tree.ts';
-import type { Release } from './record.ts';
+import { placeIn } from './driver.ts';
+import { placeOfRun } from './interrupted-run.ts';
 import { unpack } from './recording.ts';
+import type { Release } from './release.ts';
+import { finishRun } from './resumed-run.ts';
 import { type Answered, holdSession, LINES } from './session.ts';
 import { readTools, type ToolList } from './tool-schema.ts';
 
@@ -16,6 +19,10 @@ export interface SurfaceFacts {
   /** Environment variables that users can set. */
   readonly variables: readonly string[];
   readonly session: readonly Answered[];
+  /** The commands that finish the interrupted run. Absent in a release without worktrees. */
+  readonly resumedRun?: readonly Answered[];
+  /** The table of stored formats in docs/storage.md: versions by name. Absent in a release without that table. */
+  readonly formats?: Readonly<Record<string, number>>;
 }
 
 const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
@@ -23,7 +30,8 @@ const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
 export async function recordSurface(release: Release, folder: string): Promise<SurfaceFacts> {
   const { createProgram } = await import(join(release.folder, 'src/cli/program.ts'));
   const commands = treeOf(await createProgram());
-  const untried = printingJson(commands).filter((name) => !LINES.some((line) => line.startsWith(`${name} `)));
+  const tried = LINES.filter((line) => line.includes('--json'));
+  const untried = printingJson(commands).filter((name) => !tried.some((line) => line.startsWith(`${name} `)));
   if (untried.length > 0) throw new Error(`give session.ts a line for each of: ${untried.join(', ')}`);
   copyTypes(join(release.folder, 'dist'), join(folder, 'dist'));
   const filter = (path: string): boolean => !/\.\w+$/.test(path) || path.endsWith('.ts');
@@ -32,7 +40,9 @@ export async function recordSurface(release: Release, folder: string): Promise<S
     commands,
     tools: readTools(await release.run(['mcp', '--print-tools'])),
     variables: variablesIn(join(release.folder, 'src')),
-    session: await recordSession(release),
+    session: await inTemporaryFolder((to) => recordSession(release, to)),
+    resumedRun: await inTemporaryFolder((to) => recordResumedRun(release, to)),
+    formats: formatsIn(readFileSync(join(release.folder, 'docs/storage.md'), 'utf8')),
   };
 }
 
@@ -54,23 +64,30 @@ function copyTypes(dist: string, to: string): void {
 }
 
 /** Runs the session on the swarm that was just recorded with this release. */
-async function recordSession(release: Release): Promise<readonly Answered[]> {
+function recordSession(release: Release, folder: string): Promise<readonly Answered[]> {
+  const { voters } = unpack<BusySwarmFacts>(release.name, 'busy-swarm', folder);
+  const third = voters.find((id) => id.startsWith('builder-3.')) ?? '';
+  return holdSession(folder, { third, start: (args) => release.start(args, placeIn(folder)) });
+}
+
+/** Finishes the run that was just recorded with this release. */
+function recordResumedRun(release: Release, folder: string): Promise<readonly Answered[]> {
+  unpack(release.name, 'interrupted-run', folder);
+  return finishRun(folder, { start: (args) => release.start(args, placeOfRun(folder)) });
+}
+
+async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'raft-manager-session-'));
   try {
-    const { voters } = unpack<BusySwarmFacts>(release.name, 'busy-swarm', folder);
-    const environment = {
-      HOME: folder,
-      RAFT_MANAGER_DIR: join(folder, 'state'),
-      RAFT_MANAGER_TRUST_DIR: join(folder, 'trust'),
-    };
-    const third = voters.find((id) => id.startsWith('builder-3.')) ?? '';
-    return await holdSession(folder, {
-      third,
-      start: (args) => release.start(args, { cwd: folder, environment }),
-    });
+    return await use(folder);
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+function formatsIn(docs: string): Readonly<Record<string, number>> {
+  const rows = docs.slice(docs.indexOf('## Stored formats')).matchAll(/^\| `?([^|`]+)`? \| (\d+) \|/gm);
+  return Object.fromEntries([...rows].map(([, name, version]) => [name, Number(version)]));
 }
 
 export function variablesIn(folder: string): readonly string[] {

@@ -1,4 +1,5 @@
-import { readdirSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectSwarm, crdt, type Swarm } from '../../src/index.ts';
@@ -8,12 +9,14 @@ import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { toDetail } from '../../src/tasks/task.ts';
 import type { BusySwarmFacts } from '../compatibility/busy-swarm.ts';
-import { RELEASES, readFacts, unpack } from '../compatibility/recording.ts';
+import type { InterruptedRunFacts } from '../compatibility/interrupted-run.ts';
+import { asStored, RELEASES, readFacts, releasesWith, unpack } from '../compatibility/recording.ts';
 import { replay } from '../compatibility/replay.ts';
+import { finishRun } from '../compatibility/resumed-run.ts';
 import { holdSession, missingAnswers } from '../compatibility/session.ts';
 import type { SurfaceFacts } from '../compatibility/surface.ts';
 import { openTerminal } from '../compatibility/terminal.ts';
-import { openProject } from './harness.ts';
+import { type Command, openProject } from './harness.ts';
 import { standingFolder } from './swarm-view.ts';
 
 /** Some hundred commands: ten seconds on a machine that has nothing else to do. */
@@ -72,10 +75,11 @@ test.each(RELEASES)(
   async (release) => {
     const project = openProject();
     const facts = unpack<BusySwarmFacts>(release, 'busy-swarm', project.folder);
-    // An unpacked archive is younger than it says: a person has said once that it is theirs, as "up --adopt" does.
     vi.stubEnv('RAFT_MANAGER_TRUST_DIR', project.env.RAFT_MANAGER_TRUST_DIR);
     onTestFinished(() => void vi.unstubAllEnvs());
-    await takeOverProject({ dir: project.state }, async () => undefined);
+    // Without a mark, an unpacked archive is accepted only after a confirmation, as "up --adopt" gives it.
+    if (!existsSync(join(project.state, 'mark.json')))
+      await takeOverProject({ dir: project.state }, async () => undefined);
     const { session } = readFacts<SurfaceFacts>(release, 'surface');
     const folder = standingFolder(project);
     const terminal = openTerminal(project);
@@ -94,7 +98,41 @@ test.each(RELEASES)(
 
     const restored = swarmFolder(join(project.folder, 'restored/swarm'));
     const { machine } = await replay(restored.wal('builder-1' as NodeId));
-    expect([...machine.tasks.values()].map(toDetail)).toMatchObject(facts.tasks);
+    expect([...machine.tasks.values()].map(toDetail)).toMatchObject(asStored(facts.tasks));
   },
   SESSION_MS,
+);
+
+test.each(releasesWith('interrupted-run'))(
+  'an interrupted run of %s is reviewed, answered and resumed',
+  async (release) => {
+    const project = openProject({ RAFT_MANAGER_DIR: undefined });
+    const { run, tasks } = unpack<InterruptedRunFacts>(release, 'interrupted-run', project.folder);
+    const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
+    const cwd = join(project.folder, 'repository');
+    const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
+    const commands = new Map<string, Command>();
+    const answers = await finishRun(project.folder, {
+      start(args) {
+        const command = project.start(args, { cwd });
+        commands.set(args.join(' '), command);
+        return command;
+      },
+    });
+    expect(missingAnswers(resumedRun, answers)).toEqual([]);
+
+    const recorded = (id: string) => asStored(tasks).find((task) => task.id === id);
+    expect(JSON.parse(commands.get('review --json')?.stdout() ?? '')).toMatchObject([
+      {
+        ...{ ...recorded('colour'), code: 'VERIFY_FAILED', choices: ['approve', 'answer', 'retry', 'drop'] },
+        folder: join(project.folder, 'repository.worktrees', run, 'colour'),
+      },
+      { ...recorded('broken'), state: 'failed' },
+    ]);
+    const files = ['early', 'colour', 'copy', 'long', 'broken'].map((name) => git('show', `main:${name}.txt`));
+    expect(files).toEqual(['early\n', 'blue\n', 'blue\n', 'begun\nresumed\n', 'fixed\n']);
+    expect(git('status', '--porcelain')).toBe('');
+    expect(git('branch', '--format=%(refname:short)')).toBe('main\n');
+    expect(readdirSync(join(cwd, '.raft-manager/runs'))).toEqual([]);
+  },
 );

@@ -1,0 +1,65 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Answers, Swarm } from '../../src/index.ts';
+import { EtcdMembers } from '../etcd/cluster/members.ts';
+import {
+  claimTask,
+  type HashFact,
+  hashOf,
+  hideAddresses,
+  placeIn,
+  settled,
+  taskOf,
+  tasksOf,
+  USAGE,
+  withSwarm,
+} from './driver.ts';
+import { readKeys } from './etcd-prefix.ts';
+import { useLevel5 } from './level-5.ts';
+import type { Release } from './release.ts';
+import { type Answered, answerTo } from './session.ts';
+
+export interface EtcdSwarmFacts {
+  /** The engine in `swarm.json`, which does not exist any more. */
+  readonly engine: string;
+  readonly last: HashFact;
+  readonly tasks: readonly Answers['task'][];
+  /** Commands whose output differs with etcd. */
+  readonly answers: readonly Answered[];
+}
+
+/**
+ * One instance with its log in a real etcd. `keys.json` has the prefix while the instance is up: a snapshot, the log after
+ * it, and the keys of the election.
+ */
+export async function recordEtcdSwarm(release: Release, folder: string): Promise<EtcdSwarmFacts> {
+  const etcd = await EtcdMembers.start({ size: 1 });
+  const place = placeIn(folder, { RECORDED_SNAPSHOT: '30' });
+  try {
+    await release.run(['up', '--agents', '1', '--engine', etcd.engine], place);
+    const facts = await withSwarm(release, join(folder, 'state'), async (swarm) => {
+      await work(swarm);
+      await hideAddresses(swarm);
+      return { engine: etcd.engine, last: await hashOf(swarm), tasks: await tasksOf(swarm) };
+    });
+    writeFileSync(join(folder, 'keys.json'), JSON.stringify(await readKeys(etcd.members[0]?.url ?? '')));
+    const answers = ['status --json', 'doctor --json'].map((line) =>
+      answerTo(line, (args) => release.start(args, place)),
+    );
+    return { ...facts, answers: await Promise.all(answers) };
+  } finally {
+    await release.run(['down'], place).finally(() => etcd.stop());
+  }
+}
+
+async function work(swarm: Swarm): Promise<void> {
+  await useLevel5(swarm);
+  // Concurrent commands share one value in etcd.
+  const ids = ['built', 'linted', 'packed'];
+  await Promise.all(ids.map((id) => swarm.execute(taskOf(id, { run: `echo ${id}` }))));
+  await swarm.execute(taskOf('broken', { run: 'exit 1', retries: 0 }));
+  await settled(swarm, [...ids, 'broken']);
+  await swarm.execute(taskOf('gated', { run: 'echo went through', gate: 'a person', dependsOn: ['built'] }));
+  await swarm.execute(taskOf('held', { prompt: 'write', requires: ['writing'] }));
+  await swarm.execute({ kind: 'save-turn', ...(await claimTask(swarm, 'held')), turn: 1, usage: USAGE });
+}

@@ -1,0 +1,58 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { accessTo } from '../../src/etcd/engine.ts';
+import { EtcdNode } from '../../src/etcd/node.ts';
+import { openEtcdLog } from '../../src/etcd/open.ts';
+import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
+import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
+import { bootstrapConfiguration, loadRoster } from '../../src/swarm/data-dir/roster.ts';
+import { LATEST_LEVEL } from '../../src/tasks/level.ts';
+import { TaskMachine } from '../../src/tasks/machine.ts';
+import { toDetail } from '../../src/tasks/task.ts';
+import { writeKeys } from './etcd-prefix.ts';
+import type { EtcdSwarmFacts } from './etcd-swarm.ts';
+import { unpack } from './recording.ts';
+
+/** Unpacks a recorded swarm into `folder`, writes its keys into the empty etcd at `url`, and makes that its engine. */
+export async function unpackEtcdSwarm(
+  release: string,
+  { folder, url }: Record<'folder' | 'url', string>,
+): Promise<EtcdSwarmFacts> {
+  const facts = unpack<EtcdSwarmFacts>(release, 'etcd-swarm', folder);
+  await writeKeys(url, JSON.parse(readFileSync(join(folder, 'keys.json'), 'utf8')));
+  const { roster } = swarmFolder(join(folder, 'state/swarm'));
+  writeFileSync(roster, readFileSync(roster, 'utf8').replace(facts.engine, url.replace('http:', 'etcd:')));
+  return facts;
+}
+
+/** Follows the log of an unpacked swarm as its instance does, and returns the state at `index`. */
+export async function stateInEtcd(folder: string, index: number): Promise<Pick<EtcdSwarmFacts, 'last' | 'tasks'>> {
+  const swarm = swarmFolder(join(folder, 'state/swarm'));
+  const roster = loadRoster(swarm);
+  const [id, clusterId] = [roster.nodes[0]?.id as NodeId, roster.clusterId as ClusterId];
+  const machine = new TaskMachine();
+  const opened = await openEtcdLog({
+    ...{ access: accessTo(roster.engine ?? '', {}), clusterId, machine, isFounder: true },
+    bootstrap: bootstrapConfiguration(roster),
+    origin: readFileSync(swarm.origin(id), 'utf8').trim(),
+  });
+  let node: EtcdNode<unknown> | undefined;
+  try {
+    return await new Promise((resolve, reject) => {
+      node = new EtcdNode<unknown>({
+        ...{ ...opened, id, clusterId, machine, life: 'reader', level: LATEST_LEVEL, rank: 0, standing: 'eligible' },
+        copies: { latest: undefined, latestBytes: 0, save: () => reject(new Error('nothing requests a copy')) },
+        listener: {
+          onStopped: reject,
+          onApplied(entry) {
+            if (entry.index < index) return;
+            const last = { index: machine.appliedIndex, stateHash: machine.stateHash };
+            resolve({ last, tasks: [...machine.tasks.values()].map(toDetail) });
+          },
+        },
+      });
+    });
+  } finally {
+    await node?.stop();
+  }
+}

@@ -1,0 +1,136 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseManifest } from '../../src/cli/init/plan.ts';
+import { TrustStore } from '../../src/hooks/trust.ts';
+import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
+import { abandonedBy } from '../../src/storage/folder-lock.ts';
+import { openWal } from '../../src/storage/wal.ts';
+import { readSegments } from '../../src/storage/wal-file.ts';
+import { isReused } from '../../src/storage/wal-replay.ts';
+import { readWatermark } from '../../src/storage/wal-watermark.ts';
+import { decodeBackup } from '../../src/swarm/cluster/backup-file.ts';
+import { readHost, sessionFolder } from '../../src/swarm/data-dir/claude-session.ts';
+import { findEndpoint, knownAddresses } from '../../src/swarm/data-dir/endpoints.ts';
+import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
+import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
+import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
+import { readCosts, readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
+import { readMark } from '../../src/swarm/data-dir/state-mark.ts';
+import { readRecord } from '../../src/workspace/worktree.ts';
+import type { BusySwarmFacts } from './busy-swarm.ts';
+import type { CrashedSwarmFacts } from './crashed-swarm.ts';
+import { UNREACHABLE, USAGE } from './driver.ts';
+import type { EtcdSwarmFacts } from './etcd-swarm.ts';
+import type { InterruptedRunFacts } from './interrupted-run.ts';
+import { RECORDED_IN, readFacts, releasesWith, unpack } from './recording.ts';
+import type { SurfaceFacts } from './surface.ts';
+
+/** Formats that other tests read from the recording of the busy swarm. */
+const READ_ELSEWHERE = {
+  snapshot: 'replay.test.ts',
+  'state in a snapshot': 'replay.test.ts',
+  'shared documents': '../process/older-release.test.ts',
+};
+
+const BUILDERS = ['builder-1', 'builder-2', 'builder-3'] as NodeId[];
+const HELPER = 'helper-1' as NodeId;
+
+const jsonIn = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
+const onlyFileIn = (folder: string): string => join(folder, readdirSync(folder)[0] ?? '');
+
+describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s', (release) => {
+  const top = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
+  afterAll(() => rmSync(top, { recursive: true }));
+  const open = <Facts>(subject: string) => {
+    const folder = join(top, subject);
+    mkdirSync(folder);
+    return { folder, swarm: swarmFolder(join(folder, 'state/swarm')), ...unpack<Facts>(release, subject, folder) };
+  };
+  const busy = open<BusySwarmFacts>('busy-swarm');
+  const crashed = open<CrashedSwarmFacts>('crashed-swarm');
+  const etcd = open<EtcdSwarmFacts>('etcd-swarm');
+  const run = open<InterruptedRunFacts>('interrupted-run');
+  const live = swarmFolder(join(crashed.folder, 'live/swarm'));
+  const repository = join(run.folder, 'repository');
+  const { formats = {} } = readFacts<SurfaceFacts>(release, 'surface');
+
+  const checks: Readonly<Record<string, () => unknown>> = {
+    async 'segment of the log'() {
+      const segments = (await Promise.all(BUILDERS.map((name) => readSegments(busy.swarm.wal(name))))).flat();
+      expect(segments.map(({ bytes }) => isReused(bytes))).toContain(true);
+    },
+    async durable() {
+      const wal = busy.swarm.wal('builder-1' as NodeId);
+      expect(await readWatermark(wal)).toMatchObject({ segment: (await readSegments(wal)).at(-1)?.number });
+    },
+    async floor() {
+      const nodeId = crashed.repairing as NodeId;
+      const clusterId = loadRoster(crashed.swarm).clusterId as ClusterId;
+      const wal = await openWal({ folder: crashed.swarm.wal(nodeId), clusterId, nodeId, hasPeers: true });
+      onTestFinished(() => wal.close());
+      expect(wal.recovered.floor?.index).toBeGreaterThanOrEqual(crashed.reached);
+    },
+    'lock-N': () => expect(abandonedBy(live.wal(HELPER))).toBe(jsonIn(live.endpoint(HELPER)).pid),
+    'swarm.json'() {
+      expect(jsonIn(etcd.swarm.roster).format).toBe(formats['swarm.json']);
+      expect(loadRoster(etcd.swarm)).toMatchObject({ engine: etcd.engine, workspace: etcd.folder });
+    },
+    'identity.json'() {
+      const standings = BUILDERS.map((name) => standingOf(busy.swarm, name, { isFounder: true }));
+      expect(standings).toMatchObject(busy.voters.map((memberId) => ({ kind: 'member', memberId })));
+    },
+    'addresses.json': () => expect(knownAddresses(busy.swarm, 'builder-1' as NodeId)).toContain(UNREACHABLE),
+    'endpoint.json': () => expect(findEndpoint(live, HELPER)).toMatchObject(jsonIn(live.endpoint(HELPER))),
+    quarantined: () =>
+      expect(quarantineOf(crashed.swarm, crashed.quarantined as NodeId)?.why).toBe('its state differs'),
+    'run.json'() {
+      expect(readRunOrder(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
+        tasks: run.tasks.map((task) => ({ id: task?.id })),
+        worktrees: { repository, run: run.run, into: 'main' },
+      });
+    },
+    'costs/RUN.json'() {
+      const costs = readCosts(onlyFileIn(join(repository, '.raft-manager/costs')));
+      expect(costs).toMatchObject([{ task: 'long', usage: USAGE }]);
+    },
+    'host.json'() {
+      const session = sessionFolder(dirname(live.root), 'recorded');
+      expect(readHost(session)).toMatchObject(jsonIn(session.host));
+    },
+    async backup() {
+      const path = join(busy.folder, 'swarm.backup');
+      const { blobs, roster } = await decodeBackup(path, readFileSync(path));
+      expect(roster.nodes.map(({ id }) => id)).toEqual(BUILDERS);
+      expect([...blobs.keys()]).toEqual(expect.arrayContaining([...busy.blobs]));
+    },
+    'mark.json'() {
+      vi.stubEnv('RAFT_MANAGER_TRUST_DIR', join(busy.folder, 'trust'));
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const path = join(RECORDED_IN, 'busy-swarm/state');
+      expect(readMark(join(busy.folder, 'state'))).toMatchObject({ isSigned: true, path });
+    },
+    'trust.json'() {
+      const decisions = new TrustStore(join(crashed.folder, 'trust')).list();
+      expect(decisions).toMatchObject([{ path: join(crashed.folder, 'helper.md'), decision: 'allowed' }]);
+    },
+    '.claude/raft-manager.json'() {
+      const path = join(crashed.folder, '.claude/raft-manager.json');
+      expect(parseManifest(readFileSync(path, 'utf8')).files).toMatchObject(jsonIn(path).files);
+    },
+    async 'worktree.json'() {
+      const record = await readRecord(join(repository, '.git/raft-manager/worktrees', run.run, 'long'));
+      expect(record).toMatchObject({ path: join(`${repository}.worktrees`, run.run, 'long'), isReady: true });
+    },
+  };
+
+  test.each(Object.entries(checks))('%s is recorded and can be read', async (_, check) => {
+    await check();
+  });
+
+  test('every format in its docs/storage.md has a test', () => {
+    expect(Object.keys({ ...checks, ...READ_ELSEWHERE })).toEqual(expect.arrayContaining(Object.keys(formats)));
+    expect(formats).toHaveProperty('snapshot');
+  });
+});
