@@ -37,7 +37,7 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'insta
 }
 
 export interface ReservationJson extends Pick<Reservation, 'id' | 'holder' | 'paths' | 'mode' | 'fence'> {
-  /** The task that it was made for; null: none. Absent in answers of release 0.1.0. */
+  /** The task that it was made for; null: none. Absent in answers of the first release. */
   readonly taskId?: string | null;
 }
 
@@ -78,7 +78,7 @@ export interface Answers {
   readonly log: {
     readonly lines: readonly LogLine[];
     readonly commitIndex: number;
-    /** Where to go on: behind the entries that were looked at. Absent in answers of release 0.1.0. */
+    /** Where to go on: behind the entries that were looked at. Absent in answers of the first release. */
     readonly next?: number;
   };
 }

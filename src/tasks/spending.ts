@@ -23,7 +23,7 @@ export function spendingOf(task: TaskJson): readonly Spending[] {
   });
   const rest = restOf(usage ?? NO_USAGE, known);
   if (rest === undefined) return known;
-  // Attempts before those that are kept; or all, if a member of release 0.1.0 has answered.
+  // Attempts before those that are kept; or all, if a member of the first release has answered.
   const whose = history === undefined ? { agent, at: endedAt } : { agent: null, at: submittedAt ?? null };
   return [{ task: id, ...whose, model: rest.model ?? null, usage: rest }, ...known];
 }

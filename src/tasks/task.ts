@@ -154,14 +154,14 @@ export interface TaskJson {
   readonly reason: string;
   readonly notBefore: number | null;
   readonly priority: TaskSpec['priority'];
-  /** Its work is a prompt, and so can be commented on. Absent in answers of release 0.1.0. */
+  /** Its work is a prompt, and so can be commented on. Absent in answers of the first release. */
   readonly isPrompt?: boolean;
   readonly requires: readonly string[];
   readonly dependsOn: readonly string[];
   readonly hooks: readonly HookRecord[];
   readonly notes: readonly Note[];
   readonly submittedIndex: number;
-  /** Wall clock in ms. Absent in answers of release 0.1.0, as is `history`. */
+  /** Wall clock in ms. Absent in answers of the first release, as is `history`. */
   readonly submittedAt?: number;
   readonly finishedIndex: number | null;
   /** The latest attempts, the oldest first, with the present one. */
@@ -205,7 +205,7 @@ export interface TaskDetail extends TaskJson {
   readonly maxCostUsd: number | null;
   /** Null: works in the folder that all share. */
   readonly worktree: WorktreeSpec | null;
-  /** What the next attempt continues; null: nothing. Absent in answers of release 0.1.0. */
+  /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
   readonly session?: AgentSession | null;
 }
 

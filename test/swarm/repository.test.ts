@@ -60,7 +60,7 @@ describe('a repository has one state folder, and shares it with no other', () =>
   });
 });
 
-test('a swarm that release 0.1.0 shared between repositories is found beside the new place', () => {
+test('a swarm that the first release shared between repositories is found beside the new place', () => {
   const shared = join(home, 'app/.git/modules/.raft-manager');
   const { root, roster } = swarmFolder(join(shared, 'swarm'));
   mkdirSync(root, { recursive: true });

@@ -84,7 +84,7 @@ describe('spending', () => {
     ]);
   });
 
-  test('of a task as release 0.1.0 answers is that of its latest agent', () => {
+  test('of a task as the first release answers is that of its latest agent', () => {
     const { history: _history, ...task } = toJson(busyLog({ level: 5 }).task('a'));
     expect(spendingOf(task).map(({ agent, usage }) => [agent, usage.inputTokens])).toEqual([['w3', 111]]);
   });

@@ -9,7 +9,7 @@ test.each([
   { why: 'of no work', usage: NO_USAGE, text: '$0.00' },
   { why: 'with a known price', usage: paid, text: '$1.50' },
   { why: 'with an unknown price', usage: unknown, text: 'cost unknown' },
-  { why: 'of release 0.1.0 with an unknown price', usage: { ...NO_USAGE, inputTokens: 10 }, text: 'cost unknown' },
+  { why: 'of the first release with an unknown price', usage: { ...NO_USAGE, inputTokens: 10 }, text: 'cost unknown' },
   { why: 'of models with and without a price', usage: addUsage(paid, unknown), text: 'at least $1.50' },
 ])('the cost $why is shown as $text', ({ usage, text }) => {
   expect(costText(usage)).toBe(text);

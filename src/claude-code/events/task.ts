@@ -134,7 +134,7 @@ function entryOf(input: HookInput, environment: Readonly<Record<string, string |
     `${stem}-${createHash('sha256').update(`${list}\n${number}\n${subject}`).digest('hex').slice(0, 12)}`;
   const { CLAUDE_CODE_TASK_LIST_ID: shared } = environment;
   return {
-    // Release 0.1.0 used the session's id.
+    // The first release used the session's id.
     ids: shared === undefined ? [idIn(teamOf(input)), idIn(sessionId)] : [idIn(shared)],
     title: subject.slice(0, MAX_LINE_CHARS),
     prompt: prompt.slice(0, MAX_WORK_CHARS),

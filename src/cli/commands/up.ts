@@ -144,7 +144,7 @@ async function found(
     createSwarm(folder.root, roster);
     if (project.shared !== undefined) {
       process.stderr.write(
-        `raft-manager: this repository has a swarm of its own. The one in ${project.shared}, which release 0.1.0 shared between neighbouring repositories, stays: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,
+        `raft-manager: this repository has a swarm of its own. The one in ${project.shared}, which the first release shared between neighbouring repositories, stays: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,
       );
     }
   }

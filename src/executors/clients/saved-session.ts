@@ -19,7 +19,7 @@ const schema = z.object({
   cwd: z.string(),
   /** Folder of the client's settings; empty for the default. */
   configFolder: z.string(),
-  /** SHA-256 of the agent file, whose instructions the session keeps. Absent in states of release 0.1.0. */
+  /** SHA-256 of the agent file, whose instructions the session keeps. Absent in states of the first release. */
   agent: z.string().optional(),
   /** What the task had cost when the session began. Releases without `spent` read only this. */
   spentMicros: count.default(0),

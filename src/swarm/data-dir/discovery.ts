@@ -55,7 +55,7 @@ export function findSwarm(project: ProjectFolder): SwarmFolder {
   const live = [standing, ...listRuns(project)].find(hasLiveNode);
   if (live !== undefined || existsSync(standing.roster)) return live ?? standing;
   const shared =
-    project.shared === undefined ? '' : `, such as ${project.shared}, which release 0.1.0 used for this repository`;
+    project.shared === undefined ? '' : `, such as ${project.shared}, which the first release used for this repository`;
   throw new SwarmError(
     'NOT_RUNNING',
     `no swarm is up in ${project.state}; start one with "raft-manager up", or name its folder with --dir${shared}`,

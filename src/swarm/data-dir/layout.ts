@@ -81,12 +81,12 @@ export function locateProject(
     joined: join(state, 'joined'),
     /** The one that was named, where it was not the state folder that was named but one swarm in it. */
     named: isSwarm ? place : undefined,
-    /** The state folder of release 0.1.0, which this repository shared with others beside it; undefined: none. */
+    /** The state folder of the first release, which this repository shared with others beside it; undefined: none. */
     shared: home === undefined ? undefined : sharedStateOf(home),
   };
 }
 
-/** Release 0.1.0 kept the state beside git's folder, also where that has neighbours. */
+/** The first release kept the state beside git's folder, also where that has neighbours. */
 function sharedStateOf(home: string): string | undefined {
   const state = join(dirname(home), STATE);
   return isGitFolder(home) && existsSync(swarmFolder(join(state, 'swarm')).roster) ? state : undefined;

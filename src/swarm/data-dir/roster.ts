@@ -158,7 +158,7 @@ function formatOf({ engine, executor, nodes, verifyJobs, worktrees }: Roster): n
   return isFirst ? 1 : ROSTER_FORMAT;
 }
 
-/** Corrects the absolute paths that release 0.1.0 stored, after the project was moved from `from`. */
+/** Corrects the absolute paths that the first release stored, after the project was moved from `from`. */
 export function moveRoster(folder: SwarmFolder, from: string): void {
   const to = projectAround(folder);
   const move = (path: string): string =>

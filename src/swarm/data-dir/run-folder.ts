@@ -19,11 +19,11 @@ interface TaskDefaults extends Pick<WorktreeSpec, 'setup' | 'verify'> {
 
 /** The tasks and options of a run, stored beside its swarm so that `--resume` can continue it after a crash. */
 export interface RunOrder {
-  /** Absolute; release 0.1.0 kept the path as it was typed. */
+  /** Absolute; the first release kept the path as it was typed. */
   readonly taskFile: string;
   /** As `--retries` gave it. */
   readonly retries?: number;
-  /** Defaults from options and agent files, as the task file is read again. Absent in runs of release 0.1.0. */
+  /** Defaults from options and agent files, as the task file is read again. Absent in runs of the first release. */
   readonly besides?: { readonly given: TaskDefaults; readonly otherwise: TaskDefaults };
   /** Idempotency key of the submission. */
   readonly key: string;

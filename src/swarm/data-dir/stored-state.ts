@@ -9,7 +9,7 @@ import type { TaskMachine } from '../../tasks/machine.ts';
 const MAX_ENTRIES_WITHOUT_COMMAND = 100;
 
 /**
- * Completes a state that came from a snapshot. Release 0.1.0 could store one whose state ended before the log index
+ * Completes a state that came from a snapshot. The first release could store one whose state ended before the log index
  * that the file names; what it lacks is taken from the entries that the log keeps behind its snapshot.
  *
  * Returns an error that names the entries which are in neither, if there must have been commands among them.
