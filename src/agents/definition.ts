@@ -36,7 +36,7 @@ export interface AgentDefinition {
   readonly tools: ToolRules;
   /** In order of preference. Empty: the executor decides. */
   readonly model: readonly string[];
-  /** For agents without `leader_election`: true never stands for election, false only as a last resort. */
+  /** For agents without `leader_election`: true never coordinates, false only as a last resort. */
   readonly strictEligibility: boolean;
   /** All other keys, unchanged. */
   readonly extra: Readonly<Record<string, unknown>>;

@@ -117,6 +117,7 @@ export function members(config: Configuration): readonly NodeId[] {
  *
  * - `eligible`: campaigns after its own election timeout.
  * - `last-resort`: waits several timeouts longer, and transfers leadership once an eligible voter has caught up.
- * - `never`: votes, but does not campaign.
+ * - `never`: votes, but never accepts commands as a leader. It campaigns only if its log blocks an election, and then
+ *   transfers leadership as soon as another voter has that log.
  */
 export type Standing = 'eligible' | 'last-resort' | 'never';

@@ -1,8 +1,9 @@
 import type { NodeId, Term } from '../protocol/ids.ts';
 import type { TimeoutNow, VoteResponse } from '../protocol/message.ts';
 import { isVoter, members } from '../protocol/state.ts';
-import { type Campaign, type Core, castVote, currentWriteSequence, enterTerm } from './core.ts';
-import { becomeFollower, drawRoundTimeout, mayCampaign } from './election.ts';
+import { isRegularCandidate } from './candidacy.ts';
+import { type Campaign, type Core, castVote, currentWriteSequence, enterTerm, isRepairing } from './core.ts';
+import { becomeFollower, drawRoundTimeout } from './election.ts';
 import { becomeLeader } from './leader.ts';
 import { voteResult } from './membership.ts';
 
@@ -83,6 +84,7 @@ function countVote(core: Core, campaign: Campaign, from: NodeId, granted: boolea
 /** The round was lost or timed out: waits longer than before, and starts over with a pre-vote. §5.2 */
 export function onElectionFailed(core: Core): void {
   core.failedRounds += 1;
+  core.blocksElection = false;
   // No quorum is reachable, so further short rounds are pointless.
   if (core.fastElection && core.failedRounds > core.config.maxFastRounds) {
     core.fastElection = false;
@@ -100,6 +102,6 @@ function mayHearMore({ id, membership, openLinks }: Core, { votes }: Campaign): 
 /** The leader asks this node to take over. No pre-vote: the leader wants to be replaced. */
 export function onTimeoutNow(core: Core, request: TimeoutNow): void {
   if (core.role.kind !== 'follower' || core.role.leaderId !== request.from) return;
-  if (!mayCampaign(core) || core.config.standing === 'never') return;
+  if (!isRegularCandidate(core) || isRepairing(core)) return;
   startCampaign(core, { transfer: true });
 }

@@ -150,6 +150,8 @@ export interface Core {
    * True once this node has campaigned since the last contact with a leader: all better candidates had their chance.
    */
   hasCampaigned: boolean;
+  /** True from rejecting a candidate until a leader appears or one campaign has ended. See `recordOutdatedCandidate`. */
+  blocksElection: boolean;
   /** True while there certainly is no leader (start, closed link): uses the fast election range. */
   fastElection: boolean;
   readonly durability: Durability;
@@ -245,6 +247,7 @@ export function createCore(options: CoreOptions): Core {
     rankShift: 0,
     failedRounds: 0,
     hasCampaigned: false,
+    blocksElection: false,
     fastElection: false,
     durability: {
       issued: 0,

@@ -1,6 +1,6 @@
 import type { Millis, NodeId, Term } from '../protocol/ids.ts';
 import type { VoteRequest } from '../protocol/message.ts';
-import { isVoter } from '../protocol/state.ts';
+import { mayCampaign, recordOutdatedCandidate } from './candidacy.ts';
 import type { RaftConfig } from './config.ts';
 import { type Core, castVote, enterTerm, envelope, type Follower, isRepairing, writeLatency } from './core.ts';
 import { voteResult } from './membership.ts';
@@ -63,6 +63,7 @@ export function recordLeaderContact(core: Core, follower: Follower): void {
   }
   follower.leaderContactAt = core.now;
   follower.isPatient = false;
+  core.blocksElection = false;
   if (follower.leaderId !== undefined) core.leasePromise = { leaderId: follower.leaderId, at: core.now };
   follower.electionDeadline = core.now + follower.electionTimeoutMs;
 }
@@ -122,12 +123,13 @@ function isBoundByLease({ config, leasePromise, now }: Core, { from, transfer }:
 
 /**
  * Answers a vote or pre-vote request of the current term, or a pre-vote request of a later one. A pre-vote changes
- * neither term, vote nor election timeout.
+ * neither term nor vote, nor the election timeout of a regular candidate.
  */
 export function answerVoteRequest(core: Core, request: VoteRequest): void {
   const { lastLogTerm, lastLogIndex } = request;
-  const upToDate =
-    core.log.isUpToDate(lastLogTerm, lastLogIndex) && !isBoundByLease(core, request) && !isRepairing(core);
+  const isOutdated = !core.log.isUpToDate(lastLogTerm, lastLogIndex);
+  if (isOutdated) recordOutdatedCandidate(core);
+  const upToDate = !isOutdated && !isBoundByLease(core, request) && !isRepairing(core);
   if (request.type === 'pre-vote-request') {
     answerVote(core, request, upToDate && request.term > core.term);
     return;
@@ -204,18 +206,7 @@ export function reachesQuorum(core: Core): boolean {
   return voteResult(core.membership, reachable) === 'won';
 }
 
-/**
- * True for voters with a complete log. A voter that a change removes or demotes may campaign until it knows that the
- * change is committed: it may be the only node that holds the change, and then no other can be elected. Thesis §4.2.2
- */
-export function mayCampaign(core: Core): boolean {
-  const { id, membership, configurations, log } = core;
-  if (isRepairing(core)) return false;
-  if (isVoter(membership, id)) return true;
-  return configurations.since(log.commitIndex).some((config) => isVoter(config, id));
-}
-
-/** When this follower campaigns; Infinity for learners. */
+/** When this follower campaigns; Infinity if it may not. */
 export function electionDeadline(core: Core, follower: Follower): Millis {
   return mayCampaign(core) ? follower.electionDeadline : Number.POSITIVE_INFINITY;
 }
@@ -228,11 +219,10 @@ function range(config: RaftConfig, isFast: boolean) {
 
 /**
  * A random election timeout, so that votes rarely split (§5.2). Wider after each failed round, longer for a lower
- * priority, and much longer for a last-resort node's first campaign. Infinity for a node that never campaigns.
+ * priority, and much longer for a last-resort node's first campaign.
  */
 function drawElectionTimeout(core: Core): Millis {
   const { config } = core;
-  if (config.standing === 'never') return Number.POSITIVE_INFINITY;
   const { min, max } = range(config, core.fastElection);
   const width = (max - min) * 2 ** Math.min(core.failedRounds, config.maxBackoffDoublings);
   const resortDelay = config.standing === 'last-resort' && !core.hasCampaigned ? lastResortDelay(config) : 0;

@@ -1,6 +1,7 @@
 import type { LogIndex, Millis, NodeId } from '../protocol/ids.ts';
 import type { AppendResponse, HeartbeatResponse, Patience, SnapshotAnswer } from '../protocol/message.ts';
 import { type Entry, entrySize, NO_DATA } from '../protocol/state.ts';
+import { isInterimLeader } from './candidacy.ts';
 import { type Core, type Leader, smoothed } from './core.ts';
 import { becomeFollower } from './election.ts';
 import { quorumValue } from './membership.ts';
@@ -16,7 +17,7 @@ import {
   replicateToAll,
   verifyPipeline,
 } from './replication.ts';
-import { advanceTransfer, onTransferLinkClosed, stepDown, transferToEligible } from './transfer.ts';
+import { advanceTransfer, onTransferLinkClosed, stepDown, successorDeadline, transferToEligible } from './transfer.ts';
 
 /** Regular heartbeats whose answers are still measured. */
 const MAX_SENT_HEARTBEATS = 16;
@@ -37,7 +38,7 @@ export function becomeLeader(core: Core): void {
     reads: [],
     transfer: undefined,
     timeoutNowSent: false,
-    transferNotBefore: core.now + core.config.electionTimeoutMaxMs,
+    transferNotBefore: core.now + (core.config.standing === 'never' ? 0 : core.config.electionTimeoutMaxMs),
     uncommittedBytes: 0,
   };
   trackMembers(core, leader, core.membership);
@@ -46,6 +47,7 @@ export function becomeLeader(core: Core): void {
   core.role = leader;
   core.fastElection = false;
   core.hasCampaigned = false;
+  core.blocksElection = false;
   core.failedRounds = 0;
   const index = (core.log.lastIndex + 1) as LogIndex;
   appendAsLeader(core, leader, [{ index, term: core.term, kind: 'noop', data: NO_DATA }]);
@@ -53,7 +55,7 @@ export function becomeLeader(core: Core): void {
 
 /** Appends `commands` as one batch, or refuses all of them. */
 export function propose(core: Core, leader: Leader, commands: readonly Uint8Array[]): void {
-  if (leader.transfer !== undefined) {
+  if (leader.transfer !== undefined || isInterimLeader(core)) {
     core.out.proposal = { kind: 'refused', code: 'TRANSFER_IN_PROGRESS' };
     return;
   }
@@ -214,6 +216,7 @@ function diskDeadline({ durability, membership, config, id }: Core): Millis {
 export function onLeaderTick(core: Core, leader: Leader): void {
   if (core.now >= quorumDeadline(core, leader)) return becomeFollower(core, core.term, undefined);
   if (core.now >= diskDeadline(core)) return stepDown(core, leader);
+  if (core.now >= successorDeadline(core, leader)) return becomeFollower(core, core.term, undefined);
   if (leader.transfer !== undefined && core.now >= leader.transfer.deadline) {
     const { target, sent } = leader.transfer;
     const reason = `${target} did not ${sent ? 'take over' : 'catch up'} in time`;
@@ -236,6 +239,7 @@ export function leaderDeadline(core: Core, leader: Leader): Millis {
     leader.heartbeatDeadline,
     quorumDeadline(core, leader),
     diskDeadline(core),
+    successorDeadline(core, leader),
     removalDeadline(leader),
     leader.transfer?.deadline ?? Number.POSITIVE_INFINITY,
   );

@@ -1,5 +1,6 @@
 import type { LogIndex, Millis, NodeId } from '../protocol/ids.ts';
 import { type Configuration, isJoint, members } from '../protocol/state.ts';
+import { isInterimLeader } from './candidacy.ts';
 import { type Core, hasCommittedInTerm, type Leader, type PeerContact } from './core.ts';
 import {
   encodeConfiguration,
@@ -31,7 +32,7 @@ export function changeMembership(core: Core, leader: Leader, changes: readonly M
 }
 
 function refusalOf(core: Core, leader: Leader) {
-  if (leader.transfer !== undefined) {
+  if (leader.transfer !== undefined || isInterimLeader(core)) {
     return { code: 'TRANSFER_IN_PROGRESS', reason: 'leadership is being handed over' } as const;
   }
   // An earlier leader's change that this one never received may still be in progress, and the two would share no
@@ -90,12 +91,17 @@ export function advanceMembershipChange(core: Core, leader: Leader): void {
   if (isInFlight(core)) return;
   if (!isJoint(config)) {
     notifyRemovedPeers(core, leader, config);
-    if (!config.voters.includes(core.id)) stepDown(core, leader);
+    if (!config.voters.includes(core.id)) stepDownOnceCommitted(core, leader);
     else if (leader.removedPeers.size === 0) leader.settledConfiguration = config;
   } else if (config.autoLeave && hasCommittedInTerm(core)) {
     const next = leaveJoint(config);
     if (!(next instanceof MembershipError)) appendConfiguration(core, leader, next);
   }
+}
+
+/** An interim leader must first replicate the log that blocked the election, or it would block the next one too. */
+function stepDownOnceCommitted(core: Core, leader: Leader): void {
+  if (hasCommittedInTerm(core)) stepDown(core, leader);
 }
 
 /** Replicates to removed members until they know that they were removed, for an election timeout at most. */

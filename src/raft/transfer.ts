@@ -1,6 +1,6 @@
-import type { NodeId } from '../protocol/ids.ts';
+import type { Millis, NodeId } from '../protocol/ids.ts';
 import type { HeartbeatResponse } from '../protocol/message.ts';
-import { isVoter } from '../protocol/state.ts';
+import { isVoter, type Standing } from '../protocol/state.ts';
 import { type Core, envelope, type Leader } from './core.ts';
 import { becomeFollower } from './election.ts';
 import { endRest } from './replication.ts';
@@ -81,13 +81,27 @@ export function onTransferLinkClosed(core: Core, leader: Leader, peer: NodeId): 
   core.out.transfer = { kind: 'failed', code: 'TRANSFER_FAILED', reason: `the link to ${peer} closed` };
 }
 
-/** A last-resort leader transfers leadership to an eligible voter that has caught up. */
+const PREFERENCE: Readonly<Record<Standing, number>> = { never: 0, 'last-resort': 1, eligible: 2 };
+
+/** A leader transfers leadership to a voter with a better standing that has caught up. */
 export function transferToEligible(core: Core, leader: Leader, response: HeartbeatResponse): void {
-  if (core.config.standing === 'eligible' || response.standing !== 'eligible') return;
+  if (PREFERENCE[response.standing] <= PREFERENCE[core.config.standing]) return;
   if (leader.transfer !== undefined || core.now < leader.transferNotBefore) return;
   const progress = leader.progress.get(response.from);
   if (progress?.mode !== 'replicate' || progress.matchIndex < core.log.commitIndex) return;
   if (!isVoter(core.membership, response.from)) return;
   leader.transferNotBefore = core.now + core.config.electionTimeoutMaxMs;
   startTransfer(core, leader, response.from);
+}
+
+/**
+ * When a leader whose standing is `never` steps down because no voter that could take over responds. It accepts no
+ * commands, so it must not keep others from being elected. Infinity for all other leaders.
+ */
+export function successorDeadline({ config, membership }: Core, leader: Leader): Millis {
+  if (config.standing !== 'never') return Number.POSITIVE_INFINITY;
+  const contactTimes = [...leader.contacts]
+    .filter(([id, { standing }]) => standing !== 'never' && isVoter(membership, id))
+    .map(([, { lastContactAt }]) => lastContactAt);
+  return Math.max(0, ...contactTimes) + config.electionTimeoutMaxMs;
 }

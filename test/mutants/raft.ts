@@ -96,9 +96,9 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     id: 'damaged-node-stands',
     bug: 'a node stands for election while part of its log is missing after damage',
-    file: 'raft/election.ts',
-    find: 'if (isRepairing(core)) return false;',
-    replace: '',
+    file: 'raft/candidacy.ts',
+    find: 'return !isRepairing(core) && ',
+    replace: 'return ',
     killedBy: 'raft/repair.test.ts',
   },
   {
@@ -334,6 +334,30 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     find: 'if (!config.voters.includes(core.id)) stepDown',
     replace: 'if (config.voters.length === 0) stepDown',
     killedBy: 'raft/change.test.ts',
+  },
+  {
+    id: 'learner-blocks-election',
+    bug: 'a learner that rejects the best voter does not campaign, so no leader is elected',
+    file: 'raft/election.ts',
+    find: 'if (isOutdated) recordOutdatedCandidate(core);',
+    replace: '',
+    killedBy: 'raft/liveness.test.ts',
+  },
+  {
+    id: 'interim-leader-leaves-early',
+    bug: 'an elected learner steps down before the voters have its log',
+    file: 'raft/membership-change.ts',
+    find: 'if (hasCommittedInTerm(core)) stepDown(core, leader);',
+    replace: 'stepDown(core, leader);',
+    killedBy: 'raft/liveness.test.ts',
+  },
+  {
+    id: 'interim-leader-accepts-commands',
+    bug: 'a node with the standing "never" accepts commands while it transfers its log',
+    file: 'raft/leader.ts',
+    find: ' || isInterimLeader(core)',
+    replace: '',
+    killedBy: 'raft/liveness.test.ts',
   },
   {
     id: 'truncated-change-stays',

@@ -1,8 +1,8 @@
 import { invariant } from '../../src/protocol/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../src/protocol/ids.ts';
 import { entrySize, isVoter, members } from '../../src/protocol/state.ts';
+import { mayCampaign } from '../../src/raft/candidacy.ts';
 import { type Core, hasCommittedInTerm, type Leader, type Role } from '../../src/raft/core.ts';
-import { mayCampaign } from '../../src/raft/election.ts';
 import { quorumValue } from '../../src/raft/membership.ts';
 import type { Progress } from '../../src/raft/progress.ts';
 

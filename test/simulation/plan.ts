@@ -132,7 +132,7 @@ export function drawPlan(chance: Chance): Plan {
   const standings = changes ? [] : drawStandings(chance, voterCount);
   const timing = drawTiming(chance);
   const leases = chance.happens(0.25);
-  const handicap = changes ? undefined : drawHandicap(chance, voters, standings);
+  const handicap = changes ? undefined : drawHandicap(chance, voters);
   return {
     nodes: ids.map((id, at) => ({
       id,
@@ -166,7 +166,7 @@ export function drawPlan(chance: Chance): Plan {
     ...APPLIED_AT_ONCE,
     changeEveryMs: changes ? { min: 20, max: chance.pick([200, 800, 2000]) } : undefined,
     leaseReadShare: leases ? 0.6 : 0,
-    bearsDamage: voterCount >= 3 && !changes && handicap === undefined && !standings.includes('never'),
+    bearsDamage: voterCount >= 3 && !changes && handicap === undefined,
     formerRelease: chance.happens(0.3) ? chance.some(ids, 0.5) : [],
     steering: undefined,
     instances: undefined,
@@ -183,10 +183,7 @@ export function drawApplying(chance: Chance): Pick<Plan, keyof typeof APPLIED_AT
   return { maxAppliedAtOnce: chance.pick([1, 2, 5]), turnMs: chance.pick([0, 1, 5]), callbackShare };
 }
 
-/**
- * With a majority that stands for election there is always a node that can win: the one with the longest log. With
- * fewer, an entry that only other nodes hold may block the swarm for ever.
- */
+/** Only a minority has the standing `never`, so that every majority has a node that may lead. */
 function drawStandings(chance: Chance, voterCount: number): Standing[] {
   const standings: Standing[] = Array.from({ length: voterCount }, () => 'eligible');
   if (chance.happens(0.5)) return standings;
@@ -231,10 +228,9 @@ function drawFaults(chance: Chance): readonly FaultKind[] {
   return chosen.length > 0 ? chosen : ['crash'];
 }
 
-/** Not together with nodes that never stand: none of the remaining ones might be electable. */
-function drawHandicap(chance: Chance, voters: readonly NodeId[], standings: readonly Standing[]): Handicap | undefined {
+function drawHandicap(chance: Chance, voters: readonly NodeId[]): Handicap | undefined {
   const spare = voters.length - majority(voters.length);
-  if (spare === 0 || standings.includes('never') || chance.happens(0.4)) return undefined;
+  if (spare === 0 || chance.happens(0.4)) return undefined;
   const kind = chance.pick(HANDICAPS);
   const shuffled = chance.shuffle(voters);
   return { kind, nodes: shuffled.slice(0, kind === 'parted' ? 2 : chance.integer(1, spare)) };
