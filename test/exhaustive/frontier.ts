@@ -1,11 +1,11 @@
-/** Numbers before the messages of a state. */
-const HEADER = 7;
+/** Numbers of a state besides its nodes and messages. */
+const HEADER = 5;
 
-/** A state of the three nodes and everything between them. Indexes refer to `NodeSteps` and `CommittedLogs`. */
+/** A state of the nodes and everything between them. Indexes refer to `NodeSteps` and `CommittedLogs`. */
 export interface World {
   /** Where `Visited` has it. */
   slot: number;
-  readonly nodes: [number, number, number];
+  readonly nodes: number[];
   committed: number;
   crashes: number;
   /**
@@ -23,13 +23,14 @@ export class Frontier {
 
   push({ slot, nodes, committed, crashes, messages }: World): void {
     const { length } = messages;
-    if (this.#end + HEADER + length > this.#data.length) this.#grow();
+    if (this.#end + HEADER + nodes.length + length > this.#data.length) this.#grow();
     const data = this.#data;
     let at = this.#end;
     data[at++] = slot;
-    for (const node of nodes) data[at++] = node;
     data[at++] = committed;
     data[at++] = crashes;
+    data[at++] = nodes.length;
+    for (const node of nodes) data[at++] = node;
     data[at++] = length;
     for (const message of messages) data[at++] = message;
     this.#end = at;
@@ -38,17 +39,17 @@ export class Frontier {
 
   /** All states, each in the same object. */
   *[Symbol.iterator](): Generator<World> {
-    const world: World = { slot: 0, nodes: [0, 0, 0], committed: 0, crashes: 0, messages: [] };
+    const world: World = { slot: 0, nodes: [], committed: 0, crashes: 0, messages: [] };
     const data = this.#data;
     for (let at = 0; at < this.#end; ) {
-      world.slot = data[at] ?? 0;
-      for (let node = 0; node < 3; node++) world.nodes[node] = data[at + 1 + node] ?? 0;
-      world.committed = data[at + 4] ?? 0;
-      world.crashes = data[at + 5] ?? 0;
-      const length = data[at + 6] ?? 0;
-      world.messages.length = length;
-      for (let message = 0; message < length; message++) world.messages[message] = data[at + HEADER + message] ?? 0;
-      at += HEADER + length;
+      world.slot = data[at++] ?? 0;
+      world.committed = data[at++] ?? 0;
+      world.crashes = data[at++] ?? 0;
+      for (const list of [world.nodes, world.messages]) {
+        const length = data[at++] ?? 0;
+        list.length = length;
+        for (let item = 0; item < length; item++) list[item] = data[at++] ?? 0;
+      }
       yield world;
     }
   }

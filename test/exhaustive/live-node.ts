@@ -1,20 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { invariant } from '../../src/protocol/errors.ts';
-import { type NodeId, term } from '../../src/protocol/ids.ts';
+import { logIndex, type NodeId, term } from '../../src/protocol/ids.ts';
 import type { Message } from '../../src/protocol/message.ts';
 import type { Event } from '../../src/raft/effects.ts';
 import type { createRaft, Raft } from '../../src/raft/raft.ts';
 import { checkDelta, checkState, observe } from '../raft/invariants.ts';
-import {
-  captureState,
-  type DiskImage,
-  IDS,
-  NOW,
-  type NodeState,
-  resume,
-  settledMessage,
-  written,
-} from './node-state.ts';
+import { IDS } from './membership.ts';
+import { captureState, type DiskImage, NOW, type NodeState, resume, settledMessage, written } from './node-state.ts';
 
 /** Longer than any timeout. */
 const LONG_MS = 1_000_000;
@@ -50,7 +42,8 @@ export class LiveNode {
     if (write !== undefined) {
       this.#writes = [...this.#writes, written(this.#writes.at(-1) ?? this.#disk, write)];
     }
-    this.sent.push(...messages.map(settledMessage));
+    // `timeout-now` only starts a campaign, and here a campaign may start at any time.
+    this.sent.push(...messages.filter(({ type }) => type !== 'timeout-now').map(settledMessage));
     const held = messagesOnceDurable.map(settledMessage);
     if (this.#writes.length === 0) this.sent.push(...held);
     else for (const message of held) this.#hold(message);
@@ -76,22 +69,35 @@ export class LiveNode {
   }
 
   /**
-   * The election timeout fires, and another node has granted the pre-vote. Nothing depends on pre-votes but how often
-   * elections happen, and here they may happen at any time.
+   * The election timeout fires, and the pre-vote is granted. Safety does not depend on pre-votes, only how often
+   * elections happen, and here they may happen at any time. That includes nodes that are not voters: each has just
+   * rejected a candidate with an empty log. Does nothing on a node that cannot campaign even then.
    */
   campaign(): void {
     const { core } = this.#raft;
-    const writes = this.#writes;
-    for (let now = NOW + LONG_MS; core.role.kind !== 'pre-candidate'; now += LONG_MS) {
+    const { term: before } = core;
+    const others = IDS.filter((id) => id !== this.#id);
+    const envelope = { from: others[0] as NodeId, to: this.#id, term: term(before + 1) };
+    const emptyLog = { lastLogIndex: logIndex(0), lastLogTerm: term(0), transfer: false };
+    // A sole voter leads until it crashes.
+    if (core.role.kind === 'leader' && core.membership.voters.every((id) => id === this.#id)) return;
+    for (let now = NOW + LONG_MS; core.role.kind !== 'pre-candidate' && core.term === before; now += LONG_MS) {
       invariant(now < NOW + 9 * LONG_MS, `${this.#id} does not campaign`);
+      if (core.role.kind === 'follower') {
+        this.step({ type: 'message', message: { type: 'pre-vote-request', ...envelope, ...emptyLog } }, core.now);
+        if (this.#raft.deadline() === Number.POSITIVE_INFINITY) break;
+      }
       this.step({ type: 'tick' }, now);
     }
-    invariant(this.#writes === writes, 'a pre-vote writes nothing');
-    const isPreVote = ({ type }: Message): boolean => type === 'pre-vote-request';
+    for (const from of others) {
+      if (core.role.kind !== 'pre-candidate') break;
+      this.step(
+        { type: 'message', message: { type: 'pre-vote-response', ...envelope, from, granted: true } },
+        core.now,
+      );
+    }
+    const isPreVote = ({ type }: Message): boolean => type.startsWith('pre-vote');
     this.sent.splice(0, this.sent.length, ...this.sent.filter((message) => !isPreVote(message)));
     this.#waiting = this.#waiting.filter(({ message }) => !isPreVote(message));
-    const from = IDS.find((id) => id !== this.#id) as NodeId;
-    const grant = { type: 'pre-vote-response', from, to: this.#id, term: term(core.term + 1), granted: true } as const;
-    this.step({ type: 'message', message: grant }, core.now);
   }
 }

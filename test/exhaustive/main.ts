@@ -6,7 +6,8 @@ import { type Report, search } from './threads.ts';
 
 const USAGE = `usage: npm run test:exhaustive -- [--minutes M] [--threads N] [BOUNDS | --bug NAME]
 
-Tries all orders of events of three nodes: elections, messages that are late, lost, repeated or out of order, crashes.
+Tries all orders of events of three nodes: elections, messages that are late, lost, repeated or out of order, crashes,
+membership changes. Checks the properties of Raft, and that every live majority can still elect a leader.
 Without BOUNDS it widens them until the time is over.
 
   --minutes M     time for everything (default 15)
@@ -14,20 +15,30 @@ Without BOUNDS it widens them until the time is over.
   --terms T       bound: the last term (default 2)
   --log L         bound: entries in a log (default 2)
   --crashes C     bound: crashes of all nodes together (default 0)
+  --changes N     bound: membership changes in a log (default 0); adds a learner as the fourth node
   --writes W      bound: writes of a node under way at once (default 2)
   --heartbeats    leaders also send heartbeats
   --bug NAME      finds a known bug: ${Object.keys(BUGS).join(', ')}`;
 
-/** From seconds to hours of work. */
+/** Terms, entries, crashes and membership changes: from seconds to hours of work. */
 const WIDER: readonly Bounds[] = [
   [3, 2, 0],
   [2, 2, 1],
+  [2, 2, 0, 1],
+  [1, 3, 0, 1],
   [3, 3, 0],
   [3, 2, 1],
   [3, 3, 1],
   [3, 3, 2],
   [4, 4, 1],
-].map(([terms = 0, log = 0, crashes = 0]) => ({ terms, log, crashes, writes: 2, heartbeats: false }));
+].map(([terms = 0, log = 0, crashes = 0, changes = 0]) => ({
+  terms,
+  log,
+  crashes,
+  changes,
+  writes: 2,
+  heartbeats: false,
+}));
 
 const BYTES_PER_SLOT = 12;
 
@@ -60,9 +71,9 @@ async function main(args: readonly string[]): Promise<number> {
   return 0;
 }
 
-function describeBounds({ terms, log, crashes, writes, heartbeats }: Bounds): string {
+function describeBounds({ terms, log, crashes, changes, writes, heartbeats }: Bounds): string {
   const beats = heartbeats ? ', heartbeats' : '';
-  return `terms ${terms}, log ${log}, crashes ${crashes}, writes ${writes}${beats}`;
+  return `terms ${terms}, log ${log}, crashes ${crashes}, changes ${changes}, writes ${writes}${beats}`;
 }
 
 function describe({ depth, isComplete, states, events }: Report): string {
@@ -80,6 +91,7 @@ function parse(args: readonly string[]) {
         terms: { type: 'string' },
         log: { type: 'string' },
         crashes: { type: 'string' },
+        changes: { type: 'string' },
         writes: { type: 'string' },
         heartbeats: { type: 'boolean', default: false },
         bug: { type: 'string' },
@@ -97,15 +109,22 @@ function parse(args: readonly string[]) {
   }
 }
 
-interface GivenBounds extends Partial<Readonly<Record<'terms' | 'log' | 'crashes' | 'writes', string>>> {
+interface GivenBounds extends Partial<Readonly<Record<'terms' | 'log' | 'crashes' | 'changes' | 'writes', string>>> {
   readonly heartbeats: boolean;
 }
 
 /** All of `WIDER` unless one is given; undefined if that is no number. */
-function boundsOf({ heartbeats, terms, log, crashes, writes }: GivenBounds): readonly Bounds[] | undefined {
-  if (!heartbeats && [terms, log, crashes, writes].every((bound) => bound === undefined)) return WIDER;
-  const one = { terms: +(terms ?? 2), log: +(log ?? 2), crashes: +(crashes ?? 0), writes: +(writes ?? 2), heartbeats };
-  return [one.terms, one.log, one.writes, one.crashes + 1].every(isCount) ? [one] : undefined;
+function boundsOf({ heartbeats, terms, log, crashes, changes, writes }: GivenBounds): readonly Bounds[] | undefined {
+  if (!heartbeats && [terms, log, crashes, changes, writes].every((bound) => bound === undefined)) return WIDER;
+  const one = {
+    terms: +(terms ?? 2),
+    log: +(log ?? 2),
+    crashes: +(crashes ?? 0),
+    changes: +(changes ?? 0),
+    writes: +(writes ?? 2),
+    heartbeats,
+  };
+  return [one.terms, one.log, one.writes, one.crashes + 1, one.changes + 1].every(isCount) ? [one] : undefined;
 }
 
 function isCount(value: number): boolean {

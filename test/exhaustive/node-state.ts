@@ -1,32 +1,31 @@
-import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from '../../src/protocol/ids.ts';
+import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../src/protocol/ids.ts';
 import type { Message } from '../../src/protocol/message.ts';
-import { configuration, type Entry, type HardState, type LogWrite, NO_DATA } from '../../src/protocol/state.ts';
+import { type Configuration, type Entry, type HardState, type LogWrite, NO_DATA } from '../../src/protocol/state.ts';
 import { raftConfig } from '../../src/raft/config.ts';
 import type { Core, Leader, Role } from '../../src/raft/core.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../src/raft/membership.ts';
 import type { createRaft, Raft } from '../../src/raft/raft.ts';
-
-export const IDS: readonly NodeId[] = ['a', 'b', 'c'].map(nodeId);
+import type { Random } from '../../src/raft/random.ts';
+import { type Configurations, configurationAt } from './membership.ts';
 
 /** Small appends, so that a follower may hold any part of its leader's log. */
 const CONFIG = raftConfig({ maxAppendBytes: 1 });
-const BOOTSTRAP = configuration(IDS);
 
 /** The time of every step. Times are not part of a state: each timeout may fire next, however long it is. */
 export const NOW = 1_000_000;
 /** When a leader sends its next heartbeats, and no other timeout has fired. */
 export const HEARTBEAT_AT = NOW + CONFIG.heartbeatIntervalMs;
 
-/** What a disk holds: term and vote, and the terms of the log's entries. */
+/** What a disk holds: term and vote, the terms of the log's entries, and the configurations among them. */
 export interface DiskImage {
   readonly hardState: HardState;
   readonly log: readonly Term[];
+  readonly configurations: Configurations;
 }
 
 /** Everything about one node that its next steps depend on. */
-export interface NodeState {
+export interface NodeState extends DiskImage {
   readonly id: NodeId;
-  readonly hardState: HardState;
-  readonly log: readonly Term[];
   readonly commitIndex: LogIndex;
   readonly role: Role;
   readonly durableIndex: LogIndex;
@@ -37,33 +36,43 @@ export interface NodeState {
   readonly waiting: readonly { readonly writes: number; readonly message: Message }[];
 }
 
-export const EMPTY_DISK: DiskImage = { hardState: { term: term(0), votedFor: undefined }, log: [] };
+export function emptyDisk(bootstrap: Configuration): DiskImage {
+  const configurations = [{ index: 0, configuration: bootstrap }];
+  return { hardState: { term: term(0), votedFor: undefined }, log: [], configurations };
+}
 
 /** A process that has just started from `disk`. */
 export function boot(create: typeof createRaft, id: NodeId, disk: DiskImage): NodeState {
-  const { core } = start(create, id, disk);
+  const { core } = startFollower(create, { ...disk, id, commitIndex: logIndex(0) });
   return captureState(core, { disk, writes: [], waiting: [] });
 }
 
-function start(create: typeof createRaft, id: NodeId, { hardState, log }: DiskImage): Raft {
-  return create({
-    ...{ id, hardState, config: CONFIG, bootstrap: BOOTSTRAP, now: NOW },
-    random: () => 0.5,
-    entries: log.map((each, at): Entry => {
-      const kind = each === log[at - 1] ? 'command' : 'noop';
-      return { index: logIndex(at + 1), term: each, kind, data: NO_DATA };
-    }),
+/** A follower without a leader, whose whole log is durable. */
+export function startFollower(
+  create: typeof createRaft,
+  { id, hardState, log, configurations, commitIndex }: DiskImage & Pick<NodeState, 'id' | 'commitIndex'>,
+  random: Random = () => 0.5,
+): Raft {
+  const entries = log.map((each, at): Entry => {
+    const position = { index: logIndex(at + 1), term: each };
+    const change = configurations.find(({ index }) => index === position.index);
+    if (change !== undefined) return { ...position, kind: 'config', data: encodeConfiguration(change.configuration) };
+    return { ...position, kind: each === log[at - 1] ? 'command' : 'noop', data: NO_DATA };
   });
+  const bootstrap = configurationAt(configurations, 0);
+  const raft = create({ id, hardState, config: CONFIG, bootstrap, now: NOW, random, entries });
+  raft.core.log.commit(commitIndex);
+  raft.core.out.committedFrom = commitIndex;
+  return raft;
 }
 
 /** A process in exactly this state. */
 export function resume(create: typeof createRaft, state: NodeState): Raft {
-  const raft = start(create, state.id, state);
+  const raft = startFollower(create, state);
   const { core } = raft;
-  core.log.commit(state.commitIndex);
-  core.out.committedFrom = state.commitIndex;
   core.role = settledRole(state.role, 0);
-  if (core.role.kind === 'leader') core.role.settledConfiguration = core.membership;
+  // Not part of a state, as every node may campaign at any time: see `LiveNode.campaign`.
+  core.blocksElection = core.role.kind === 'candidate';
   const pending = state.writes.map(({ lastIndex }, at) => ({ sequence: at + 1, issuedAt: NOW, lastIndex }));
   Object.assign(core.durability, { issued: pending.length, durableIndex: state.durableIndex, pending });
   return raft;
@@ -75,10 +84,12 @@ export function captureState(
   { disk, writes, waiting }: Pick<NodeState, 'disk' | 'waiting'> & { readonly writes: readonly DiskImage[] },
 ): NodeState {
   const { pending } = core.durability;
+  const entries = core.log.range(core.log.firstIndex, core.log.lastIndex);
   return {
     id: core.id,
     hardState: { term: core.term, votedFor: core.votedFor },
-    log: core.log.range(core.log.firstIndex, core.log.lastIndex).map((entry) => entry.term),
+    log: entries.map((entry) => entry.term),
+    configurations: [...disk.configurations.slice(0, 1), ...configurationsIn(entries)],
     commitIndex: core.log.commitIndex,
     role: settledRole(core.role, core.durability.completed),
     durableIndex: core.durability.durableIndex,
@@ -139,12 +150,24 @@ function settledLeader(leader: Leader): Leader {
 
 /** The disk after `write`, as storage applies it. */
 export function written(disk: DiskImage, { hardState, truncateFrom, entries }: LogWrite): DiskImage {
-  const kept = truncateFrom === undefined ? disk.log : disk.log.slice(0, truncateFrom - 1);
-  return { hardState: hardState ?? disk.hardState, log: [...kept, ...entries.map((entry) => entry.term)] };
+  const kept = truncateFrom === undefined ? disk.log.length : truncateFrom - 1;
+  return {
+    hardState: hardState ?? disk.hardState,
+    log: [...disk.log.slice(0, kept), ...entries.map((entry) => entry.term)],
+    configurations: [...disk.configurations.filter(({ index }) => index <= kept), ...configurationsIn(entries)],
+  };
+}
+
+function configurationsIn(entries: readonly Entry[]): Configurations {
+  return entries
+    .filter(({ kind }) => kind === 'config')
+    .map(({ index, data }) => ({ index, configuration: decodeConfiguration(data) }));
 }
 
 /** Names the nodes in a description, so that states which differ only by names can be recognized. */
 export type Rename = (id: NodeId | undefined) => string;
+
+export const plainName: Rename = (id) => id ?? '-';
 
 /** Equal for equal states, and only for those. */
 export function describeState(state: NodeState, rename: Rename): string {
@@ -157,8 +180,21 @@ export function describeState(state: NodeState, rename: Rename): string {
   ].join('; ');
 }
 
-function describeDisk({ hardState, log }: DiskImage, rename: Rename): string {
-  return `t${hardState.term} ${rename(hardState.votedFor)} [${log}]`;
+function describeDisk(disk: DiskImage, rename: Rename): string {
+  return `${rename(disk.hardState.votedFor)} ${describeLog(disk, rename)}`;
+}
+
+/** The term and the log, without the vote. */
+export function describeLog({ hardState, log, configurations }: DiskImage, rename: Rename): string {
+  return `t${hardState.term} [${log}] ${describeConfigurations(configurations.slice(1), rename)}`;
+}
+
+function describeConfigurations(all: Configurations, rename: Rename): string {
+  const described = all.map(({ index, configuration: { voters, votersOutgoing, learners, learnersNext } }) => {
+    const lists = [voters, votersOutgoing, learners, learnersNext].map((ids) => ids.map(rename).sort().join(''));
+    return `${index}:${lists.join('/')}`;
+  });
+  return described.join();
 }
 
 function describeRole(role: Role, rename: Rename): string {
@@ -175,7 +211,9 @@ function describeRole(role: Role, rename: Rename): string {
 
 export function describeMessage({ from, to, type, ...content }: Message, rename: Rename): string {
   const told = JSON.stringify(content, (key, value) => {
-    return key === 'entries' ? (value as readonly Entry[]).map((entry) => entry.term) : value;
+    if (key !== 'entries') return value;
+    const entries = value as readonly Entry[];
+    return `${entries.map((entry) => entry.term)} ${describeConfigurations(configurationsIn(entries), rename)}`;
   });
   return `${rename(from)}→${rename(to)} ${type} ${told}`;
 }

@@ -1,19 +1,19 @@
 import { InvariantError } from '../../src/protocol/errors.ts';
-import type { NodeId } from '../../src/protocol/ids.ts';
 import type { Message } from '../../src/protocol/message.ts';
-import { NO_DATA } from '../../src/protocol/state.ts';
+import { members, NO_DATA } from '../../src/protocol/state.ts';
 import type { createRaft } from '../../src/raft/raft.ts';
 import { formatMessage } from '../raft/messages.ts';
 import { LiveNode } from './live-node.ts';
+import { bootstrapFor, configurationAt, countChanges, IDS, possibleChanges } from './membership.ts';
 import {
   boot,
   type DiskImage,
   describeMessage,
   describeState,
-  EMPTY_DISK,
+  emptyDisk,
   HEARTBEAT_AT,
-  IDS,
   type NodeState,
+  plainName,
 } from './node-state.ts';
 import { HASHES, hashes } from './symmetry.ts';
 
@@ -24,6 +24,8 @@ export interface Bounds {
   readonly log: number;
   /** Crashes of all nodes together. */
   readonly crashes: number;
+  /** Membership changes in a log. With any, there is a learner besides the three voters. */
+  readonly changes: number;
   /** Writes of one node under way at once. */
   readonly writes: number;
   readonly heartbeats: boolean;
@@ -58,7 +60,7 @@ export interface Outcome {
   /** Indexes of the messages sent. */
   readonly sent: readonly number[];
   readonly isCrash: boolean;
-  /** Something changed that properties of the three nodes are about: logs, disks, votes or leaders. */
+  /** Something changed that properties of the cluster are about: logs, disks, votes or leaders. */
   readonly isNotable: boolean;
   /** The broken invariant of the node. */
   readonly failure: string | undefined;
@@ -66,8 +68,8 @@ export interface Outcome {
   settled?: Outcome;
 }
 
-function describeHeld({ role, log, disk, commitIndex }: NodeState): string {
-  return `${role.kind === 'leader'} ${log} ${disk.log} ${commitIndex}`;
+function describeHeld({ role, hardState, log, disk, commitIndex }: NodeState): string {
+  return `${role.kind === 'leader'} ${hardState.term} ${log} ${disk.log} ${commitIndex}`;
 }
 
 /**
@@ -84,11 +86,9 @@ function isIgnored({ hardState, disk, role }: NodeState, message: Message): bool
   return role.kind !== 'leader';
 }
 
-const plainName = (id: NodeId | undefined): string => id ?? '-';
-
 /**
  * Steps of single nodes, by the real core. It is a function of state and input, so each step is computed once, in
- * however many states of the three nodes it occurs.
+ * however many states of the cluster it occurs.
  */
 export class NodeSteps {
   readonly states: KnownState[] = [];
@@ -109,7 +109,8 @@ export class NodeSteps {
 
   /** Indexes of the nodes' states before the first event. */
   initialStates(): readonly number[] {
-    return IDS.map((id) => this.#indexOf(boot(this.#subject.createRaft, id, EMPTY_DISK)));
+    const bootstrap = bootstrapFor(this.#bounds.changes);
+    return members(bootstrap).map((id) => this.#indexOf(boot(this.#subject.createRaft, id, emptyDisk(bootstrap))));
   }
 
   deliver(stateIndex: number, messageIndex: number): Outcome {
@@ -159,7 +160,7 @@ export class NodeSteps {
 
   #computeOwnEvents(stateIndex: number): readonly Outcome[] {
     const { state } = this.states[stateIndex] as KnownState;
-    const { id, hardState, role, writes, log } = state;
+    const { id, hardState, role, writes, log, configurations } = state;
     const outcomes: Outcome[] = [];
     const add = (event: string, act: (node: LiveNode) => void): void => {
       outcomes.push(this.#run(stateIndex, `${id} ${event}`, act));
@@ -169,6 +170,12 @@ export class NodeSteps {
     if (role.kind === 'leader') {
       if (log.length < this.#bounds.log) {
         add('appends a command', (node) => node.step({ type: 'propose', commands: [NO_DATA] }));
+      }
+      if (countChanges(configurations) < this.#bounds.changes) {
+        for (const changes of possibleChanges(configurationAt(configurations))) {
+          const event = `appends the change ${changes.map((change) => `${change.type} ${change.id}`).join(', ')}`;
+          add(event, (node) => node.step({ type: 'change-membership', changes }));
+        }
       }
       if (this.#bounds.heartbeats) add('sends heartbeats', (node) => node.step({ type: 'tick' }, HEARTBEAT_AT));
     }

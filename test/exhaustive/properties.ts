@@ -1,11 +1,12 @@
 import type { NodeId, Term } from '../../src/protocol/ids.ts';
 import type { Message } from '../../src/protocol/message.ts';
-import { majority } from '../../src/protocol/state.ts';
-import { IDS, type NodeState } from './node-state.ts';
+import { type Configuration, haveMajority } from '../../src/protocol/state.ts';
+import { configurationAt } from './membership.ts';
+import type { NodeState } from './node-state.ts';
 
 type Log = readonly Term[];
 
-/** The three nodes after an event of one of them. */
+/** The nodes after an event of one of them. */
 export interface Situation {
   readonly nodes: readonly NodeState[];
   readonly before: NodeState;
@@ -65,23 +66,25 @@ function logMatching({ nodes, after }: Situation): string | undefined {
   return undefined;
 }
 
-/** Also: what is committed is on the disks of a majority. */
+/** Also: what is committed is on a disk in every majority. */
 function stateMachineSafety({ nodes, after, committedBefore, committed }: Situation): string | undefined {
   const { id, commitIndex, log } = after;
   const differs = committedBefore.findIndex((term, at) => at < commitIndex && term !== log[at]);
   if (differs >= 0) return `State Machine Safety: ${id} has committed another entry ${differs + 1}`;
-  const durable = nodes.filter(({ disk }) => disk.log.length >= committed.length && startsWith(disk.log, committed));
-  if (durable.length >= majority(IDS.length)) return undefined;
+  const durable = nodes.filter(({ disk }) => startsWith(disk.log, committed));
+  const others = idsOf(nodes.filter((node) => !durable.includes(node)));
+  const configuration = committedConfiguration(nodes, committed);
+  if (configuration !== undefined && !haveMajority(configuration, others)) return undefined;
   return `Committed is durable: entry ${committed.length} is committed, and on the disks of ${durable.length} nodes`;
 }
 
 /** No node that lacks a committed entry can be elected, now or after any crashes. §5.4 */
 function leaderCompleteness({ nodes, committed }: Situation): string | undefined {
   for (const candidate of nodes) {
-    for (const log of [candidate.log, candidate.disk.log]) {
+    for (const { log, configurations } of [candidate, candidate.disk]) {
       if (startsWith(log, committed)) continue;
       const voters = nodes.filter((voter) => voter === candidate || isUpToDate(log, voter.disk.log));
-      if (voters.length < majority(IDS.length)) continue;
+      if (!haveMajority(configurationAt(configurations), idsOf(voters))) continue;
       const names = voters.map(({ id }) => id).join(' and ');
       return `Leader Completeness: ${names} may elect ${candidate.id}, which lacks committed entry ${committed.length}`;
     }
@@ -89,7 +92,17 @@ function leaderCompleteness({ nodes, committed }: Situation): string | undefined
   return undefined;
 }
 
-function startsWith(log: Log, start: Log): boolean {
+/** The latest configuration in `committed`; undefined if no node has those entries. */
+export function committedConfiguration(nodes: readonly NodeState[], committed: Log): Configuration | undefined {
+  const holder = nodes.find(({ log }) => startsWith(log, committed));
+  return holder && configurationAt(holder.configurations, committed.length);
+}
+
+function idsOf(nodes: readonly NodeState[]): ReadonlySet<NodeId> {
+  return new Set(nodes.map(({ id }) => id));
+}
+
+export function startsWith(log: Log, start: Log): boolean {
   return start.every((term, at) => log[at] === term);
 }
 

@@ -2,9 +2,10 @@ import { invariant } from '../../src/protocol/errors.ts';
 import type { Term } from '../../src/protocol/ids.ts';
 import type { Message } from '../../src/protocol/message.ts';
 import { Frontier, type World } from './frontier.ts';
+import { Liveness } from './liveness.ts';
 import type { NodeState } from './node-state.ts';
 import { type Bounds, type KnownState, NodeSteps, type Outcome, type Subject } from './node-steps.ts';
-import { brokenProperty } from './properties.ts';
+import { brokenProperty, type Situation } from './properties.ts';
 import { HASHES, hashOf, RENAMINGS, SEEDS } from './symmetry.ts';
 import type { Visited } from './visited.ts';
 
@@ -51,6 +52,7 @@ const NOTHING: Outcome = {
 export class Search {
   readonly #steps: NodeSteps;
   readonly #bounds: Bounds;
+  readonly #liveness: Liveness;
   #visited: Visited;
   readonly #logs: CommittedLog[] = [];
   readonly #logIndexes = new Map<string, number>();
@@ -60,7 +62,7 @@ export class Search {
   readonly #successor: Successor = {
     ...{ high: 0, low: 0, node: 0, committed: 0, crashes: 0 },
     outcome: NOTHING,
-    nodes: [0, 0, 0],
+    nodes: [],
     messages: [],
   };
   /** By message: the number of the latest successor that has it. */
@@ -76,11 +78,17 @@ export class Search {
   constructor(subject: Subject, bounds: Bounds, visited: Visited) {
     this.#steps = new NodeSteps(subject, bounds);
     this.#bounds = bounds;
+    this.#liveness = new Liveness(subject.createRaft);
     this.#visited = visited;
     const world = this.#start();
     this.#sumUp(world);
     this.#takeLeastHash(this.#sums, world);
     this.#frontier.push({ ...world, slot: this.#slotOf(this.#successor, -1) });
+  }
+
+  /** Distinct live majorities that were shown to elect a leader. */
+  get elections(): number {
+    return this.#liveness.elections;
   }
 
   /** Tries every event in every state that the last round has reached. Returns how many new states there are. */
@@ -117,13 +125,13 @@ export class Search {
   }
 
   #start(): World {
-    const [a = 0, b = 0, c = 0] = this.#steps.initialStates();
-    return { slot: 0, nodes: [a, b, c], committed: this.#indexOfLog([]), crashes: 0, messages: [] };
+    const nodes = [...this.#steps.initialStates()];
+    return { slot: 0, nodes, committed: this.#indexOfLog([]), crashes: 0, messages: [] };
   }
 
   #expand(world: World, visit: Visit): void {
     this.#sumUp(world);
-    for (let node = 0; node < 3; node++) {
+    for (let node = 0; node < world.nodes.length; node++) {
       for (const outcome of this.#steps.ownEvents(world.nodes[node] ?? 0)) {
         const isAllowed = !outcome.isCrash || world.crashes < this.#bounds.crashes;
         if (isAllowed && this.#follow(world, node, outcome)) visit(world, this.#successor);
@@ -154,7 +162,8 @@ export class Search {
     successor.outcome = outcome;
     successor.committed = this.#committedAfter(world.committed, outcome.next);
     successor.crashes = crashes;
-    for (let at = 0; at < 3; at++) successor.nodes[at] = at === node ? outcome.next : (world.nodes[at] ?? 0);
+    for (let at = 0; at < world.nodes.length; at++) successor.nodes[at] = world.nodes[at] ?? 0;
+    successor.nodes[node] = outcome.next;
     const sums = this.#nextSums;
     sums.set(this.#sums);
     subtract(sums, this.#stateHashes(before), 0);
@@ -256,7 +265,7 @@ export class Search {
 
   #brokenProperty(world: World, { node, nodes, outcome, committed, messages }: Successor): string | undefined {
     const messageOf = (index: number) => this.#steps.messages[index] as Message;
-    return brokenProperty({
+    const situation: Situation = {
       nodes: nodes.map((state) => this.#stateOf(state)),
       after: this.#stateOf(outcome.next),
       before: this.#stateOf(world.nodes[node] ?? 0),
@@ -267,7 +276,8 @@ export class Search {
         const found = messages.find((index) => matches(messageOf(index)));
         return found === undefined ? undefined : messageOf(found);
       },
-    });
+    };
+    return brokenProperty(situation) ?? this.#liveness.violation(situation.nodes, situation.committed);
   }
 
   #stateHashes(index: number): Int32Array {

@@ -15,18 +15,34 @@ interface Bug {
 /** Bugs that the search must find. */
 export const BUGS: Readonly<Record<string, Bug>> = {
   'forgotten-vote': {
-    bounds: { terms: 1, log: 1, crashes: 1, writes: 1, heartbeats: false },
+    bounds: { terms: 1, log: 1, crashes: 1, changes: 0, writes: 1, heartbeats: false },
     subject: async () => ({
       createRaft,
-      afterCrash: ({ hardState, log }) => ({ hardState: { ...hardState, votedFor: undefined }, log }),
+      afterCrash: (disk) => ({ ...disk, hardState: { ...disk.hardState, votedFor: undefined } }),
     }),
   },
   // Figure 8: an entry of an earlier term is on a majority, and can still be overwritten. §5.4.2
   'commit-by-counting': {
-    bounds: { terms: 3, log: 2, crashes: 0, writes: 1, heartbeats: false },
+    bounds: { terms: 3, log: 2, crashes: 0, changes: 0, writes: 1, heartbeats: false },
     subject: async () => ({
       ...PRODUCT,
       createRaft: await changedRaft('leader.ts', 'if (log.termAt(index) !== core.term) return false;', ''),
+    }),
+  },
+  // A majority of the old voters and one of the new voters have no node in common. §6
+  'replacement-in-one-step': {
+    bounds: { terms: 2, log: 2, crashes: 0, changes: 1, writes: 1, heartbeats: false },
+    subject: async () => ({
+      ...PRODUCT,
+      createRaft: await changedRaft('membership.ts', 'votersChanged(config, next) <= 1', 'true'),
+    }),
+  },
+  // The learner has the most recent log, and the most recent voter needs its vote. Thesis §4.1
+  'passive-learner': {
+    bounds: { terms: 2, log: 2, crashes: 0, changes: 1, writes: 1, heartbeats: false },
+    subject: async () => ({
+      ...PRODUCT,
+      createRaft: await changedRaft('election.ts', 'if (isOutdated) recordOutdatedCandidate(core);', ''),
     }),
   },
 };

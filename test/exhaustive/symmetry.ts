@@ -1,7 +1,8 @@
 import type { NodeId } from '../../src/protocol/ids.ts';
-import { IDS, type Rename } from './node-state.ts';
+import { VOTERS } from './membership.ts';
+import type { Rename } from './node-state.ts';
 
-/** All ways to exchange the names of three nodes. */
+/** All ways to exchange the names of the three initial voters. The learner keeps its name. */
 const ORDERS = [
   [0, 1, 2],
   [0, 2, 1],
@@ -12,8 +13,8 @@ const ORDERS = [
 ] as const;
 
 const RENAMES: readonly Rename[] = ORDERS.map((order) => {
-  const names = new Map<NodeId | undefined, string>(IDS.map((id, at) => [id, IDS[order[at] ?? 0] ?? '']));
-  return (id) => names.get(id) ?? '-';
+  const names = new Map<NodeId | undefined, string>(VOTERS.map((id, at) => [id, VOTERS[order[at] ?? 0] ?? '']));
+  return (id) => names.get(id) ?? id ?? '-';
 });
 
 /** Of the two halves of a hash. */
