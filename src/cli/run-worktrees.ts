@@ -40,7 +40,7 @@ export function withSteps(command: Command): Command {
       WORKSPACES,
     ),
     new Option('--setup <command>', 'prepares each new worktree, for example "npm ci"'),
-    new Option('--verify <command>', 'must pass before a task is merged, and again after it: "npm test"'),
+    new Option('--verify <command>', 'must pass for a task, and again in a clean checkout of its merge: "npm test"'),
   ];
   for (const option of options) command.addOption(option);
   return command;
@@ -149,6 +149,8 @@ export interface RunResult {
   readonly result: string;
   /** The branch that has taken it; null: none has. */
   readonly into: string | null;
+  /** Present if `into` did not take it because it does not pass `verify`. */
+  readonly verified?: false;
   /** URL of the pull request that takes it. */
   readonly pullRequest?: string;
   /** For people: where it is, and the command that takes it. */
@@ -163,32 +165,61 @@ export function isOver(tasks: readonly TaskJson[]): boolean {
   );
 }
 
+interface RunEnd {
+  readonly tasks: readonly TaskJson[];
+  /** Aborted when the user interrupts. */
+  readonly signal: AbortSignal;
+}
+
 /**
  * Ends a run in worktrees: a pull request or the branch that the user has named takes the result, the latter only if all
- * tasks are done. What holds no work any more is removed.
+ * tasks are done and the result has passed `verify` in a clean checkout. What holds no work any more is removed.
  */
 export async function endWorktrees(
+  order: Pick<RunOrder, 'tasks'>,
+  worktrees: Worktrees,
+  end: RunEnd,
+): Promise<RunResult> {
+  const { cleanWorktrees } = await import('../workspace/clean-up.ts');
+  const { repository, run } = worktrees;
+  const { kept } = await cleanWorktrees(repository, { run });
+  const result = await deliver(order, worktrees, end);
+  // The worktrees of other tasks are expected to stay.
+  const isDone = (task: string | null): boolean =>
+    end.tasks.some(({ id, state }) => id === task && state === 'completed');
+  const left = kept.filter(({ state, task }) => state === 'uncommitted' && isDone(task));
+  const lines = left.map(
+    ({ path }) => `kept ${path}: it has files that are not committed ("git status --ignored" there)`,
+  );
+  return { ...result, lines: [...lines, ...result.lines] };
+}
+
+async function deliver(
   { tasks: specs }: Pick<RunOrder, 'tasks'>,
   worktrees: Worktrees,
-  { isInterrupted, tasks }: { readonly isInterrupted: boolean; readonly tasks: readonly TaskJson[] },
+  end: RunEnd,
 ): Promise<RunResult> {
   const { takeResult } = await import('../workspace/branches.ts');
   const { cleanWorktrees } = await import('../workspace/clean-up.ts');
   const { resultBranch } = await import('../workspace/place.ts');
+  const { signal, tasks } = end;
   const { repository, root, run, into, pullRequest } = worktrees;
   const place = { repository, root, run };
   const result = resultBranch(run);
   const merged = tasks.filter((task) => task.merged).length;
-  await cleanWorktrees(repository, { run });
   if (merged === 0) return { result, into: null, lines: ['nothing was merged'] };
   const what = `${merged} of ${tasks.length} tasks are merged`;
   const byHand = [`${what}, on the branch ${result}`, `take it: git merge ${result}`];
-  if (pullRequest !== undefined && !isInterrupted) {
+  if (pullRequest !== undefined && !signal.aborted) {
     const verify = [...new Set(specs.flatMap(({ worktree }) => worktree?.verify ?? []))];
     return { result, into: null, ...(await request({ place, plan: pullRequest, tasks, verify }, what)) };
   }
   if (into === undefined || pullRequest !== undefined || !isOver(tasks)) return { result, into: null, lines: byHand };
-  const outcome = await takeResult(place, { into });
+  const outcome = await takeResult(place, { into, check: (commit) => checkResult(place, commit, { specs, ...end }) });
+  if (outcome.kind === 'rejected') {
+    const lines = [`${what}, but not in ${into}: ${outcome.reason}`, `fix it on the branch ${result}, and merge that`];
+    return { result, into: null, verified: false, lines };
+  }
   if (outcome.kind === 'by-hand') {
     return {
       result,
@@ -198,6 +229,21 @@ export async function endWorktrees(
   }
   await cleanWorktrees(repository, { run });
   return { result, into, lines: [`${what}, and ${into} has them`] };
+}
+
+/** Why the result must not land. It is checked like the last merged task that has a `verify`. */
+async function checkResult(
+  place: RunPlace,
+  commit: string,
+  { signal, specs, tasks }: RunEnd & { readonly specs: RunOrder['tasks'] },
+): Promise<string | undefined> {
+  const { verifyResult } = await import('../swarm/worker/verify-result.ts');
+  const task = tasks
+    .filter(({ verified }) => verified)
+    .toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))
+    .flatMap(({ id }) => specs.find((spec) => spec.id === id) ?? [])
+    .at(0);
+  return task && verifyResult(place, commit, { task, signal, onOutput: (text) => process.stderr.write(text) });
 }
 
 /** Of all tasks together. A page with more is of no use to a browser. */

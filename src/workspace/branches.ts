@@ -15,7 +15,15 @@ export interface Obstacle {
 /** `commit`: the tip of `into`, which has all work of the run. */
 export type TakeOutcome =
   | { readonly kind: 'taken'; readonly commit: string }
-  | ({ readonly kind: 'by-hand' } & Obstacle);
+  | ({ readonly kind: 'by-hand' } & Obstacle)
+  /** By `check`. */
+  | { readonly kind: 'rejected'; readonly reason: string };
+
+export interface TakeOptions {
+  readonly into: string;
+  /** Called before the branch moves to `commit`. Returns why it must not. */
+  check?(commit: string): Promise<string | undefined>;
+}
 
 /**
  * Takes the result of a run into a branch, which is created if it does not exist. It moves only forward, and never over
@@ -23,20 +31,22 @@ export type TakeOutcome =
  *
  * @throws SwarmError BAD_INPUT when the name cannot be that of a branch, or as `moveForward`.
  */
-export async function takeResult(place: RunPlace, { into }: { readonly into: string }): Promise<TakeOutcome> {
+export async function takeResult(place: RunPlace, { check, into }: TakeOptions): Promise<TakeOutcome> {
   const branch = into.replace(/^refs\/heads\//, '');
   const result = resultBranch(place.run);
   const to = (await gitAt(place, ['rev-parse', '--verify', `refs/heads/${result}`])).stdout.trim();
   const from = await commitOf(place, `refs/heads/${branch}`);
-  if (from === undefined) {
-    await gitAt(place, ['branch', '--no-track', branch, to]);
-    return { kind: 'taken', commit: to };
-  }
-  if (await isMergedInto(place, to, from)) return { kind: 'taken', commit: from };
-  if (!(await isMergedInto(place, from, to))) {
+  if (from !== undefined && (await isMergedInto(place, to, from))) return { kind: 'taken', commit: from };
+  if (from !== undefined && !(await isMergedInto(place, from, to))) {
     const checkout = (await checkoutOf(place, branch)) ?? place.repository;
     const command = `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${result}`;
     return { kind: 'by-hand', reason: `${branch} has commits that the result lacks`, command };
+  }
+  const reason = await check?.(to);
+  if (reason !== undefined) return { kind: 'rejected', reason };
+  if (from === undefined) {
+    await gitAt(place, ['branch', '--no-track', branch, to]);
+    return { kind: 'taken', commit: to };
   }
   const obstacle = await moveForward(place, branch, { from, to });
   return obstacle === undefined ? { kind: 'taken', commit: to } : { kind: 'by-hand', ...obstacle };
@@ -59,12 +69,13 @@ export async function moveForward(
     await gitAt(place, ['update-ref', '-m', 'raft-manager: merge', `refs/heads/${branch}`, to, from]);
     return undefined;
   }
-  const command = `git -C ${shellWord(checkout)} merge --ff-only ${to}`;
+  const command = `git -C ${shellWord(checkout)} merge --ff-only --no-overwrite-ignore ${to}`;
   const status = await runGit(['status', '--porcelain', '--untracked-files=no'], { cwd: checkout });
   if (status.stdout !== '') {
     return { reason: `${branch} is checked out in ${checkout}, with changes that are not committed`, command };
   }
-  const merge = ['merge', '--quiet', '--ff-only', to];
+  // By default git replaces an ignored file of the user with a committed one of the same name.
+  const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {
     cwd: checkout,
     exitCodes: [1, 128],

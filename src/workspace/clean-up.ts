@@ -5,6 +5,7 @@ import { ifCode, ifMissing, SwarmError } from '../protocol/errors.ts';
 import { rename, rm, rmdir } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
+import { onlyCopiesIn } from './ignored-files.ts';
 import {
   commitOf,
   excludeFile,
@@ -230,7 +231,7 @@ async function stateOfWork({ branch, onto, path, record, repository }: Work): Pr
   const tips = [await commitOf({ repository }, `refs/heads/${branch}`)];
   if (isLinked) {
     const { stdout } = await gitIn({ path, record }, ['status', '--porcelain', '--untracked-files=normal']);
-    if (stdout !== '') return 'uncommitted';
+    if (stdout !== '' || (await onlyCopiesIn({ path, record })).length > 0) return 'uncommitted';
     // The agent may have left the branch.
     tips.push((await gitIn({ path, record }, ['rev-parse', 'HEAD'])).stdout.trim());
   }
@@ -256,10 +257,10 @@ async function removeFolder(repository: string, record: string): Promise<string 
   if (state === 'foreign' && isOwn) return 'it is no worktree of this repository any more, so delete it yourself';
   if (state !== 'foreign') {
     const doomed = `${known.path}=removed`;
-    await removeAll(doomed);
+    await removeAll([doomed]);
     await rename(known.path, doomed).catch(ifMissing);
     await gitAt({ repository }, ['worktree', 'remove', '--force', known.path], { exitCodes: [128] });
-    await removeAll(doomed);
+    await removeAll([doomed]);
     for (const around of [dirname(known.path), dirname(dirname(known.path))]) {
       await rmdir(around).catch(ifCode('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     }
@@ -270,14 +271,16 @@ async function removeFolder(repository: string, record: string): Promise<string 
 }
 
 /** By another process: a folder with all installed packages would keep the event loop of a node busy. */
-async function removeAll(path: string): Promise<void> {
+export async function removeAll(paths: readonly string[]): Promise<void> {
   const run = { environment: { PATH: process.env.PATH ?? '' }, cwd: '/', timeoutMs: REMOVAL_TIMEOUT_MS };
   const signal = new AbortController().signal;
-  const removal = { ...run, program: 'rm', args: ['-rf', '--', path], signal };
+  const removal = { ...run, program: 'rm', args: ['-rf', '--', ...paths], signal };
   await runProgram(removal);
-  if (!existsSync(path)) return;
+  const left = paths.filter(existsSync);
+  if (left.length === 0) return;
   // Folders that may not be written to, such as those of downloaded Go modules.
-  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+w', path], signal });
+  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+w', ...left], signal });
   const { output } = await runProgram(removal);
-  if (existsSync(path)) throw new SwarmError('BAD_INPUT', `${path} cannot be removed: ${output.trim()}`);
+  const path = left.find(existsSync);
+  if (path !== undefined) throw new SwarmError('BAD_INPUT', `${path} cannot be removed: ${output.trim()}`);
 }

@@ -23,7 +23,7 @@ export interface FinishedTask {
 
 export interface Merge {
   readonly commit: string;
-  /** Id of the merged files: where the same ones have passed `verify`, they need not again. */
+  /** Id of the merged files. */
   readonly tree: string;
   /** The tip of `result` that the task was merged onto. */
   readonly parent: string;
@@ -32,7 +32,7 @@ export interface Merge {
 export type MergeOutcome =
   /** `result` has the work already, for example after a crash. `commit`: the merge. */
   | { readonly kind: 'merged-already'; readonly commit: string }
-  /** `worktree` has the merged files. The caller verifies and publishes them, and must `release` it. */
+  /** `worktree` has the merged files. The caller verifies them after `makeClean`, publishes them, and must `release` it. */
   | ({ readonly kind: 'merged'; readonly worktree: Worktree } & Merge)
   /** Nothing is left of the merge. `mergeResultInto` brings the conflicts to the agent. */
   | { readonly kind: 'conflict'; readonly files: readonly string[] };
@@ -56,7 +56,7 @@ export async function mergeTask(
   let isMerged = false;
   try {
     const inside = async (...args: readonly string[]) => (await gitIn(worktree, args, { signal })).stdout;
-    // What the last `verify` left. Ignored files stay, such as installed packages.
+    // Untracked files would be in the way of the merge.
     await inside('clean', '--quiet', '-ffd');
     await inside('checkout', '--quiet', '--force', '--detach', result);
     const parent = (await inside('rev-parse', 'HEAD')).trim();

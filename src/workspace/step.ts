@@ -32,6 +32,9 @@ export interface StepResult {
   readonly durationMs: Millis;
 }
 
+/** Longer, and others could not verify their work for too long. */
+export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
+
 /** Files from which dependencies are installed. */
 const DEPENDENCIES = [
   ...['package.json', 'package-lock.json', 'npm-shrinkwrap.json', 'yarn.lock', 'pnpm-lock.yaml', 'bun.lock*'],

@@ -52,6 +52,14 @@ export const MERGE_FOLDER = 'merge+';
 /** Never committed unless the repository tracks them: some repositories forget to ignore them. */
 const NEVER_COMMITTED = ['node_modules/', '.venv/', '__pycache__/', '*.pyc', '.pytest_cache/', '.DS_Store'];
 
+/** True for installed packages and caches, and for what is in them. The path of a folder ends with `/`. */
+export function isNeverCommitted(path: string): boolean {
+  return NEVER_COMMITTED.some((pattern) => {
+    if (pattern.endsWith('/')) return `/${path}`.includes(`/${pattern}`);
+    return `/${path}`.endsWith(pattern.startsWith('*') ? pattern.slice(1) : `/${pattern}`);
+  });
+}
+
 /**
  * Opens the worktree of a task: a new one from the tip of `result`, or the one that an earlier attempt left, with all
  * that is in it. A folder that was deleted, or that git has forgotten, is restored from the branch. A merge of ours that
@@ -165,7 +173,7 @@ async function register(
     const registered = { path, slot, openedAt: Date.now(), isReady };
     await writeRecord(record, registered);
     if (!isThere) await addWorktree(place, { path, branch, signal });
-    await writeFile(excludeFile(record), await ignoredByPerson(place), { mode: 0o600 });
+    await writeExcludes(place, record);
     return registered;
   } finally {
     unlock();
@@ -188,7 +196,7 @@ async function addWorktree(
 }
 
 /** Checks out all files, and copies those that `.worktreeinclude` names. Repeatable. */
-async function populate(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+export async function populate(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
   const { place, path, record } = worktree;
   await removeStaleLocks(place, path, undefined);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
@@ -239,14 +247,14 @@ async function finishMove(path: string): Promise<void> {
   await rename(aside, path);
 }
 
-/** The person's own patterns, which `excludeFile` stands in for, and what is never committed. */
-async function ignoredByPerson(place: RunPlace): Promise<string> {
+/** Writes `excludeFile`: the user's own patterns, which it stands in for, and what is never committed. */
+export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
   const asked = ['config', '--type=path', '--get', 'core.excludesFile'];
   const { stdout } = await gitAt(place, asked, { exitCodes: [1] });
   const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
   const file = stdout === '' ? join(configuration, 'git', 'ignore') : stdout.replace(/\n$/, '');
   const own = await readFile(file, 'utf8').catch(ifMissing);
-  return [own ?? '', ...NEVER_COMMITTED, ''].join('\n');
+  await writeFile(excludeFile(record), [own ?? '', ...NEVER_COMMITTED, ''].join('\n'), { mode: 0o600 });
 }
 
 /** Names the files that git ignores and that new worktrees get. Has the syntax of `.gitignore`. */
@@ -316,6 +324,8 @@ const recordSchema = z.object({
   isMerging: z.boolean().optional(),
   /** Names the `setup` that has succeeded in it, and the dependencies that it has installed. */
   prepared: z.string().optional(),
+  /** Ignored paths of which it may have the only copy. See `keepFor`. */
+  kept: z.array(z.string()).optional(),
 });
 
 /** What is stored about a worktree, in the folder of its record. */

@@ -86,7 +86,7 @@ test('the result is taken only where nothing of a person is in the way', async (
   expect(await takeResult(place, { into: 'main' })).toEqual({
     kind: 'by-hand',
     reason: expect.stringContaining('not committed'),
-    command: `git -C ${top} merge --ff-only ${result}`,
+    command: `git -C ${top} merge --ff-only --no-overwrite-ignore ${result}`,
   });
   repository.git('checkout', '--quiet', 'a.txt');
   expect(await takeResult(place, { into: 'main' })).toEqual(taken);

@@ -145,10 +145,9 @@ async function carryOut(
   const notifier =
     options.notify === undefined ? undefined : openNotifier(options.notify, { run: basename(order.taskFile), warn });
   const interrupts = new Interrupts();
-  let isInterrupted = false;
-  void interrupts.first.then(() => {
-    isInterrupted = true;
-  });
+  const interrupted = new AbortController();
+  const { signal } = interrupted;
+  void interrupts.first.then(() => interrupted.abort());
   try {
     const budget = budgetOf(options);
     const conducted = await conduct({ ...run, startedAt, display, interrupts, budget, ...present({ notifier }) });
@@ -157,7 +156,7 @@ async function carryOut(
     const { worktrees } = order;
     // Afterwards the branches may be gone.
     const changes = options.report === undefined ? undefined : await readPatches(worktrees, tasks);
-    const merged = worktrees && (await endWorktrees(order, worktrees, { isInterrupted, tasks }));
+    const merged = worktrees && (await endWorktrees(order, worktrees, { signal, tasks }));
     const report = { ...conducted, ...present({ merged }) };
     await finish(folder, report, options);
     if (options.report !== undefined && changes !== undefined) {
@@ -166,8 +165,9 @@ async function carryOut(
       if (!options.json) printLine(`the report: ${resolve(options.report)}`);
     }
     // Who has interrupted the run knows that it has ended.
-    await notifier?.end(isInterrupted ? undefined : endWords(report));
-    return tasks.every(({ state }) => state === 'completed') ? EXIT.ok : EXIT.failed;
+    await notifier?.end(signal.aborted ? undefined : endWords(report));
+    const isDone = tasks.every(({ state }) => state === 'completed') && merged?.verified !== false;
+    return isDone ? EXIT.ok : EXIT.failed;
   } catch (error) {
     await notifier?.end(messageOf(error));
     throw error;

@@ -93,7 +93,7 @@ export interface AttemptOptions {
 const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
 
 /** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
-const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];
+export const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];
 
 export function createAttemptRunner(options: AttemptOptions): AttemptRunner {
   // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.

@@ -1,6 +1,6 @@
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorkResult, WorktreeSpec } from '../../tasks/command.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
@@ -9,10 +9,11 @@ import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
 import { catchUp, fetchRun, pushResult, pushTask } from '../../workspace/branches.ts';
 import { readChanges, watchCheckout } from '../../workspace/changes.ts';
 import { checkRepository, ensureResult, findRepository } from '../../workspace/check.ts';
+import { makeClean, markVerified } from '../../workspace/clean-checkout.ts';
 import { changedPaths, commitAll } from '../../workspace/commit.ts';
+import { keepFor, keptPaths, missingFrom, untrackedIn } from '../../workspace/ignored-files.ts';
 import {
   beginAgain,
-  type Conflict,
   type Merge,
   type MergeOutcome,
   mergeResultInto,
@@ -21,11 +22,20 @@ import {
   publishMerge,
 } from '../../workspace/merge.ts';
 import { commitOf, gitAt, isMergedInto, resultBranch, type Worktree } from '../../workspace/place.ts';
-import { runSetup, runVerify, type Step, type StepResult } from '../../workspace/step.ts';
+import { runSetup, runVerify, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
 import { weakenedTests } from '../../workspace/weakened-tests.ts';
 import { openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
 import type { MergeRight } from './reservations.ts';
+import {
+  cleanFailureReason,
+  cleanFailureText,
+  conflictText,
+  firstLine,
+  ignoredNote,
+  noChanges,
+  told,
+} from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
 export type WorkedResult = ExecutionResult & { readonly work?: WorkResult };
@@ -34,12 +44,8 @@ export type WorkedResult = ExecutionResult & { readonly work?: WorkResult };
 const MAX_CHECK_ROUNDS = 3;
 const MAX_MERGE_ROUNDS = 2;
 
-/** Longer, and others could not verify their work for too long. */
-const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 /** For files that another instance has reserved. */
 const RESERVED_TIMEOUT_MS: Millis = 10 * 60_000;
-/** Of the output of a check that an agent is told: its end, where test runners sum up. */
-const MAX_TOLD_CHARS = 12_000;
 const MAX_TOLD_CHANGES = 5;
 
 export interface WorktreeAttemptOptions {
@@ -68,14 +74,19 @@ type Verdict =
   | { readonly kind: 'done'; readonly work?: WorkResult }
   /** A person has told the agent something before its work was merged. */
   | { readonly kind: 'commented'; readonly message: string }
-  /** The agent can mend it. `message` is for the agent, `reason` for a person. */
-  | (Fault & { readonly kind: 'again'; readonly about: 'check' | 'merge'; readonly message: string })
+  | (Rejection & { readonly kind: 'again' })
   | (Fault & { readonly kind: 'person' });
 
 interface Fault {
   readonly code: string;
   readonly reason: string;
   readonly commit?: string | undefined;
+}
+
+/** The agent can fix it. `message` is for the agent, `reason` for a person. */
+interface Rejection extends Fault {
+  readonly about: 'check' | 'merge';
+  readonly message: string;
 }
 
 /** Opens the worktree of a task on this machine. The caller must `release` it. */
@@ -108,8 +119,12 @@ export async function openTaskWorktree(
 /** One attempt at a task in its worktree: the agent works, and its commit is verified and merged. */
 export class WorktreeAttempt {
   readonly #options: WorktreeAttemptOptions;
-  /** Ids of trees that have passed `verify`. */
+  /** Ids of trees that have passed `verify` in the task's worktree. */
   readonly #passed = new Set<string>();
+  /** When the attempt began, after `setup`. */
+  #untrackedBefore: ReadonlySet<string> = new Set();
+  /** The last note about ignored files. */
+  #noted = '';
   #output = '';
 
   constructor(options: WorktreeAttemptOptions) {
@@ -130,6 +145,7 @@ export class WorktreeAttempt {
       const { code, reason } = setup;
       return { outcome: 'failed', ...ended, reason, code, output: this.#output, durationMs: performance.now() - begun };
     }
+    this.#untrackedBefore = new Set(await untrackedIn(worktree));
     const isApproved = tip !== undefined && record.approvedCommit === tip;
     if (isApproved) return this.#untilMerged({ outcome: 'completed', ...ended, durationMs: 0 });
     // An earlier attempt ended while its agent resolved them.
@@ -199,11 +215,13 @@ export class WorktreeAttempt {
       const reason = `it changes files that ${reserved.holder} has reserved: ${reserved.paths.join(', ')}`;
       return { kind: 'person', code: 'RESERVED', reason, commit };
     }
-    const fault = await this.#verify(worktree, await this.#treeOf(commit));
+    const tree = await this.#treeOf(commit);
+    const fault = this.#passed.has(tree) ? undefined : await this.#verify(worktree);
     if (fault !== undefined) {
       const text = `${fault.reason}. Mend the cause; do not delete, skip or weaken tests. The end of its output:`;
       return { kind: 'again', about: 'check', ...fault, commit, message: `${text}\n${told(this.#output)}` };
     }
+    this.#passed.add(tree);
     const weakened = await this.#findWeakened(commit);
     if (weakened !== undefined) return { kind: 'person', code: 'NEEDS_APPROVAL', reason: weakened, commit };
     const merged = (verdict: Verdict) => ({ error: 'reason' in verdict ? verdict.reason : undefined });
@@ -234,18 +252,12 @@ export class WorktreeAttempt {
   }
 
   /** Commands may leave everything as it is, and a model has to say why. */
-  #withoutChange({ output }: ExecutionResult): Verdict {
-    const { record } = this.#options;
+  async #withoutChange({ output }: ExecutionResult): Promise<Verdict> {
+    const { record, worktree } = this.#options;
     if (!isPrompt(record.spec) || /^\W*NO CHANGES\W*:\W*\w/m.test(output)) return { kind: 'done' };
-    const message =
-      'Nothing has changed in this worktree. Do the task, or end your answer with the line "NO CHANGES: " and the reason why none is needed.';
-    return {
-      kind: 'again',
-      about: 'check',
-      code: 'NO_CHANGES',
-      reason: 'the agent has changed nothing, and does not say why',
-      message,
-    };
+    const ignored = (await untrackedIn(worktree)).filter((path) => !this.#untrackedBefore.has(path));
+    await this.#keep(ignored);
+    return { kind: 'again', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
   }
 
   /** The agent's work is not merged as long as it has not heard all that people have told it. */
@@ -261,39 +273,65 @@ export class WorktreeAttempt {
     const { remote } = spec;
     const task = { taskId: record.id, title: record.spec.title, commit };
     const held = await right.take(signal);
-    let fault: Fault | undefined;
+    let rejection: Rejection | undefined;
     try {
-      while (fault === undefined) {
+      while (rejection === undefined) {
         if (remote !== undefined) await fetchRun(worktree.place, remote, { signal });
         const merge = await mergeTask(worktree.place, task, { signal });
         if (merge.kind === 'merged-already') return { kind: 'done', work: this.#work(commit) };
-        if (merge.kind === 'conflict') {
-          fault = { code: 'MERGE_CONFLICT', reason: `it conflicts with merged work in ${merge.files.join(', ')}` };
-          break;
-        }
-        const end = await this.#finish(merge, commit);
+        const end = merge.kind === 'conflict' ? conflictIn(merge.files) : await this.#finish(merge, commit);
         if (end !== undefined && 'kind' in end) return end;
-        fault = end;
+        rejection = end;
       }
     } finally {
       await held.release();
     }
-    const { conflicts } = await mergeResultInto(worktree, { signal });
-    const message = conflicts.length > 0 ? conflictText(conflicts) : `${resultText(fault)}\n${told(this.#output)}`;
-    return { kind: 'again', about: 'merge', ...fault, commit, message };
+    const { conflicts } = rejection.about === 'merge' ? await mergeResultInto(worktree, { signal }) : { conflicts: [] };
+    return { kind: 'again', ...rejection, commit, ...(conflicts.length > 0 && { message: conflictText(conflicts) }) };
   }
 
   /** Verifies a merge and publishes it. Undefined if `result` has moved since it was made. */
-  async #finish(merge: VerifiableMerge, commit: string): Promise<Verdict | Fault | undefined> {
+  async #finish(merge: VerifiableMerge, commit: string): Promise<Verdict | Rejection | undefined> {
     try {
-      const fault = await this.#verifyMerge(merge.worktree, merge.tree);
-      if (fault !== undefined) return fault;
+      const fault = await this.#verifyMerge(merge);
+      if (fault !== undefined) return await this.#explain(fault, merge, commit);
+      await this.#narrowKept(merge.worktree);
       const commented = this.#commented();
       if (commented !== undefined) return commented;
       return (await this.#publish(merge)) ? { kind: 'done', work: this.#work(commit) } : undefined;
     } finally {
       merge.worktree.release();
     }
+  }
+
+  /** Finds what the task's worktree has and the clean checkout lacks, and keeps the worktree for it. */
+  async #explain({ code, reason }: Fault, merge: VerifiableMerge, commit: string): Promise<Rejection> {
+    const { worktree } = this.#options;
+    const ignored = await missingFrom(merge.worktree, worktree);
+    await this.#keep(ignored);
+    const hasOtherWork = merge.tree !== (await this.#treeOf(commit));
+    const failure = { reason, output: this.#output, hasOtherWork, ignored };
+    const about = hasOtherWork ? 'merge' : 'check';
+    return { code, about, reason: cleanFailureReason(failure), message: cleanFailureText(failure) };
+  }
+
+  /** Keeps the worktree for these ignored paths, and names them in a note. */
+  async #keep(ignored: readonly string[]): Promise<void> {
+    const { note, worktree } = this.#options;
+    const text = clip(ignoredNote(ignored, worktree.path), MAX_NOTE_CHARS);
+    if (ignored.length === 0 || text === this.#noted) return;
+    this.#noted = text;
+    await keepFor(worktree, [...(await keptPaths(worktree)), ...ignored]);
+    await note(text);
+  }
+
+  /** What a clean checkout has after `verify` has passed is committed or generated, so no reason to keep the worktree. */
+  async #narrowKept(clean: Worktree): Promise<void> {
+    const { worktree } = this.#options;
+    const kept = await keptPaths(worktree);
+    if (kept.length === 0) return;
+    const isRelated = (path: string): boolean => kept.some((one) => one.startsWith(path) || path.startsWith(one));
+    await keepFor(worktree, (await missingFrom(clean, worktree)).filter(isRelated));
   }
 
   /** False if `result` has moved since the merge was made. */
@@ -305,11 +343,14 @@ export class WorktreeAttempt {
     return publishMerge(place, merge);
   }
 
-  async #verifyMerge(worktree: Worktree, tree: string): Promise<Fault | undefined> {
-    if (this.#passed.has(tree)) return undefined;
-    const setup = this.#options.spec.setup === undefined ? undefined : await this.#runSetup(worktree);
-    const fault = setup ?? (await this.#verify(worktree, tree));
-    return fault && { ...fault, reason: `merged with the other tasks, ${fault.reason}` };
+  /** Also runs for files that have passed in the task's worktree, where ignored files may have helped. */
+  async #verifyMerge({ commit, worktree }: VerifiableMerge): Promise<Fault | undefined> {
+    const { signal, spec } = this.#options;
+    if (spec.verify !== undefined) await makeClean(worktree, commit, { signal });
+    const setup = spec.setup === undefined ? undefined : await this.#runSetup(worktree);
+    const fault = setup ?? (await this.#verify(worktree));
+    if (fault === undefined && spec.verify !== undefined) await markVerified(worktree.place, commit);
+    return fault;
   }
 
   async #runSetup(worktree: Worktree): Promise<Fault | undefined> {
@@ -318,16 +359,14 @@ export class WorktreeAttempt {
     return this.#faultOf(result, { code: 'SETUP_FAILED', command: setup });
   }
 
-  async #verify(worktree: Worktree, tree: string): Promise<Fault | undefined> {
+  async #verify(worktree: Worktree): Promise<Fault | undefined> {
     const { verify } = this.#options.spec;
-    if (verify === undefined || this.#passed.has(tree)) return undefined;
+    if (verify === undefined) return undefined;
     this.#options.report(`verify: ${verify}\n`);
     const { measure, verifyJobs: jobs } = this.#options;
     const step = { ...this.#step(verify), ...present({ jobs }) };
     const result = await measure('verify', () => runVerify(worktree, step), faultIn);
-    const fault = this.#faultOf(result, { code: 'VERIFY_FAILED', command: verify });
-    if (fault === undefined) this.#passed.add(tree);
-    return fault;
+    return this.#faultOf(result, { code: 'VERIFY_FAILED', command: verify });
   }
 
   #faultOf(
@@ -361,31 +400,14 @@ export class WorktreeAttempt {
   }
 }
 
+function conflictIn(files: readonly string[]): Rejection {
+  const reason = `it conflicts with merged work in ${files.join(', ')}`;
+  const message = `Other tasks were merged meanwhile, and their work is in your worktree now. Check ${files.join(', ')}.`;
+  return { code: 'MERGE_CONFLICT', about: 'merge', reason, message };
+}
+
 function faultIn({ kind, reason = kind }: StepResult): { readonly error: string | undefined } {
   return { error: kind === 'passed' ? undefined : reason };
-}
-
-function conflictText(conflicts: readonly Conflict[]): string {
-  const files = conflicts.map(({ file, theirs }) => `${file}, changed by:\n${theirs}`);
-  return [
-    'Other tasks were merged meanwhile, and have changed the same lines as you. Both sides are in these files now, between conflict markers.',
-    'Edit them so that the work of the others and yours are both kept, and remove the markers. Do not run git merge, rebase or stash.',
-    ...files,
-  ].join('\n');
-}
-
-function resultText(fault: Fault | undefined): string {
-  return `Other tasks were merged meanwhile, and their work is in your worktree now. ${fault?.reason}. Mend it so that all work together. The end of the output:`;
-}
-
-/** The end of a program's output. */
-function told(text: string): string {
-  return text.trim().slice(-MAX_TOLD_CHARS);
-}
-
-function firstLine(text: string): string {
-  const [line = ''] = text.trim().split('\n');
-  return line.slice(0, 200);
 }
 
 /**
