@@ -29,6 +29,7 @@ import { SwarmClient } from './swarm/client/client.ts';
 import { askMembers, enterSwarm, resolveIdentity } from './swarm/cluster/membership.ts';
 import { BlobStore } from './swarm/data-dir/blob-store.ts';
 import { AddressBook, registryIn } from './swarm/data-dir/endpoints.ts';
+import { loadRetention } from './swarm/data-dir/etcd-retention.ts';
 import { readIfThere, writeWhole } from './swarm/data-dir/files.ts';
 import { checkNoQuarantine, confirmIdentity, noteQuarantine, quarantined } from './swarm/data-dir/identity.ts';
 import type { SwarmFolder } from './swarm/data-dir/layout.ts';
@@ -292,6 +293,7 @@ async function openLogInEtcd({
   // Most swarms keep their log themselves, and start sooner without this.
   const { openEtcdLog, readCopy } = await import('./etcd/open.ts');
   const { EtcdNode: OpenedNode } = await import('./etcd/node.ts');
+  const retentionMs = loadRetention(folder, roster);
   const place = folder.wal(name);
   mkdirSync(place, { recursive: true, mode: 0o700 });
   const unlock = lockFolder(place);
@@ -321,7 +323,7 @@ async function openLogInEtcd({
       snapshots: copies,
       levelOf: (id) => node?.levelOf(id),
       start({ life, listener }) {
-        node = new OpenedNode<ApplyResult>({ ...settings, life, listener, close });
+        node = new OpenedNode<ApplyResult>({ ...settings, life, listener, retentionMs, close });
         return node;
       },
     };

@@ -10,6 +10,7 @@ import { shellWord } from '../shell/processes.ts';
 import type { Roster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { TaskDefaults } from '../swarm/task-file/fields.ts';
+import { type CompactOptions, compactOption } from './compact-etcd.ts';
 import {
   type BudgetOptions,
   budgetOptions,
@@ -25,7 +26,7 @@ import {
 } from './options.ts';
 
 /** Options of the two commands that make a swarm: `run` and `up`. */
-export interface FoundingOptions extends ExecutorOptions, BudgetOptions {
+export interface FoundingOptions extends ExecutorOptions, BudgetOptions, CompactOptions {
   readonly agents?: number;
   /** One for each instance. */
   readonly worker?: readonly ExecutorName[];
@@ -62,6 +63,7 @@ export function foundingOptions(): Option[] {
     ).argParser(parseWorkers),
     ...budgetOptions(),
     engineOption(),
+    compactOption(),
     new Option(
       '--host <address>',
       'address of this machine at which members elsewhere reach the instances (default: only this machine does)',

@@ -66,7 +66,10 @@ export async function showHealthyStatus(args: readonly string[]): Promise<boolea
   const options = OPTIONS[args.join(' ')];
   if (options === undefined) return false;
   // Without a swarm here the whole command would say the same.
-  const look = await lookIfHealthy(findSwarmOrJoined(openProject()));
+  const folder = findSwarmOrJoined(openProject());
+  // The whole command also asks etcd.
+  if (outlineOf(folder)?.engine !== undefined) return false;
+  const look = await lookIfHealthy(folder);
   if (look !== undefined) showOnce(look, options);
   return look !== undefined;
 }

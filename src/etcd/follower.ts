@@ -12,7 +12,7 @@ import {
 import { type Entry, entrySize, members } from '../protocol/state.ts';
 import { decodeConfiguration } from '../raft/membership.ts';
 import type { Election } from './election.ts';
-import { type EtcdGateway, REASON, unless } from './gateway.ts';
+import { type EtcdGateway, isRefusal, REASON } from './gateway.ts';
 import { type EtcdStore, fromBase64, type KeyValue, type LogState, type LogValue, type Revision } from './store.ts';
 
 export interface FollowerOptions<Result> {
@@ -43,8 +43,6 @@ export interface FollowerOptions<Result> {
 const RETRY_MS: Millis = 200;
 /** A stream that lacks for this long what etcd has is opened again: its connection may be dead without notice. */
 const STREAM_CHECK_MS: Millis = 5_000;
-/** History is for members that were away for moments, and counts towards the quota. Kubernetes keeps as much. */
-const COMPACT_EVERY_MS: Millis = 5 * 60_000;
 
 const LOG = '1';
 const CONTROL = '2';
@@ -135,7 +133,8 @@ export class LogFollower<Result> {
         await this.#listen();
       } catch (error) {
         if (!(error instanceof SwarmError) || error.details.isFatal === true) throw error;
-        if (!signal.aborted && !this.#stream.signal.aborted) onTrouble(error);
+        // Anyone may compact the revision that is being read. The next try reads a later one.
+        if (!signal.aborted && !this.#stream.signal.aborted && !isRefusal(error, REASON.compacted)) onTrouble(error);
       }
       gateway.turnAway();
       await pause(clock, RETRY_MS, signal);
@@ -156,17 +155,6 @@ export class LogFollower<Result> {
     }
   }
 
-  /** While this member leads: frees the space of old revisions, for which etcd has no default. */
-  async compact(): Promise<void> {
-    const { clock, election, onTrouble, store } = this.#options;
-    for (let before = 0; !this.#end.signal.aborted; before = this.#state.revision) {
-      // Another swarm, or the operator, may be faster.
-      const compacting = before > 0 && election.isLeading ? store.compact(before) : undefined;
-      await compacting?.catch(unless(REASON.compacted)).catch(onTrouble);
-      await pause(clock, COMPACT_EVERY_MS, this.#end.signal);
-    }
-  }
-
   /** Reads what the stream will not tell. */
   async #read(): Promise<void> {
     const { listener, machine, onRestored, store } = this.#options;
@@ -174,6 +162,8 @@ export class LogFollower<Result> {
     if (revision < this.#state.revision)
       throw fatal('etcd has gone back to an earlier state, as after a restored backup');
     if (snapshot !== undefined) {
+      // The stream does not repeat the start of the snapshot's segment, should the rest of this fail.
+      this.#mustRead = true;
       const restoration = machine.restore();
       this.#state = await store.readSnapshot(snapshot, { at: revision, onPiece: (piece) => restoration.add(piece) });
       restoration.finish();
@@ -183,7 +173,7 @@ export class LogFollower<Result> {
       onRestored();
       listener.onRestored?.(this.#state.index);
     }
-    if (this.#mustRead || snapshot !== undefined) {
+    if (this.#mustRead) {
       for (const value of await store.readLog({ since: this.#state.revision, at: revision })) await this.#apply(value);
       this.#mustRead = false;
       this.#snapshot.isUnderWay = false;

@@ -23,13 +23,20 @@ const UNSURE: readonly unknown[] = [1, 4, 14];
 /** In `details.reason` of errors that callers tell apart. */
 export const REASON = {
   compacted: 'required revision has been compacted',
+  denied: 'permission denied',
   noLease: 'requested lease not found',
 } as const;
 
+/** True if etcd has refused a request for this reason. */
+export function isRefusal(error: unknown, reason: string): boolean {
+  return error instanceof SwarmError && String(error.details.reason).includes(reason);
+}
+
 /** For `catch`: nothing after a refusal for this reason. Throws every other error. */
-export function unless(reason: string): (error: unknown) => void {
+export function unless(reason: string): (error: unknown) => undefined {
   return (error) => {
-    if (!(error instanceof SwarmError) || !String(error.details.reason).includes(reason)) throw error;
+    if (!isRefusal(error, reason)) throw error;
+    return undefined;
   };
 }
 
@@ -43,6 +50,8 @@ interface Sending {
   readonly token: string | undefined;
   readonly signal: AbortSignal;
   readonly isStream?: boolean;
+  /** Default: POST. */
+  readonly method?: 'GET';
 }
 
 /**
@@ -71,10 +80,25 @@ export class EtcdGateway {
     return `etcd at ${this.#access.urls.join(', ')}`;
   }
 
+  get access(): EtcdAccess {
+    return this.#access;
+  }
+
+  /** The text of a member's `/metrics`; empty if it is not served, as behind some proxies. */
+  async metrics(): Promise<string> {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+    const response = await this.#send('metrics', '', { token: undefined, signal, method: 'GET' });
+    const text = await this.#textOf(response);
+    return response.statusCode === 200 ? text : '';
+  }
+
   async ask<Answer>(path: string, request: unknown, timeoutMs: Millis = REQUEST_TIMEOUT_MS): Promise<Answer> {
     const body = JSON.stringify(request);
     return this.#authorized(async (token) => {
-      const response = await this.#send(path, body, { token, signal: AbortSignal.timeout(Math.ceil(timeoutMs)) });
+      const response = await this.#send(`v3/${path}`, body, {
+        token,
+        signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
+      });
       return this.#answerIn(response) as Answer;
     });
   }
@@ -82,7 +106,9 @@ export class EtcdGateway {
   /** The messages of a stream, until `signal` is aborted. `requests` are sent one after the other. */
   async *stream<Message>(path: string, requests: readonly unknown[], signal: AbortSignal): AsyncGenerator<Message> {
     const body = requests.map((request) => JSON.stringify(request)).join('\n');
-    const response = await this.#authorized((token) => this.#send(path, body, { token, signal, isStream: true }));
+    const response = await this.#authorized((token) =>
+      this.#send(`v3/${path}`, body, { token, signal, isStream: true }),
+    );
     try {
       for await (const line of linesOf(response)) {
         const message = JSON.parse(line) as Refusal & { readonly result?: Message };
@@ -126,26 +152,28 @@ export class EtcdGateway {
     const { user } = this.#access;
     if (user === undefined) return undefined;
     const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-    const response = await this.#send('auth/authenticate', JSON.stringify(user), { token: undefined, signal });
+    const response = await this.#send('v3/auth/authenticate', JSON.stringify(user), { token: undefined, signal });
     try {
       return ((await this.#answerIn(response)) as { readonly token: string }).token;
     } catch (error) {
       // A cluster without users takes every request.
-      if (error instanceof SwarmError && String(error.details.reason).includes('authentication is not enabled')) {
-        return undefined;
-      }
+      if (isRefusal(error, 'authentication is not enabled')) return undefined;
       throw error;
     }
   }
 
-  async #answerIn(response: IncomingMessage): Promise<unknown> {
+  async #textOf(response: IncomingMessage): Promise<string> {
     const chunks: Buffer[] = [];
     try {
       for await (const chunk of response) chunks.push(chunk as Buffer);
     } catch (error) {
       throw this.#lost(error);
     }
-    const text = Buffer.concat(chunks).toString();
+    return Buffer.concat(chunks).toString();
+  }
+
+  async #answerIn(response: IncomingMessage): Promise<unknown> {
+    const text = await this.#textOf(response);
     let answer: unknown;
     try {
       answer = JSON.parse(text);
@@ -161,7 +189,7 @@ export class EtcdGateway {
     const { urls } = this.#access;
     let failure: unknown;
     for (let tries = 0; tries < urls.length; tries++) {
-      const url = `${urls[this.#first % urls.length]}/v3/${path}`;
+      const url = `${urls[this.#first % urls.length]}/${path}`;
       const sent = await this.#sendTo(url, body, how);
       if ('response' in sent) return sent.response;
       this.#first += 1;
@@ -172,7 +200,7 @@ export class EtcdGateway {
     throw this.#unreached(failure);
   }
 
-  #sendTo(url: string, body: string, { isStream, signal, token }: Sending): Promise<Sent> {
+  #sendTo(url: string, body: string, { isStream, method, signal, token }: Sending): Promise<Sent> {
     const { ca, cert, key } = this.#access;
     const isSecured = url.startsWith('https:');
     const headers = {
@@ -182,7 +210,7 @@ export class EtcdGateway {
       ...(token === undefined ? {} : { authorization: token }),
     };
     // A stream has a connection of its own, as it would keep one from the requests for ever.
-    const options = { method: 'POST', agent: isStream ? false : this.#agent, headers, signal, ca, cert, key };
+    const options = { method: method ?? 'POST', agent: isStream ? false : this.#agent, headers, signal, ca, cert, key };
     return new Promise((resolve) => {
       let isUnsure = false;
       const request = (isSecured ? httpsRequest : httpRequest)(url, options, (response) => resolve({ response }));

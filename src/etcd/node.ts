@@ -1,5 +1,5 @@
 import { pause, systemClock } from '../node/clock.ts';
-import type { Applied, Clock, NodeListener, NodeStatus, PeerStatus, StateMachine } from '../node/port.ts';
+import type { Applied, Clock, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
 import { inBatches, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
 import type { ReplicatedLog } from '../node/replicated-log.ts';
 import { hasCode, messageOf, type Outcome, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';
@@ -25,7 +25,9 @@ import type { SnapshotStore } from '../storage/port.ts';
 import { Election } from './election.ts';
 import { LogFollower } from './follower.ts';
 import type { EtcdGateway } from './gateway.ts';
+import type { EtcdNodeStatus } from './port.ts';
 import type { EtcdStore, LogState, Revision } from './store.ts';
+import { Upkeep } from './upkeep.ts';
 
 export interface EtcdNodeOptions<Result> {
   readonly id: NodeId;
@@ -45,6 +47,8 @@ export interface EtcdNodeOptions<Result> {
   readonly standing: Standing;
   /** Copies of the state on this disk. */
   readonly copies: Pick<SnapshotStore, 'latest' | 'latestBytes' | 'save'>;
+  /** While it leads, it compacts etcd's history that is older. Default: it never compacts. */
+  readonly retentionMs?: Millis | undefined;
   readonly clock?: Clock;
   readonly random?: () => number;
   readonly requestTimeoutMs?: Millis;
@@ -94,6 +98,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   #copying: Promise<void> = Promise.resolve();
   #standing = '';
   #begunTerm = 0;
+  readonly #upkeep: Upkeep;
   #trouble: SwarmError | undefined;
   #shortage: SwarmError | undefined;
   #isStopped = false;
@@ -126,9 +131,9 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       onAdvanced: () => this.#serveReads(),
       onRestored: () => this.#onRestored(),
     });
+    this.#upkeep = new Upkeep(shared);
     this.#run(() => this.#log.follow());
     this.#run(() => this.#log.check());
-    this.#run(() => this.#log.compact());
     this.#run(() => this.#election.attend());
   }
 
@@ -187,7 +192,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     // The members do not vote, so there are no votes to be weighed.
   }
 
-  status(): NodeStatus {
+  status(): EtcdNodeStatus {
     const { clusterId, copies } = this.#options;
     const { firstIndex, snapshotIndex, state } = this.#log;
     const { configuration, index, term } = state;
@@ -205,6 +210,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       writeMs: undefined,
       peers: isLeading ? members(configuration).flatMap((id) => (id === this.id ? [] : this.#peer(id))) : [],
       repairing: undefined,
+      ...(isLeading && { etcd: this.#upkeep.report }),
     };
   }
 
@@ -236,6 +242,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#log.stop();
+    this.#upkeep.stop();
     const error = new SwarmError('STOPPED', `node ${this.id} has stopped`);
     this.#proposals.stop(error.message);
     for (const { done } of this.#reads.splice(0)) done({ ok: false, error });
@@ -284,6 +291,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     const { isLeading, leader } = this.#election;
     if (this.#isStopped) return;
     if (isLeading && leader !== undefined) this.#lead(leader.term);
+    else this.#upkeep.stop();
     const standing = `${isLeading} ${leader?.id} ${leader?.term}`;
     if (standing === this.#standing) return;
     this.#standing = standing;
@@ -291,6 +299,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   }
 
   #lead(term: Term): void {
+    this.#run(() => this.#upkeep.run());
     if (term !== this.#begunTerm) {
       this.#begunTerm = term;
       this.#run(() => this.#beginTerm(term));

@@ -5,7 +5,7 @@ import { type ClusterId, INDEX_ZERO, TERM_ZERO } from '../protocol/ids.ts';
 import type { Configuration, SnapshotMeta } from '../protocol/state.ts';
 import type { SnapshotStore } from '../storage/port.ts';
 import type { EtcdAccess } from './engine.ts';
-import { EtcdGateway } from './gateway.ts';
+import { EtcdGateway, REASON, unless } from './gateway.ts';
 import { EtcdStore, type LogState } from './store.ts';
 
 export interface OpenOptions {
@@ -38,24 +38,28 @@ export interface OpenedLog {
  * @throws SwarmError as `EtcdGateway` does; DATA_FOREIGN if etcd holds no log of this swarm, or another one than before
  */
 export async function openEtcdLog(options: OpenOptions): Promise<OpenedLog> {
-  const { access, bootstrap, clusterId, machine, random } = options;
+  const { access, clusterId, random } = options;
   const gateway = new EtcdGateway(access, random);
   try {
     const store = new EtcdStore(gateway, clusterId);
     const origin = await findLog(store, gateway, options);
-    const { revision, snapshot } = await store.look(-1);
-    if (snapshot === undefined) {
-      const state = { revision: 0, index: INDEX_ZERO, term: TERM_ZERO, configuration: bootstrap };
-      return { gateway, store, state, origin };
-    }
-    const restoration = machine.restore();
-    const state = await store.readSnapshot(snapshot, { at: revision, onPiece: (piece) => restoration.add(piece) });
-    restoration.finish();
+    let state: LogState | undefined;
+    // Anyone may compact the revision that is being read. The next try reads a later one.
+    while (state === undefined) state = await restore(store, options).catch(unless(REASON.compacted));
     return { gateway, store, state, origin };
   } catch (error) {
     gateway.close();
     throw error;
   }
+}
+
+async function restore(store: EtcdStore, { bootstrap, machine }: OpenOptions): Promise<LogState> {
+  const { revision, snapshot } = await store.look(-1);
+  if (snapshot === undefined) return { revision: 0, index: INDEX_ZERO, term: TERM_ZERO, configuration: bootstrap };
+  const restoration = machine.restore();
+  const state = await store.readSnapshot(snapshot, { at: revision, onPiece: (piece) => restoration.add(piece) });
+  restoration.finish();
+  return state;
 }
 
 /** Deletes the log of a swarm that is over. */

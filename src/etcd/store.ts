@@ -161,6 +161,11 @@ export class EtcdStore {
     return Number(head?.mod_revision ?? 0);
   }
 
+  /** The present revision of etcd, whoever has written it. */
+  async revision(): Promise<Revision> {
+    return Number((await this.#gateway.ask<RangeAnswer>('kv/range', { key: this.key('head') })).header.revision);
+  }
+
   /** One consistent look: the present revision and segment, and the snapshot if it is newer than `since`. */
   async look(
     since: Revision,

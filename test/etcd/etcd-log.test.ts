@@ -113,6 +113,51 @@ describe('a log in etcd', () => {
     expect(await reader.read()).toEqual(await writer.read());
   });
 
+  test.each(['snapshots/', 'log/'])('starts although etcd is compacted while it reads %s', async (prefix) => {
+    const swarm = open({ snapshotEveryEntries: 5 });
+    const writer = await start(swarm, 'a');
+    while (!etcd.keys().some((key) => key.endsWith('/snapshot'))) await writer.propose('before');
+    let compactions = 0;
+    etcd.onRequest = (_, { key = '', revision }) => {
+      if (revision === undefined || compactions === 2 || !atob(key).includes(prefix)) return;
+      compactions += 1;
+      etcd.putOther();
+      etcd.compactAll();
+    };
+    const late = await start(swarm, 'b');
+    await late.propose('after');
+    expect(await late.read()).toEqual(await writer.read());
+    expect([compactions, late.troubles]).toEqual([2, []]);
+  });
+
+  test('leaves the history of etcd alone', async () => {
+    const member = await start(open(), 'a');
+    await member.until(() => member.isLeading);
+    await member.propose('one');
+    expect(member.log.status()).toMatchObject({ etcd: { compaction: null } });
+    expect(etcd.compacted).toBe(0);
+  });
+
+  test('compacts when it is asked to', async () => {
+    const other = etcd.putOther();
+    const compacted = new Promise((resolve) => {
+      etcd.onRequest = () => etcd.compacted > other && resolve(undefined);
+    });
+    const member = await start(open({ retentionMs: 50 }), 'a');
+    await compacted;
+    await member.propose('after');
+    expect(member.log.status()).toMatchObject({ etcd: { compaction: { retentionMs: 50, error: null } } });
+  });
+
+  test('reports that it may not compact without waiting for the retention, and keeps working', async () => {
+    etcd.denied.add('kv/compaction');
+    const member = await start(open({ retentionMs: 3_600_000 }), 'a');
+    while (member.troubles.length === 0) await member.propose('meanwhile');
+    const error = `etcd at ${etcd.url} lets only root compact (permission denied)`;
+    expect(member.troubles).toEqual([expect.stringContaining(error)]);
+    expect(member.log.status()).toMatchObject({ etcd: { compaction: { error } } });
+  });
+
   test('decides nothing while etcd is away, and goes on afterwards', async () => {
     const member = await start(open({ requestTimeoutMs: 700 }), 'a');
     await member.until(() => member.isLeading);

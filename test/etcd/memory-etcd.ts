@@ -58,6 +58,14 @@ export class MemoryEtcd {
   /** The next writes are carried out, and their answers lost. */
   loseAnswers = 0;
   isFull = false;
+  /** What it reports about its size. A quota of 0 is etcd's default, and -1 is none. */
+  space = { size: 4096, inUse: 4096, quota: 0 };
+  /** 3.6 added the quota to the status. */
+  hasQuotaInStatus = false;
+  /** Names of requests that this user may not make, such as `kv/compaction`; `/metrics` is not served then. */
+  readonly denied = new Set<string>();
+  /** Called before a request is answered. */
+  onRequest: (name: string, body: Readonly<Record<string, string>>) => void = () => undefined;
   /** Names of the requests that were answered. */
   readonly answered: string[] = [];
   #revision = 1;
@@ -96,10 +104,20 @@ export class MemoryEtcd {
     return [...this.#keys.keys()].sort();
   }
 
-  /** Forgets all history, and closes the watches, as after a long time away. */
+  /** The oldest revision that can be read; 0 if nothing was ever compacted. */
+  get compacted(): number {
+    return this.#compacted;
+  }
+
+  /** Writes a key of another program. Returns its revision. */
+  putOther(): number {
+    this.#write([{ request_put: { key: base64('other') } }]);
+    return this.#revision;
+  }
+
+  /** Compacts all history, and closes the watches, as after a long time away. */
   compactAll(): void {
     this.#compacted = this.#revision;
-    this.#history = [];
     for (const { response } of this.#watches) response.destroy();
   }
 
@@ -118,7 +136,10 @@ export class MemoryEtcd {
     const body = Buffer.concat(chunks).toString();
     const name = request.url?.replace('/v3/', '') ?? '';
     if (name === 'watch') return this.#watch(body, response);
+    if (name === '/metrics') return this.#metrics(response);
     try {
+      this.onRequest(name, JSON.parse(body));
+      if (this.denied.has(name)) throw new Refused('permission denied');
       const answer = this.#answer(name, JSON.parse(body) as never);
       this.answered.push(name);
       const isWrite = name === 'kv/put' || (name === 'kv/txn' && (answer as { succeeded?: true }).succeeded === true);
@@ -141,8 +162,11 @@ export class MemoryEtcd {
       case 'kv/txn':
         return this.#txn(body);
       case 'kv/compaction':
-        this.#compacted = Number((body as { revision: string }).revision);
-        return {};
+        return this.#compact(Number((body as { revision: string }).revision));
+      case 'maintenance/status':
+        return this.#status();
+      case 'maintenance/alarm':
+        return this.isFull ? { alarms: [{ memberID: '1', alarm: 'NOSPACE' }] } : {};
       case 'lease/grant':
         return this.#grant(body);
       case 'lease/keepalive':
@@ -152,6 +176,35 @@ export class MemoryEtcd {
       default:
         throw new Refused(`there is no ${name} here`);
     }
+  }
+
+  #compact(revision: number): object {
+    if (revision <= this.#compacted) throw new Refused('mvcc: required revision has been compacted');
+    this.#compacted = revision;
+    return {};
+  }
+
+  #status(): object {
+    const { inUse, quota, size } = this.space;
+    return {
+      ...{ dbSize: String(size), dbSizeInUse: String(inUse) },
+      ...(this.hasQuotaInStatus && quota !== 0 && { dbSizeQuota: String(quota) }),
+      ...(this.isFull && { errors: ['memberID:1 alarm:NOSPACE '] }),
+    };
+  }
+
+  #metrics(response: ServerResponse): void {
+    const { inUse, quota, size } = this.space;
+    const gauges = {
+      etcd_mvcc_db_total_size_in_bytes: size,
+      etcd_mvcc_db_total_size_in_use_in_bytes: inUse,
+      etcd_server_quota_backend_bytes: quota === 0 ? 2 ** 31 : quota,
+    };
+    const lines = Object.entries(gauges).map(
+      ([name, value]) => `# TYPE ${name} gauge\n${name} ${value.toExponential()}\n`,
+    );
+    if (this.denied.has('/metrics')) response.writeHead(404).end('404 page not found');
+    else response.end(lines.join(''));
   }
 
   #range({ key, limit = '0', range_end, revision = '0' }: Range): object {

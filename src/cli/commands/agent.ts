@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { AgentDefinition } from '../../agents/definition.ts';
@@ -11,10 +11,13 @@ import { present } from '../../protocol/present.ts';
 import { DOMAIN_VARIABLE } from '../../siblings/quorum-manager/requests.ts';
 import { prepareToJoin } from '../../siblings/security-manager/join.ts';
 import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/cluster/child.ts';
-import type { JoinPlan } from '../../swarm/cluster/joined-folder.ts';
+import { type JoinPlan, joinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { idStem, parseAdvertised } from '../../swarm/cluster/plan-swarm.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
+import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { type CompactOptions, chooseRetention, compactOption } from '../compact-etcd.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
 import { executorIn } from '../founding-options.ts';
 import {
@@ -53,6 +56,7 @@ export function defineAgent(command: Command): void {
       'what the other members are told instead, behind NAT or in a container (default: as before, at first what it listens on)',
     )
     .addOption(engineOption())
+    .addOption(compactOption())
     .option('--voter', 'let it vote as soon as it has caught up')
     .option(
       '--domain <label>',
@@ -74,7 +78,7 @@ it; "raft-manager members remove" takes it out of the swarm for good.`,
   for (const option of executorOptions()) command.addOption(option);
 }
 
-interface AgentOptions extends PlaceOptions, ExecutorOptions {
+interface AgentOptions extends PlaceOptions, ExecutorOptions, CompactOptions {
   readonly join?: readonly string[];
   readonly name?: string;
   readonly token?: string;
@@ -105,8 +109,10 @@ async function executeAgent(file: string, options: AgentOptions): Promise<void> 
   const executor = options.executor ?? (await executorIn(definition));
   const plan = planJoin(definition, { ...options, ...present({ executor }) });
   if (executor !== undefined) await checkExecutor(await createExecutor(executor), process.env);
+  const isNew = !existsSync(joinedFolder(project, plan.name).roster);
   const folder = await prepareToJoin({ ...plan, definition, project }).catch(endIfRevoked);
   if (folder === undefined) return;
+  saveRetention(folder, chooseRetention(options, { ...loadRoster(folder), isNew }));
   const interrupts = new Interrupts();
   interrupts.onSecond(() => process.exit(EXIT.failed));
   try {

@@ -19,9 +19,11 @@ import {
   takeOverProject,
 } from '../../swarm/cluster/take-over.ts';
 import { type LocalEndpoint, localEndpoints } from '../../swarm/data-dir/endpoints.ts';
+import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster, newClusterId, type Roster } from '../../swarm/data-dir/roster.ts';
 import { placeOf, prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import { type CompactOptions, chooseRetention, compactOption } from '../compact-etcd.ts';
 import {
   collect,
   engineOption,
@@ -57,6 +59,7 @@ export function defineRestore(command: Command): void {
       collect,
     )
     .addOption(engineOption())
+    .addOption(compactOption())
     .option('--dry-run', 'check the file, and say what would be done')
     .addHelpText(
       'after',
@@ -174,7 +177,7 @@ async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
   }
 }
 
-interface RestoreOptions extends PlaceOptions {
+interface RestoreOptions extends PlaceOptions, CompactOptions {
   readonly agentFile?: readonly string[];
   readonly dryRun?: true;
   readonly engine?: string;
@@ -195,10 +198,11 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
   const { createdAt, initialState, roster: former } = isFolder ? await readRefusedState(path) : await readBackup(path);
   const here = await rosterHere(former, project.project, options.agentFile ?? []);
   const roster = { ...here, ...present({ engine: options.engine }) };
+  const retentionMs = chooseRetention(options, { ...roster, isNew: true });
   if (options.dryRun !== true) {
     if (isInPlace) putRefusedAside(project.state);
     prepareStateFolder(project.state);
-    await bootstrapFrom(project.standing, roster, initialState);
+    saveRetention(await bootstrapFrom(project.standing, roster, initialState), retentionMs);
   }
   if (initialState.incomplete !== undefined)
     process.stderr.write(`raft-manager: ${path}: ${initialState.incomplete.message}\n`);

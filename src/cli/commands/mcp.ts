@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { present } from '../../protocol/present.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { type CompactOptions, compactOption } from '../compact-etcd.ts';
 import { dirOption, engineOption, type PlaceOptions } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { printLine } from '../reach.ts';
@@ -16,6 +17,7 @@ export function defineMcp(command: Command): void {
       new Option('--tools <set>', 'work: only tasks, files and status').choices(['all', 'work']).default('all'),
     )
     .addOption(engineOption())
+    .addOption(compactOption())
     .option('--print-tools', 'print the definitions of the tools and what they cost, and stop')
     .addOption(dirOption())
     .addHelpText(
@@ -29,7 +31,7 @@ Example, for .mcp.json:
     .action(executeMcp);
 }
 
-interface McpOptions extends PlaceOptions {
+interface McpOptions extends PlaceOptions, CompactOptions {
   readonly session?: string;
   readonly capabilities?: string;
   readonly engine?: string;
@@ -51,7 +53,7 @@ async function executeMcp(options: McpOptions): Promise<void> {
     tools: options.tools,
     async start() {
       const { bringUp } = await import('./up.ts');
-      await bringUp(where, present({ engine: options.engine }));
+      await bringUp(where, present({ engine: options.engine, compactEtcd: options.compactEtcd }));
     },
   });
 }

@@ -9,6 +9,7 @@ import { present } from '../../protocol/present.ts';
 import { SwarmClient } from '../../swarm/client/client.ts';
 import { type LaunchedSwarm, launchSwarm, type SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
+import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { createSwarm, executorOf, loadRoster, type Roster } from '../../swarm/data-dir/roster.ts';
@@ -36,6 +37,7 @@ import type { Decisions } from '../../tasks/decision.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import type { UsageLimits } from '../../tasks/usage.ts';
+import { type CompactOptions, chooseRetention } from '../compact-etcd.ts';
 import { EXIT, exitCodeOf, Interrupts } from '../exit.ts';
 import {
   DEFAULT_INSTANCES,
@@ -130,7 +132,10 @@ export async function resumeRun(options: CarryOptions, decisions?: Decisions): P
   return carryOut({ ...run, onUnfit: () => undefined, ...present({ decided }) }, options);
 }
 
-type CarryOptions = PlaceOptions & BudgetOptions & Pick<RunOptions, 'keep' | 'notify' | 'pr' | 'report'>;
+type CarryOptions = PlaceOptions &
+  BudgetOptions &
+  CompactOptions &
+  Pick<RunOptions, 'keep' | 'notify' | 'pr' | 'report'>;
 
 async function carryOut(
   run: Pick<Conduct, 'onUnfit' | 'decided'> & OrderedRun,
@@ -187,11 +192,13 @@ function checkReportFile(path: string): void {
 }
 
 /** Takes over what has changed in the task file since the run was interrupted. */
-async function unfinishedRun(project: ProjectFolder, { pr }: CarryOptions): Promise<OrderedRun> {
+async function unfinishedRun(project: ProjectFolder, options: CarryOptions): Promise<OrderedRun> {
+  const { pr } = options;
   const { folder, order: found } = findUnfinishedRun(project);
   const order = pr ? await withPullRequest(found) : found;
   if (pr) saveRunOrder(folder, order);
   const roster = loadRoster(folder);
+  saveRetention(folder, chooseRetention(options, { ...roster, isNew: false }));
   const executor = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
   await checkExecutor(executor, process.env);
   if (statSync(order.taskFile, { throwIfNoEntry: false })?.isFile() !== true) {
@@ -256,9 +263,10 @@ async function foundRun(file: string | undefined, options: RunOptions, project: 
   const planned = await planFromOptions(founding, { project, name: key, secured: false });
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
+  const retentionMs = chooseRetention(options, { ...roster, isNew: true });
   prepareStateFolder(project.state);
   pruneRuns(project);
-  createSwarm(folder.root, roster);
+  saveRetention(createSwarm(folder.root, roster), retentionMs);
   const { retries } = options;
   const order = { taskFile: resolve(file), key, tasks: taskFile.tasks, besides, ...present({ retries, worktrees }) };
   saveRunOrder(folder, order);

@@ -42,11 +42,18 @@ async function executeStatus(options: StatusOptions): Promise<void> {
     const clusterStatus = await clusterStatusOf(folder, Math.min(options.timeout, STATUS_TIMEOUT_MS));
     const isUp = clusterStatus.nodes.some(({ role }) => role !== 'down');
     const { overview, blackboard } = isUp && !options.brief ? await askOne(folder, clusterStatus, options) : UNKNOWN;
-    show({ clusterStatus, overview, blackboard }, options);
+    show({ clusterStatus: await withEtcdChecked(clusterStatus), overview, blackboard }, options);
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
   }
+}
+
+/** Replaces what the coordinator reported about the space of etcd with what etcd says now. */
+async function withEtcdChecked(status: ClusterStatus): Promise<ClusterStatus> {
+  if (status.engine === null) return status;
+  const { checkEtcd } = await import('../../swarm/cluster/etcd-health.ts');
+  return { ...status, etcd: (await checkEtcd(status.engine, status.etcd)).health };
 }
 
 /** What one instance knows; undefined where it does not answer in time. Only the blackboard can be read without a quorum. */

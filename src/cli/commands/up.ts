@@ -15,12 +15,14 @@ import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { createSwarm, executorOf, loadRoster } from '../../swarm/data-dir/roster.ts';
 import { adoptPreparedSecurity, giveBackSecurity, hasSecurity } from '../../swarm/data-dir/security-folder.ts';
 import { type ProjectFolder, prepareStateFolder, type Where } from '../../swarm/data-dir/state-folder.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
+import { chooseRetention } from '../compact-etcd.ts';
 import { EXIT, exitCodeOf, Interrupts } from '../exit.ts';
 import { FOUNDING_DEFAULTS, type FoundingOptions, foundingOptions, planFromOptions } from '../founding-options.ts';
 import { type PlaceOptions, parseTime, withPlace } from '../options.ts';
@@ -68,6 +70,7 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
   checkNotAtWork(options);
   const project = await takeOverProject({ dir: options.dir }, (doubt) => confirmOwner(doubt, options));
   const folder = standingSwarm(project);
+  checkCanCompact(folder, options);
   if (options.standby) {
     checkUnchanged(folder, isGiven);
     checkStandsBy(folder);
@@ -96,6 +99,13 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
   });
 }
 
+/** Instances read the setting when they start. */
+function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOptions): void {
+  if (compactEtcd === undefined || (!standby && supervisorOf(folder) === undefined)) return;
+  const message = '--compact-etcd applies when the swarm starts: stop it first with "raft-manager down"';
+  throw new SwarmError(standby ? 'BAD_INPUT' : 'ALREADY_RUNNING', message);
+}
+
 /** Asks the user whether a state folder of unknown origin is theirs. */
 async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<void> {
   if (adopt) return;
@@ -117,7 +127,10 @@ async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<vo
  * Starts the project's swarm for a session, and prints nothing: it ends some minutes after nothing needs it. When another
  * process starts it at the same moment, one of the two does and both succeed.
  */
-export async function bringUp(where: Where, options: Pick<FoundingOptions, 'engine'> = {}): Promise<void> {
+export async function bringUp(
+  where: Where,
+  options: Pick<FoundingOptions, 'engine' | 'compactEtcd'> = {},
+): Promise<void> {
   const project = await takeOverProject(where);
   const folder = standingSwarm(project);
   if (supervisorOf(folder) !== undefined) return;
@@ -136,12 +149,15 @@ async function found(
 ): Promise<void> {
   const folder = standingSwarm(project);
   const isNew = !existsSync(folder.roster);
-  if (!isNew) await checkStanding(folder, isGiven);
-  else {
+  if (!isNew) {
+    await checkStanding(folder, isGiven);
+    saveRetention(folder, chooseRetention(options, { ...loadRoster(folder), isNew }));
+  } else {
     const secured = hasSecurity(project.state, folder);
     const roster = await planFromOptions(options, { project, name: 'swarm', secured });
+    const retentionMs = chooseRetention(options, { ...roster, isNew });
     prepareStateFolder(project.state);
-    createSwarm(folder.root, roster);
+    saveRetention(createSwarm(folder.root, roster), retentionMs);
     if (project.shared !== undefined) {
       process.stderr.write(
         `raft-manager: this repository has a swarm of its own. The one in ${project.shared}, which the first release shared between neighbouring repositories, stays: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,

@@ -1,3 +1,5 @@
+import type { EtcdHealth } from '../../etcd/port.ts';
+import { durationText } from '../../protocol/ids.ts';
 import { type Configuration, isJoint } from '../../protocol/state.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
 import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
@@ -50,12 +52,12 @@ export function statusLines(
     ...options
   }: TableOptions & { readonly verbose?: true | undefined; readonly now?: number },
 ): readonly string[] {
-  const { configuration, coordinator, engine, nodes, quorum, swarm, term } = clusterStatus;
+  const { configuration, coordinator, engine, etcd, nodes, quorum, swarm, term } = clusterStatus;
   const { voters, votersOutgoing } = configuration;
   const words = `coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
   return [
     `swarm ${swarm}  ${words}`,
-    ...(engine === null ? [] : [`log in ${engine}`]),
+    ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
     ...nodes.flatMap(quarantineLine),
@@ -66,6 +68,18 @@ export function statusLines(
     '',
     ...table(nodes, verbose ? [...COLUMNS, ...MORE_COLUMNS] : COLUMNS, options),
   ];
+}
+
+function etcdLines(engine: string, etcd: EtcdHealth | undefined): readonly string[] {
+  const { compaction = null, warnings = [] } = etcd ?? {};
+  const compacted = compaction === null ? '' : `, compacted after ${durationText(compaction.retentionMs)}`;
+  const lines = warnings.flatMap(({ advice, code, message }) => [`${code}: ${plain(message)}`, `  ${advice}`]);
+  return [`log in ${engine}${compacted}`, ...lines];
+}
+
+/** `ok`, or the codes of the warnings. Sizes change all the time and are left out. */
+function etcdWords({ space, warnings }: EtcdHealth): string {
+  return warnings.map(({ code }) => code).join(', ') || (space === null ? 'space unknown' : 'ok');
 }
 
 function quarantineLine({ id, quarantined }: NodeJson): readonly string[] {
@@ -92,11 +106,12 @@ function budgetLines(overview: Pick<Overview, 'usage' | 'budget'> | undefined): 
 }
 
 /** The output of `status --brief`. */
-export function briefLine({ configuration, coordinator, nodes, quorum, term }: ClusterStatus): string {
+export function briefLine({ configuration, coordinator, etcd, nodes, quorum, term }: ClusterStatus): string {
   const up = nodes.filter(({ role, voter }) => voter && role !== 'down').length;
   const voters = `${up} of ${nodes.filter(({ voter }) => voter).length} voters up`;
   const joint = isJoint(configuration) ? ', joint' : '';
-  return `${quorum ? 'quorum' : 'NO QUORUM'}: coordinator ${coordinator ?? 'none'}, term ${term}, ${voters}${joint}`;
+  const warned = etcd === undefined || etcd.warnings.length === 0 ? '' : `, etcd ${etcdWords(etcd)}`;
+  return `${quorum ? 'quorum' : 'NO QUORUM'}: coordinator ${coordinator ?? 'none'}, term ${term}, ${voters}${joint}${warned}`;
 }
 
 /** `3 queued, 1 running`. */
@@ -125,10 +140,11 @@ export function changedLines(before: Look | undefined, now: Look): readonly stri
 }
 
 function factsOf({ clusterStatus, overview }: Look): Facts {
-  const { coordinator, configuration, nodes, quorum, term } = clusterStatus;
+  const { coordinator, configuration, etcd, nodes, quorum, term } = clusterStatus;
   return new Map([
     ['coordinator', `${coordinator ?? 'none'} in term ${term}, ${quorum ? 'quorum' : 'NO QUORUM'}`],
     ['voters', votersWords(configuration)],
+    ...(etcd === undefined ? [] : [['etcd', etcdWords(etcd)] as const]),
     ['paused', overview?.paused ?? 'no'],
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),

@@ -267,6 +267,7 @@ function textOf(clusterStatus: ClusterStatus, { counts, held, paused, ready, res
   const parts = [
     `coordinator ${clusterStatus.coordinator} in term ${clusterStatus.term}`,
     nodesText(clusterStatus),
+    ...(clusterStatus.etcd?.warnings ?? []).map(({ code }) => `etcd: ${code} (see "raft-manager status")`),
     ...(paused === null ? [] : [`PAUSED${paused === '' ? '' : ` (${asData(paused)})`}`]),
     `tasks: ${countsText(counts) || 'none'}`,
     `you hold ${held.map(({ id, fence }) => `${id} (fence ${fence})`).join(', ') || 'nothing'}`,

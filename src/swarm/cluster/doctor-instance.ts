@@ -51,7 +51,9 @@ type Topic =
   | 'stale-lock'
   | 'leftover'
   | 'port'
-  | 'exit';
+  | 'exit'
+  | 'etcd-space'
+  | 'etcd-compaction';
 
 /** What a check found at one instance, or at none. */
 export type Remark = Omit<Finding, 'gravity' | 'instance'>;

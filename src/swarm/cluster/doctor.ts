@@ -12,6 +12,7 @@ import { standingOf } from '../data-dir/identity.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { loadRoster, loadToken, type Roster } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
+import { checkEngine } from './doctor-etcd.ts';
 import { checkInstance, type Finding, note, refusal, wrong } from './doctor-instance.ts';
 
 export interface Checkup {
@@ -43,16 +44,21 @@ export async function examine(project: ProjectFolder, runtime: Runtime): Promise
   // A draft of a swarm whose maker was killed is a leftover.
   const swarms = swarmFolders(project).filter(({ root }) => !root.endsWith('.draft'));
   let instances = 0;
+  const engines: Promise<readonly Finding[]>[] = [];
   for (const folder of swarms) {
     const { roster, found } = checkSwarm(folder);
     findings.push(...found);
     if (roster === undefined) continue;
     findings.push(...checkMajority(folder, roster));
+    engines.push(checkEngine(folder, roster));
     for (const member of roster.nodes) {
       instances += 1;
       findings.push(...(await checkInstance({ folder, roster, member })));
     }
   }
+  // Several swarms may share an etcd.
+  const ofEngines = new Map((await Promise.all(engines)).flat().map((finding) => [finding.what, finding]));
+  findings.push(...ofEngines.values());
   return { state: place, swarms: swarms.length, instances, findings };
 }
 

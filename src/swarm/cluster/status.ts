@@ -1,3 +1,4 @@
+import { type EtcdHealth, type EtcdNodeStatus, healthOf } from '../../etcd/port.ts';
 import type { NodeStatus, PeerStatus } from '../../node/port.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { type Configuration, haveMajority, isVoter, members } from '../../protocol/state.ts';
@@ -47,6 +48,8 @@ export interface ClusterStatus {
   readonly quorum: boolean;
   /** Where the log is, as in the roster; null: in files of the instances. */
   readonly engine: string | null;
+  /** Space and compaction of that etcd, as the coordinator saw them last. Absent without an engine. */
+  readonly etcd?: EtcdHealth;
   /** The members, according to the leader. In a joint phase, `votersOutgoing` votes as well. */
   readonly configuration: Configuration;
   readonly nodes: readonly NodeJson[];
@@ -79,7 +82,7 @@ export function summary(
     configuration,
   }: { readonly roster: Pick<Roster, 'name' | 'clusterId' | 'engine'>; readonly configuration: Configuration },
 ): ClusterStatus {
-  const leader = currentLeader(seen);
+  const leader: EtcdNodeStatus | undefined = currentLeader(seen);
   const commit = Math.max(0, ...seen.map(({ status }) => status?.commitIndex ?? 0));
   const followers = new Set(seen.flatMap(({ id, status }) => (status?.leaderId === leader?.id ? [id] : [])));
   return {
@@ -90,6 +93,7 @@ export function summary(
     elections: seen.reduce((sum, { status }) => sum + (status?.electionsWon ?? 0), 0),
     quorum: leader !== undefined && (roster.engine !== undefined || haveMajority(configuration, followers)),
     engine: roster.engine ?? null,
+    ...(roster.engine !== undefined && { etcd: healthOf(leader?.etcd ?? { space: null, compaction: null }) }),
     configuration,
     nodes: seen.map((one) => nodeJson(one, { leader, commit, configuration })),
   };

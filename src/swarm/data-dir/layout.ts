@@ -22,6 +22,8 @@ export function swarmFolder(root: string) {
     supervisor: join(root, 'supervisor'),
     /** Exists if a session started the swarm: it ends when nothing has needed it for some minutes. */
     temporary: join(root, 'temporary'),
+    /** The setting of `--compact-etcd`. */
+    etcdRetention: join(root, 'etcd-retention-ms'),
     /** Certificates and keys; there when the instances speak TLS. */
     security: join(root, 'security'),
     nodeFolder: ofNode(),

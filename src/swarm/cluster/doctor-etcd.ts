@@ -1,0 +1,38 @@
+import { ifSwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { hasLiveNode } from '../data-dir/discovery.ts';
+import { loadRetention } from '../data-dir/etcd-retention.ts';
+import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { Roster } from '../data-dir/roster.ts';
+import { type Finding, note, refusal, wrong } from './doctor-instance.ts';
+import { checkEtcd } from './etcd-health.ts';
+import { fetchClusterStatus } from './fetch-status.ts';
+
+const STATUS_TIMEOUT_MS: Millis = 2_000;
+
+/** Checks the space of the etcd that holds a swarm's log, and the swarm's compaction. Nothing for other swarms. */
+export async function checkEngine(folder: SwarmFolder, roster: Roster): Promise<readonly Finding[]> {
+  if (roster.engine === undefined) return [];
+  const status = hasLiveNode(folder)
+    ? await fetchClusterStatus(folder, 'doctor', STATUS_TIMEOUT_MS).catch(ifSwarmError)
+    : undefined;
+  const { error, health } = await checkEtcd(roster.engine, status?.etcd);
+  const findings = health.warnings.map(({ advice, code, message: what }) => {
+    return wrong({ about: code === 'COMPACTION_FAILED' ? 'etcd-compaction' : 'etcd-space', path: null, what, advice });
+  });
+  if (error !== undefined) {
+    const advice = 'check it with "etcdctl endpoint status" and "etcdctl alarm list"';
+    findings.push(note({ about: 'etcd-space', path: null, what: `the space of etcd is unknown: ${error}`, advice }));
+  }
+  return [...findings, ...checkRetention(folder, roster)];
+}
+
+function checkRetention(folder: SwarmFolder, roster: Roster): readonly Finding[] {
+  try {
+    loadRetention(folder, roster);
+    return [];
+  } catch (error) {
+    const advice = 'until then no instance of this swarm can start';
+    return [wrong(refusal(error, { about: 'etcd-compaction', path: folder.etcdRetention, advice }))];
+  }
+}

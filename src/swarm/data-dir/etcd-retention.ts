@@ -1,0 +1,31 @@
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { readIfThere, writeWhole } from './files.ts';
+import { type SwarmFolder, swarmFolder } from './layout.ts';
+import type { Roster } from './roster.ts';
+
+// The setting of `--compact-etcd` has a separate file, because earlier releases reject a roster with unknown keys.
+
+/** Stores the setting; 0 means off. Undefined leaves it as it is. */
+export function saveRetention(folder: SwarmFolder, retentionMs: Millis | undefined): void {
+  if (retentionMs !== undefined) writeWhole(folder.etcdRetention, `${retentionMs}\n`, 0o600);
+}
+
+/**
+ * The age from which on instances of this folder compact etcd's history; undefined: never. An instance that has joined a
+ * swarm of this machine follows that swarm, unless it has its own setting.
+ *
+ * @throws SwarmError DATA_DAMAGED
+ */
+export function loadRetention(folder: SwarmFolder, { beside }: Pick<Roster, 'beside'>): Millis | undefined {
+  const path = folder.etcdRetention;
+  const text = readIfThere(path)?.trim();
+  if (text === undefined) return beside === undefined ? undefined : loadRetention(swarmFolder(beside), {});
+  if (!/^\d{1,16}$/.test(text)) {
+    throw new SwarmError(
+      'DATA_DAMAGED',
+      `${path} must hold a number of milliseconds: delete it, or set --compact-etcd`,
+    );
+  }
+  return Number(text) === 0 ? undefined : Number(text);
+}
