@@ -93,7 +93,10 @@ test('names changes to included files and to the output of setup, and nothing th
 });
 
 test.each([
-  { why: 'an earlier verify', steps: { verify: 'cp source lib/built; test -e lib/built', setup: 'mkdir -p lib' } },
+  {
+    why: 'an earlier verify',
+    steps: { verify: 'cp source lib/built || true; test -e lib/built', setup: 'mkdir -p lib' },
+  },
   { why: 'an earlier setup', steps: { verify: 'test -e built', setup: 'cp source built || true' } },
 ])('the output of $why does not hide that its source is deleted', async ({ steps }) => {
   const swarm = new WorktreeSwarm({ files: { '.gitignore': 'lib/\n', source: '' }, ...steps });
@@ -103,7 +106,8 @@ test.each([
   };
   const specs = { second: { run: 'x', dependsOn: ['first'] } };
   const { first, second } = await swarm.work({ first: writes({ 'b.txt': '' }), second: remove }, specs);
-  expect([first?.state, second?.state, second?.code]).toEqual(['completed', 'parked', 'VERIFY_FAILED']);
+  expect(first?.state).toBe('completed');
+  expect(second).toMatchObject({ state: 'parked', reason: expect.stringMatching(/^in a clean checkout, /) });
 });
 
 describe('into', () => {
