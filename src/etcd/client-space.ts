@@ -18,7 +18,7 @@ interface StatusAnswer {
 /**
  * Asks each member of etcd how full it is, as each has its own file and quota. One answer is enough. Only reads.
  *
- * @throws SwarmError of the first member, as `EtcdGateway` does, if none answers before `signal` is aborted.
+ * @throws SwarmError TIMEOUT if none has answered when `signal` is aborted; that of the first member if all fail.
  */
 export async function readSpace(access: EtcdAccess, signal: AbortSignal): Promise<EtcdSpace> {
   const members = access.urls.map((url) => new EtcdGateway({ ...access, urls: [url] }));
@@ -34,7 +34,9 @@ export async function readSpace(access: EtcdAccess, signal: AbortSignal): Promis
   for (const error of errors) ifSwarmError(error);
   const spaces = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   const [fullest] = spaces.sort((a, b) => shareOfQuota(b) - shareOfQuota(a));
-  if (fullest === undefined) throw errors[0];
+  if (fullest === undefined) {
+    throw signal.aborted ? new SwarmError('TIMEOUT', `${members[0]?.place} did not answer in time`) : errors[0];
+  }
   return { ...fullest, noSpace: spaces.some(({ noSpace }) => noSpace) };
 }
 

@@ -30,7 +30,7 @@ export interface EtcdNodeStatus extends NodeStatus {
   readonly etcd?: EtcdReport;
 }
 
-export interface EtcdWarning {
+interface EtcdWarning {
   /** Part of the contract of `status --json`: add, never rename. */
   readonly code: 'NOSPACE' | 'NEAR_QUOTA' | 'COMPACTION_FAILED';
   readonly message: string;

@@ -58,6 +58,12 @@ describe('the space of etcd', () => {
     expect(await read(...urls)).toEqual(SPACE);
   });
 
+  test('is given up when the time is over', async () => {
+    const limit = new AbortController();
+    const url = await member({ onRequest: () => limit.abort() });
+    await expect(readSpace({ urls: [url] }, limit.signal)).rejects.toMatchObject({ code: 'TIMEOUT' });
+  });
+
   test('is not made up when etcd shows nothing', async () => {
     const url = await member({}, ['maintenance/status', '/metrics']);
     await expect(read(url)).rejects.toThrow('shows this user neither its status nor its /metrics');
