@@ -6,7 +6,9 @@ export interface RecordedIssue {
   readonly state?: 'CLOSED' | 'OPEN';
   readonly title?: string;
   readonly body?: string;
-  readonly by?: 'CONTRIBUTOR' | 'MEMBER' | 'NONE' | 'OWNER';
+  /** The author's login is the permission that GitHub reports for it. Default: `write`. */
+  readonly by?: 'admin' | 'none' | 'read' | 'write';
+  readonly isBot?: boolean;
   /** Written by the person who is logged in. */
   readonly isOwn?: boolean;
   readonly blockedBy?: readonly number[];
@@ -27,7 +29,8 @@ export function ghWith(issues: readonly RecordedIssue[], calls: string[] = []): 
   const answer = ({
     blockedBy,
     body = '',
-    by = 'MEMBER',
+    by = 'write',
+    isBot = false,
     isOwn = false,
     number,
     parts,
@@ -35,8 +38,12 @@ export function ghWith(issues: readonly RecordedIssue[], calls: string[] = []): 
     state = 'OPEN',
     title,
   }: RecordedIssue) => ({
-    ...{ number, title: title ?? `Issue ${number}`, body, state, viewerDidAuthor: isOwn, authorAssociation: by },
-    ...{ author: { login: `user${number}` }, blockedBy: relation(blockedBy), subIssues: relation(parts) },
+    ...{ number, title: title ?? `Issue ${number}`, body, state, viewerDidAuthor: isOwn, authorAssociation: 'MEMBER' },
+    ...{
+      author: { __typename: isBot ? 'Bot' : 'User', login: by },
+      blockedBy: relation(blockedBy),
+      subIssues: relation(parts),
+    },
     closedByPullRequestsReferences: {
       nodes: pullRequest === undefined ? [] : [{ number: pullRequest, state: 'OPEN' }],
     },
@@ -48,6 +55,8 @@ export function ghWith(issues: readonly RecordedIssue[], calls: string[] = []): 
     if (args[0] === 'issue') {
       return succeeded(issues.filter(({ state }) => state !== 'CLOSED').map(({ number }) => ({ number })));
     }
+    const permission = /^repos\/acme\/app\/collaborators\/(\w+)\/permission$/.exec(args[1] ?? '')?.[1];
+    if (permission !== undefined) return succeeded({ permission });
     const asked = [...query.matchAll(/\bi(\d+): issue/g)].map(([, number]) => Number(number));
     const repository = Object.fromEntries(
       asked

@@ -15,6 +15,7 @@ if (args[1] === 'close') state.closed.push(Number(args[3]));
 fs.writeFileSync(process.env.GH_STATE, JSON.stringify(state));
 if (args[0] === 'repo') say({ url: 'https://github.com/acme/app' });
 else if (args[1] === 'list') say([2, 1].filter((number) => !state.closed.includes(number)).map((number) => ({ number })));
+else if (args[1].endsWith('/ann/permission')) say({ permission: 'write' });
 else if (args[0] === 'api') {
   const { query } = JSON.parse(fs.readFileSync(0, 'utf8'));
   const stateOf = (number) => (state.closed.includes(number) ? 'CLOSED' : 'OPEN');
@@ -24,7 +25,7 @@ else if (args[0] === 'api') {
     const number = Number(digits);
     repository[name] = {
       number, title: 'Issue ' + number, body: 'Do it', state: stateOf(number), viewerDidAuthor: false,
-      authorAssociation: 'MEMBER', author: { login: 'ann' }, subIssues: { nodes: [] },
+      author: { login: 'ann' }, subIssues: { nodes: [] },
       blockedBy: { nodes: number === 2 ? [blocker] : [] }, comments: { nodes: [] }, timelineItems: { nodes: [] },
     };
   }

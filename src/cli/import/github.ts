@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { hasCode, orElse, SwarmError } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { parseJson } from '../../protocol/stored-format.ts';
 import { clip } from '../../tasks/text.ts';
 import { PARTS } from './checklist-items.ts';
 import { type Item, type LeftOut, nothing, type Reading } from './source.ts';
@@ -38,8 +39,7 @@ const issueSchema = z.object({
   body: z.string(),
   state: z.string(),
   viewerDidAuthor: z.boolean(),
-  authorAssociation: z.string(),
-  author: z.object({ login: z.string() }).nullable(),
+  author: z.object({ __typename: z.string().optional(), login: z.string() }).nullable(),
   subIssues: relationsSchema,
   blockedBy: relationsSchema,
   closedByPullRequestsReferences: z
@@ -53,8 +53,8 @@ const answerSchema = z.object({
 
 type Issue = z.infer<typeof issueSchema>;
 
-/** These may write to the repository, so their issues are as trustworthy as its code. */
-const WRITERS: ReadonlySet<string> = new Set(['OWNER', 'MEMBER', 'COLLABORATOR']);
+/** Whether an author may write to the repository. Issues of those who may are as trustworthy as its code. */
+type Access = { readonly kind: 'write' | 'no-write' } | { readonly kind: 'unknown'; readonly cause: string };
 
 /**
  * Reads issues through the user's own `gh`, and never their comments, which anyone may write.
@@ -80,7 +80,49 @@ export async function readGithub(
   if (missing !== undefined) {
     throw new SwarmError('BAD_INPUT', `${path} has no issue ${missing}; a pull request is none`);
   }
-  return { ...sorted(issues, { path, selection, wanted: new Set(wanted) }), warnings };
+  const chosen = new Set(wanted);
+  const asked = issues.filter(({ number, state }) => state === 'OPEN' && chosen.has(number));
+  const accessOf = await fetchAccess(gh, repository, asked);
+  return { ...sorted(issues, { path, selection, wanted: chosen, accessOf }), warnings };
+}
+
+/**
+ * One request for each author. `authorAssociation` does not answer this: a `MEMBER` of the organization or a
+ * `COLLABORATOR` may have read access only, and a private member with write access appears as neither.
+ */
+async function fetchAccess(gh: Tool, repository: Repository, issues: readonly Issue[]): Promise<Choice['accessOf']> {
+  const byLogin = new Map<string, Access>();
+  for (const issue of issues) {
+    const login = loginOf(issue);
+    if (login === undefined || issue.viewerDidAuthor || byLogin.has(login)) continue;
+    byLogin.set(login, await permissionOf(gh, repository, login));
+  }
+  return (issue) =>
+    issue.viewerDidAuthor ? { kind: 'write' } : (byLogin.get(loginOf(issue) ?? '') ?? { kind: 'no-write' });
+}
+
+/** Undefined for a deleted user, and for an app or a placeholder, whose login may be that of an unrelated user. */
+function loginOf({ author }: Issue): string | undefined {
+  return author === null || ['Bot', 'Mannequin'].includes(author.__typename ?? '') ? undefined : author.login;
+}
+
+/**
+ * `permission` is the base role: `maintain` is reported as `write`, `triage` as `read`. Source:
+ * https://docs.github.com/rest/collaborators/collaborators#get-repository-permissions-for-a-user
+ *
+ * @throws SwarmError LIMIT_EXCEEDED when the rate limit is used up.
+ */
+async function permissionOf(gh: Tool, { host, name, owner }: Repository, login: string): Promise<Access> {
+  const path = `repos/${owner}/${name}/collaborators/${encodeURIComponent(login)}/permission`;
+  const end = await gh(['api', path, `--hostname=${host}`]);
+  if (end.exitCode !== 0) {
+    const error = refusalOf(end);
+    if (error.code === 'LIMIT_EXCEEDED') throw error;
+    return { kind: 'unknown', cause: end.stderr.trim().split('\n')[0] || error.message };
+  }
+  const { data } = z.object({ permission: z.string() }).safeParse(parseJson(end.stdout));
+  if (data === undefined) return { kind: 'unknown', cause: 'the response has no permission' };
+  return { kind: ['admin', 'write'].includes(data.permission) ? 'write' : 'no-write' };
 }
 
 /** @throws SwarmError */
@@ -152,7 +194,7 @@ function issueQuery(numbers: readonly number[], hasRelations: boolean): string {
   const relation = '(first: 100) { nodes { number state repository { nameWithOwner } } }';
   const pullRequests = 'closedByPullRequestsReferences(first: 10) { nodes { number state } }';
   const relations = hasRelations ? `subIssues${relation} blockedBy${relation} ${pullRequests}` : '';
-  const fields = `number title body state viewerDidAuthor authorAssociation author { login } ${relations}`;
+  const fields = `number title body state viewerDidAuthor author { __typename login } ${relations}`;
   return numbers.map((number) => `i${number}: issue(number: ${number}) { ${fields} }`).join('\n');
 }
 
@@ -216,9 +258,10 @@ interface Choice {
   readonly path: string;
   readonly selection: Selection;
   readonly wanted: ReadonlySet<number>;
+  accessOf(issue: Issue): Access;
 }
 
-function sorted(issues: readonly Issue[], { path, selection, wanted }: Choice): Reading {
+function sorted(issues: readonly Issue[], { accessOf, path, selection, wanted }: Choice): Reading {
   const open = issues.filter(({ state }) => state === 'OPEN');
   const asked = open.filter(({ number }) => wanted.has(number));
   const keyOf = ({ number, repository }: z.infer<typeof relationSchema>): string =>
@@ -233,7 +276,7 @@ function sorted(issues: readonly Issue[], { path, selection, wanted }: Choice): 
   const blockers = new Map(issues.map((one) => [String(one.number), nodesOf(one.blockedBy).map(keyOf)]));
   const reasons = new Map(
     asked.flatMap((issue) => {
-      const why = selection.numbers.includes(issue.number) ? undefined : whyLeftOut(issue);
+      const why = selection.numbers.includes(issue.number) ? undefined : whyLeftOut(issue, accessOf(issue));
       return why === undefined ? [] : [[issue.number, why] as const];
     }),
   );
@@ -248,7 +291,12 @@ function sorted(issues: readonly Issue[], { path, selection, wanted }: Choice): 
         const parts = nodesOf(issue.subIssues).map(keyOf);
         // A part that waits for the issue around it comes after it.
         const before = parts.filter((part) => !blockers.get(part)?.includes(key));
-        return { ...textsOf(issue, path), key, taskId: `gh-${key}`, after: [...(blockers.get(key) ?? []), ...before] };
+        return {
+          ...textsOf(issue, path, accessOf(issue)),
+          key,
+          taskId: `gh-${key}`,
+          after: [...(blockers.get(key) ?? []), ...before],
+        };
       }),
     leftOut: [...reasons].map(([number, why]): LeftOut => ({ key: String(number), why, remedy })),
     done: new Set(closed),
@@ -257,26 +305,25 @@ function sorted(issues: readonly Issue[], { path, selection, wanted }: Choice): 
 }
 
 /** Why an issue is imported only if a person names it. */
-function whyLeftOut(issue: Issue): string | undefined {
+function whyLeftOut(issue: Issue, access: Access): string | undefined {
   const { author, closedByPullRequestsReferences: pullRequests } = issue;
-  if (!isByWriter(issue)) {
+  if (access.kind === 'unknown') {
+    return `is by ${author?.login}, whose permission could not be determined (${access.cause}); read it first`;
+  }
+  if (access.kind === 'no-write') {
     return `is by ${author?.login ?? 'a deleted user'}, who may not write to the repository; read it first`;
   }
   const open = pullRequests?.nodes.find((one) => one?.state === 'OPEN');
   return open == null ? undefined : `has the open pull request #${open.number}`;
 }
 
-function isByWriter({ authorAssociation, viewerDidAuthor }: Issue): boolean {
-  return viewerDidAuthor || WRITERS.has(authorAssociation);
-}
-
 function nodesOf(relations: z.infer<typeof relationsSchema>): readonly z.infer<typeof relationSchema>[] {
   return (relations?.nodes ?? []).filter((node) => node !== null);
 }
 
-function textsOf(issue: Issue, path: string): Pick<Item, 'priority' | 'prompt' | 'title'> {
+function textsOf(issue: Issue, path: string, access: Access): Pick<Item, 'priority' | 'prompt' | 'title'> {
   const [title, body] = [issue.title, issue.body].map((text) =>
-    (isByWriter(issue) ? text : visible(text)).replace(/\r\n/g, '\n'),
+    (access.kind === 'write' ? text : visible(text)).replace(/\r\n/g, '\n'),
   );
   const origin = [
     `This is issue ${path}#${issue.number} on GitHub.`,
