@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createClaudeCodeExecutor } from '../../src/executors/claude-code/executor.ts';
@@ -6,8 +7,10 @@ import type { Execution, ExecutionResult } from '../../src/executors/port.ts';
 import { NO_USAGE } from '../../src/tasks/usage.ts';
 import { fails, says, use, wants } from '../claude-api/script.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../claude-api/server.ts';
-import { executionOf, MemoryCheckpoint } from '../executors/execution.ts';
+import { writeFiles } from '../executors/clients/files.ts';
+import { agentWith, executionOf, MemoryCheckpoint } from '../executors/execution.ts';
 import { ownFolder } from '../shell/playground.ts';
+import { MCP_SERVER } from './scripted-clients.ts';
 
 interface Setup {
   readonly api: ClaudeApi;
@@ -118,4 +121,50 @@ test('says when a usage limit ends', async () => {
   const limit = fails(429, 'rate_limit_error', { headers });
   const { execute } = await setUpClient([limit], { ANTHROPIC_API_KEY: '', CLAUDE_CODE_OAUTH_TOKEN: 'made-up' });
   expect(await execute()).toMatchObject({ code: 'USAGE_LIMIT', hold: { code: 'USAGE_LIMIT', until: reset * 1_000 } });
+});
+
+const TOUCH = use('Bash', { command: 'touch by-command', description: 'touch' });
+const WRITE = use('Write', { file_path: 'by-edit', content: 'x' });
+
+test.each([
+  { why: 'nothing is restricted', lines: ['tools: Write, Bash'], made: ['by-command', 'by-edit'] },
+  { why: 'deny rules of the user', lines: ['tools: Write, Bash'], permissions: { deny: ['Bash(touch *)', 'Write'] } },
+  { why: 'ask rules of the user', lines: ['tools: Write, Bash'], permissions: { ask: ['Bash(touch *)', 'Write'] } },
+  { why: 'the plan mode of the user', lines: ['tools: Write, Bash'], permissions: { defaultMode: 'plan' } },
+  { why: 'dontAsk of the user', lines: ['tools: Write, Bash'], permissions: { defaultMode: 'dontAsk' } },
+  { why: 'the plan mode of the agent', lines: ['tools: Write, Bash', 'permissionMode: plan'] },
+  { why: 'an agent that may not edit', lines: ['disallowedTools: Write, Edit'] },
+  { why: 'a denied list', lines: ['tools: Bash', 'disallowedTools: Bash(rm:*, touch:*)'] },
+])('files made in a worktree: $why', async ({ lines, made = [], permissions = {} }) => {
+  const { api, execute, folder } = await setUpClient([wants(TOUCH, WRITE), says('over')]);
+  writeFiles(join(folder, '../home'), { '.claude/settings.json': { permissions } });
+  await execute({ agent: agentWith(...lines), worktree: { verify: undefined } });
+  expect(api.requests).toHaveLength(2);
+  expect(readdirSync(folder).filter((name) => name.startsWith('by-'))).toEqual(made);
+});
+
+test('untracked deny rules of the main checkout apply in a worktree', async () => {
+  const { execute, folder } = await setUpClient([wants(TOUCH, WRITE), says('over')]);
+  const git = (...args: string[]) =>
+    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example.com', ...args], { cwd: folder });
+  git('init', '--quiet');
+  git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--message=base');
+  git('worktree', 'add', '--quiet', '../tree');
+  writeFiles(folder, { '.claude/settings.local.json': { permissions: { deny: ['Bash(touch *)'] } } });
+  const cwd = join(folder, '../tree');
+  await execute({ agent: agentWith('tools: Write, Bash'), cwd, worktree: { verify: undefined } });
+  expect(readdirSync(cwd).filter((name) => name.startsWith('by-'))).toEqual(['by-edit']);
+});
+
+test.each([
+  { why: 'no list', lines: [], offered: true },
+  { why: 'a list without it', lines: ['tools: Read'], offered: false },
+])('an MCP tool that the user allows, for an agent with $why', async ({ lines, offered }) => {
+  const { api, execute, folder } = await setUpClient([says('over')]);
+  writeFiles(join(folder, '../home'), {
+    '.claude/settings.json': { permissions: { allow: ['mcp__shed'] } },
+    '.claude.json': { mcpServers: { shed: MCP_SERVER } },
+  });
+  await execute({ agent: agentWith(...lines) });
+  expect(JSON.stringify(api.requests[0]?.body).includes('mcp__shed__dig')).toBe(offered);
 });

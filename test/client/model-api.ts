@@ -9,9 +9,11 @@ export type Turn =
   | { readonly calls: Readonly<Record<string, object>> }
   | { readonly status: number; readonly error: object };
 
-/** Two of the formats in which clients talk to a model: https://platform.openai.com/docs/api-reference/responses and
- * https://ai.google.dev/api/generate-content. */
-export type Format = 'responses' | 'gemini';
+/**
+ * Formats in which clients talk to a model: https://platform.openai.com/docs/api-reference/responses,
+ * https://platform.openai.com/docs/api-reference/chat and https://ai.google.dev/api/generate-content.
+ */
+export type Format = 'responses' | 'chat' | 'gemini';
 
 export interface ModelApi {
   readonly url: string;
@@ -32,7 +34,11 @@ export async function startModelApi(format: Format, script: Script): Promise<Mod
       body += piece;
     });
     request.on('end', async () => {
-      if (!/\/responses$|:streamGenerateContent/.test(request.url ?? '')) return response.writeHead(404).end('{}');
+      if (!/\/responses$|\/chat\/completions$|:streamGenerateContent/.test(request.url ?? ''))
+        return response.writeHead(404).end('{}');
+      // OpenCode also asks for a title of the session.
+      if (format === 'chat' && toolsIn(body).length === 0)
+        return answer(response, { format, tools: [], turn: { says: 'title' } });
       requests.push(body);
       const turn = typeof script === 'function' ? await script(body) : script[requests.length - 1];
       return answer(response, { format, tools: toolsIn(body), turn });
@@ -47,13 +53,19 @@ export async function startModelApi(format: Format, script: Script): Promise<Mod
 }
 
 interface Tools {
-  readonly tools?: readonly { readonly name?: string; readonly functionDeclarations?: readonly { name: string }[] }[];
+  readonly tools?: readonly {
+    readonly name?: string;
+    readonly type?: string;
+    readonly function?: { name: string };
+    readonly functionDeclarations?: readonly { name: string }[];
+  }[];
 }
 
-function toolsIn(body: string): readonly string[] {
+/** Names of the tools that a request offers. */
+export function toolsIn(body: string): readonly string[] {
   const { tools = [] } = JSON.parse(body) as Tools;
-  return tools.flatMap(({ functionDeclarations = [], name = '' }) => [
-    name,
+  return tools.flatMap(({ functionDeclarations = [], function: called, name, type = '' }) => [
+    name ?? called?.name ?? type,
     ...functionDeclarations.map((one) => one.name),
   ]);
 }
@@ -74,13 +86,22 @@ function answer(
   const [call] = 'calls' in turn ? Object.entries(turn.calls).filter(([name]) => tools.includes(name)) : [];
   const text = 'says' in turn ? turn.says : `none of the tools is offered, only ${tools.join(', ')}`;
   response.writeHead(200, { 'content-type': 'text/event-stream' });
-  for (const event of format === 'gemini' ? geminiEvents(text, call) : responseEvents(text, call)) {
+  for (const event of { chat: chatEvents, gemini: geminiEvents, responses: responseEvents }[format](text, call)) {
     response.write(`data: ${JSON.stringify(event)}\n\n`);
   }
   response.end();
 }
 
 type Call = readonly [name: string, input: object] | undefined;
+
+function chatEvents(text: string, call: Call): readonly object[] {
+  const called = call && { name: call[0], arguments: JSON.stringify(call[1]) };
+  const delta = called
+    ? { tool_calls: [{ index: 0, id: 'c', type: 'function', function: called }] }
+    : { content: text };
+  const usage = { prompt_tokens: 100, completion_tokens: 10, total_tokens: 110 };
+  return [{ id: 'r', choices: [{ index: 0, delta, finish_reason: called ? 'tool_calls' : 'stop' }], usage }];
+}
 
 function geminiEvents(text: string, call: Call): readonly object[] {
   const part = call === undefined ? { text } : { functionCall: { name: call[0], args: call[1] } };

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { AgentClient } from '../../src/executors/clients/client.ts';
 import { codex } from '../../src/executors/clients/codex.ts';
 import { gemini } from '../../src/executors/clients/gemini.ts';
+import { openCode } from '../../src/executors/clients/opencode.ts';
 import type { Format, ModelApi, Turn } from './model-api.ts';
 
 /** A client whose model is scripted. */
@@ -13,6 +14,7 @@ export interface ScriptedClient {
   configure(api: ModelApi, home: string): Record<string, string | undefined>;
   /** Writes `text` into `file`. */
   write(file: string, text: string): Turn;
+  run(command: string): Turn;
   readonly limit: Turn;
 }
 
@@ -29,6 +31,7 @@ export const CODEX: ScriptedClient = {
   write: (file, text) => ({
     calls: { exec_command: { cmd: `cat > '${file}' <<'END'\n${text.replace(/\n$/, '')}\nEND` } },
   }),
+  run: (cmd) => ({ calls: { exec_command: { cmd, yield_time_ms: 30_000 } } }),
   limit: {
     status: 429,
     error: { type: 'usage_limit_reached', message: 'all used', resets_at: Math.floor(Date.now() / 1_000) + 7_200 },
@@ -39,7 +42,7 @@ export const GEMINI: ScriptedClient = {
   client: gemini,
   format: 'gemini',
   configure({ url }, home) {
-    mkdirSync(join(home, '.gemini'));
+    mkdirSync(join(home, '.gemini'), { recursive: true });
     const settings = {
       security: { auth: { selectedType: 'gemini-api-key' } },
       privacy: { usageStatisticsEnabled: false },
@@ -50,6 +53,7 @@ export const GEMINI: ScriptedClient = {
     return { RAFT_MANAGER_GEMINI: process.env.GEMINI_CLIENT, GEMINI_CLI_HOME: home, ...address };
   },
   write: (file, content) => ({ calls: { write_file: { file_path: file, content } } }),
+  run: (command) => ({ calls: { run_shell_command: { command } } }),
   limit: {
     status: 429,
     error: {
@@ -63,3 +67,30 @@ export const GEMINI: ScriptedClient = {
     },
   },
 };
+
+export const OPENCODE: Omit<ScriptedClient, 'limit'> = {
+  client: openCode,
+  format: 'chat',
+  configure({ url }, home) {
+    const local = { npm: '@ai-sdk/openai-compatible', options: { baseURL: `${url}/v1` }, models: { scripted: {} } };
+    const path = join(home, 'provider.json');
+    writeFileSync(path, JSON.stringify({ model: 'local/scripted', provider: { local }, snapshot: false }));
+    const quiet = { OPENCODE_DISABLE_MODELS_FETCH: '1', OPENCODE_DISABLE_LSP_DOWNLOAD: '1' };
+    return { RAFT_MANAGER_OPENCODE: process.env.OPENCODE_CLIENT, OPENCODE_CONFIG: path, ...quiet };
+  },
+  write: (filePath, content) => ({ calls: { write: { filePath, content } } }),
+  run: (command) => ({ calls: { bash: { command, description: 'run' } } }),
+};
+
+const SERVE = `require('readline').createInterface({ input: process.stdin }).on('line', (line) => {
+  const { id, method, params } = JSON.parse(line);
+  const results = {
+    initialize: { protocolVersion: params?.protocolVersion, capabilities: { tools: {} }, serverInfo: { name: 'shed', version: '1' } },
+    'tools/list': { tools: [{ name: 'dig', description: 'digs', inputSchema: { type: 'object', properties: {} } }] },
+  };
+  const reply = method in results ? { result: results[method] } : { error: { code: -32601, message: 'unknown' } };
+  if (id !== undefined) console.log(JSON.stringify({ jsonrpc: '2.0', id, ...reply }));
+});`;
+
+/** An MCP server on standard input with one tool, `dig`. */
+export const MCP_SERVER = { command: process.execPath, args: ['-e', SERVE] };

@@ -18,6 +18,11 @@ export function agentOf(text: string): Execution['agent'] {
   return definition;
 }
 
+/** An agent with these further lines in its frontmatter. */
+export function agentWith(...lines: readonly string[]): Execution['agent'] {
+  return agentOf(['---', 'name: gardener', 'description: d', ...lines, '---', 'You look after roses.', ''].join('\n'));
+}
+
 /** Keeps turns in memory, in the order in which they came. */
 export class MemoryCheckpoint implements Checkpoint {
   readonly saved: SavedTurn[] = [];

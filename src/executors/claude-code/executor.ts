@@ -7,6 +7,7 @@ import { usdOf } from '../../tasks/usage.ts';
 import {
   type AgentClient,
   type ClientCall,
+  type ClientCommand,
   type ClientEnd,
   type ClientFailure,
   type Environment,
@@ -20,17 +21,16 @@ import { type ClientOptions, createClientExecutor } from '../clients/executor.ts
 import { failureIn, failureOfStatus } from '../clients/outcome.ts';
 import { FAILED, SPEND_LIMIT, TOO_LONG } from '../failures.ts';
 import type { Execution, Executor } from '../port.ts';
+import { allowsServer, editsOf, objectionToMode, ownModeOf, serverOf, splitDenied } from '../restrictions.ts';
 import { type EndedEvent, readEvent, Transcript } from './events.ts';
+import { type ClaudeSettings, isRestrictive, readClaudeSettings } from './settings.ts';
 
 /** Linux limits one argument of a process to 128 KiB, including the final NUL. */
 const MAX_INSTRUCTION_BYTES = 120 * 1024;
 
-/** Modes that an agent file may set. Only a person may choose `bypassPermissions`. */
-const MODES_OF_FILES: readonly string[] = ['default', 'acceptEdits', 'plan', 'dontAsk', 'auto'];
-
 /** Variables of this process that the client needs for its account, its settings and its connection to the API. */
 export const CLIENT_VARIABLES =
-  /^(ANTHROPIC_.*|CLAUDE_CONFIG_DIR|CLAUDE_CODE_(USE|SKIP|MAX|OAUTH|API|EFFORT|DISABLE|ENABLE|ENHANCED|SUBPROCESS|CLIENT|CERT)_.*|DISABLE_[A-Z_]+|OTEL_[A-Z_]+|AWS_.*|AZURE_.*|GOOGLE_.*|GCLOUD_PROJECT|CLOUD_ML_REGION|VERTEX_.*|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/;
+  /^(ANTHROPIC_.*|CLAUDE_CONFIG_DIR|CLAUDE_CODE_(USE|SKIP|MAX|OAUTH|API|EFFORT|DISABLE|ENABLE|ENHANCED|SUBPROCESS|CLIENT|CERT)_.*|CLAUDE_CODE_(RESTRICTED|RESTRICT_PERSONAL_CONFIG|SAFE_MODE|SHELL_PREFIX|MANAGED_SETTINGS_PATH|MCP_ALLOWLIST_ENV)|ENABLE_CLAUDEAI_MCP_SERVERS|DISABLE_[A-Z_]+|OTEL_[A-Z_]+|AWS_.*|AZURE_.*|GOOGLE_.*|GCLOUD_PROJECT|CLOUD_ML_REGION|VERTEX_.*|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/;
 
 export interface ClaudeCall {
   readonly agent: AgentDefinition;
@@ -43,12 +43,14 @@ export interface ClaudeCall {
   readonly maxCostUsd: number | undefined;
   readonly permissionMode: string | undefined;
   readonly worktree?: Execution['worktree'];
+  readonly settings: ClaudeSettings;
 }
 
 /** Values from files and tasks follow a `=`, so that none is read as another flag. The prompt is passed as input. */
 export function clientArguments(call: ClaudeCall): readonly string[] {
   const { agent, preamble, session, maxTurns, maxCostUsd, permissionMode } = call;
-  const { allowed, denied } = agent.tools;
+  const { allowed } = agent.tools;
+  const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)];
   const unasked = allowedUnasked(call);
   const model = call.model ?? agent.model[0];
   return [
@@ -70,8 +72,10 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
  * What needs no permission. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow them
  * everywhere. The command that decides about the task may be run with further arguments, if there is a shell.
  */
-function allowedUnasked({ agent, worktree }: ClaudeCall): readonly string[] {
+function allowedUnasked({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
   const { allowed, denied } = agent.tools;
+  // An allow rule outranks the permission mode.
+  if (permissionMode === 'plan' || (permissionMode === undefined && isRestrictive(settings))) return [];
   if (worktree === undefined) return allowed ?? [];
   const verify = worktree.verify?.trim() ?? '';
   const hasShell = allowed === undefined || builtIn(allowed).includes('Bash');
@@ -80,6 +84,20 @@ function allowedUnasked({ agent, worktree }: ClaudeCall): readonly string[] {
     ...(allowed ?? []).filter((rule) => !EDIT_TOOLS.includes(rule)),
     ...(isRule ? [`Bash(${verify})`, `Bash(${verify} *)`] : []),
   ];
+}
+
+/** `--tools` selects among built-in tools only, so MCP tools that `tools` omits would follow the user's allow rules. */
+function unlistedServers({ agent, settings }: ClaudeCall): readonly string[] {
+  const { allowed } = agent.tools;
+  if (allowed === undefined) return [];
+  const listed = allowed.flatMap((rule) => serverOf(rule) ?? []);
+  if (listed.length === 0) return ['mcp__*'];
+  return settings.allow.filter((rule) => {
+    const server = serverOf(rule);
+    if (server === undefined || allowed.includes(rule) || allowsServer({ allowed, denied: [] }, server)) return false;
+    // Denying the whole server would also deny its listed tools.
+    return !listed.includes(server) || !allowsServer({ allowed: [rule], denied: [] }, server);
+  });
 }
 
 const EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write', 'NotebookEdit'];
@@ -91,31 +109,32 @@ function builtIn(rules: readonly string[]): readonly string[] {
 }
 
 /**
- * The permission mode: from the person who starts the swarm, otherwise the agent file, otherwise the user's settings. In a
- * worktree edits are accepted unless one of the first two says something else.
+ * The permission mode; undefined leaves it to the user's settings. The first of these applies: `plan` in the agent file,
+ * the mode of the person who starts the swarm, a restrictive default mode in the settings, the mode in the agent file.
+ * Otherwise an agent that may edit has `acceptEdits` in a worktree. That mode also allows commands such as `rm`.
  */
 export function permissionModeOf(
-  agent: AgentDefinition,
+  { agent, worktree }: Pick<Execution, 'agent' | 'worktree'>,
   ours: Environment,
-  worktree?: Execution['worktree'],
+  settings: ClaudeSettings,
 ): string | undefined {
-  const { permissionMode } = agent.extra;
-  const usual = worktree === undefined ? undefined : 'acceptEdits';
-  const mode = ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE ?? permissionMode ?? usual;
+  const [own, chosen] = [ownModeOf(agent), ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE];
+  if (own === 'plan') return own;
   // The same mode. Older clients know only the second name.
-  if (mode === 'manual') return 'default';
-  return typeof mode === 'string' ? mode : undefined;
+  if (chosen !== undefined) return chosen === 'manual' ? 'default' : chosen;
+  if (isRestrictive(settings)) return undefined;
+  if (own !== undefined || worktree === undefined) return own;
+  return editsOf(agent.tools) === 'none' ? 'default' : 'acceptEdits';
 }
 
 /** Returns why the client cannot run `agent`, for people; undefined when it can. */
 export function objectionTo(agent: AgentDefinition, ours: Environment): string | undefined {
-  const mode = permissionModeOf(agent, ours);
-  const isOurs = ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE !== undefined;
-  if (!isOurs && mode !== undefined && !MODES_OF_FILES.includes(mode)) {
+  const mode = ownModeOf(agent);
+  if (mode === 'bypassPermissions' && ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
     return `${agent.source.path} asks for the permission mode "${mode}", which only you may give: set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} if you mean it`;
   }
   const bytes = Buffer.byteLength(agent.body);
-  if (bytes <= MAX_INSTRUCTION_BYTES) return undefined;
+  if (bytes <= MAX_INSTRUCTION_BYTES) return objectionToMode(agent);
   return `the instructions in ${agent.source.path} have ${bytes} bytes, and Claude Code can be given ${MAX_INSTRUCTION_BYTES}; move material into files that the agent reads`;
 }
 
@@ -130,17 +149,21 @@ export const claudeCode: AgentClient = {
   login: 'run "claude" and log in there, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and start the swarm again',
   reports: 'cost',
   objectionTo: ({ agent }, ours) => objectionTo(agent, ours),
-  command: ({ execution, ours, session }) => {
-    const { agent, budget, maxTurns, model, worktree } = execution;
+  command: async ({ environment, execution, ours, session }) => {
+    const { agent, budget, cwd, maxTurns, model, worktree } = execution;
+    const settings = await readClaudeSettings(cwd, environment);
+    const permissionMode = permissionModeOf(execution, ours, settings);
     const args = clientArguments({
-      ...{ agent, session, maxTurns, model, worktree },
+      ...{ agent, session, maxTurns, model, worktree, settings },
       preamble: rulesFor(execution),
       maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
-      permissionMode: permissionModeOf(agent, ours, worktree),
+      permissionMode,
     });
-    return { args, input: promptOf(execution, session) };
+    const notice = `the mode "${settings.defaultMode}" of your settings applies; RAFT_MANAGER_CLAUDE_PERMISSION_MODE chooses another`;
+    const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
+    return { args, notices, input: promptOf(execution, session) };
   },
-  listen: (call) => new ClaudeReport(call),
+  listen: (call, command) => new ClaudeReport(call, command),
 };
 
 /** Does tasks with Claude Code: runs `claude -p` in its own process group. */
@@ -152,9 +175,13 @@ export function createClaudeCodeExecutor(options: ClientOptions): Executor {
 class ClaudeReport implements Report {
   readonly #call: ClientCall;
   readonly #transcript: Transcript;
+  /** What to do about a denied edit. */
+  readonly #remedy: string;
   end: ClientEnd | undefined;
 
-  constructor(call: ClientCall) {
+  constructor(call: ClientCall, { args }: ClientCommand) {
+    const acceptsEdits = call.execution.worktree !== undefined && args.includes('--permission-mode=acceptEdits');
+    this.#remedy = acceptsEdits ? ASK_FOR_ALL : ASK_FOR_EDITS;
     this.#call = call;
     this.#transcript = new Transcript(call.earlier.costMicros);
   }
@@ -181,7 +208,10 @@ class ClaudeReport implements Report {
     const text = this.#transcript.add(event);
     if (event.type === 'ended') {
       const answer = event.text.trim() || this.#transcript.lastText;
-      this.end = endOf({ ...event, text: event.isError ? event.text : answer }, this.#transcript, this.#call.execution);
+      this.end = endOf({ ...event, text: event.isError ? event.text : answer }, this.#transcript, {
+        ...this.#call.execution,
+        remedy: this.#remedy,
+      });
     }
     // A subagent's answer does not end the session's turn.
     return { text, isTurn: event.type === 'answered' && !event.isSubagent };
@@ -219,16 +249,14 @@ const BY_EXACT_WORDS: readonly (readonly [RegExp, ClientFailure])[] = [
 function endOf(
   end: EndedEvent,
   { last, refused, resetsAt }: Pick<Transcript, 'last' | 'refused' | 'resetsAt'>,
-  { cwd, worktree }: Pick<Execution, 'cwd' | 'worktree'>,
+  { cwd, remedy, worktree }: Pick<Execution, 'cwd' | 'worktree'> & { readonly remedy: string },
 ): ClientEnd {
   const isRefusal = end.stopReason === 'refusal' || last?.stopReason === 'refusal';
   if (end.subtype === 'success' && !end.isError && !isRefusal) {
     const edits = end.denied.filter(({ id, tool }) => EDIT_TOOLS.includes(tool) && !refused.has(id));
     // In a worktree an agent that is kept from other folders can still do its work.
     const needed = worktree === undefined ? edits : edits.filter(({ file = '' }) => isWithin(cwd, resolve(cwd, file)));
-    return needed.length === 0
-      ? done(end)
-      : withoutPermission(needed, worktree === undefined ? ASK_FOR_EDITS : ASK_FOR_ALL);
+    return needed.length === 0 ? done(end) : withoutPermission(needed, remedy);
   }
   const reason = (end.errors.join('; ') || end.text || end.subtype).trim();
   const failure = isRefusal ? FAILED.REFUSED : (BY_SUBTYPE.get(end.subtype) ?? named(last?.error, reason, end.status));

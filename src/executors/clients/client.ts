@@ -26,8 +26,9 @@ export interface AgentClient {
   readonly reports: 'cost' | 'tokens' | 'nothing';
   /** Returns why the client cannot do the work, for people; undefined when it can. */
   objectionTo?(execution: Execution, ours: Environment): string | undefined;
-  command(call: ClientCall): ClientCommand;
-  listen(call: ClientCall): Transcript;
+  /** @throws SwarmError BAD_INPUT when the user's settings forbid the call, or cannot be combined with the agent file. */
+  command(call: ClientCall): Promise<ClientCommand>;
+  listen(call: ClientCall, command: ClientCommand): Transcript;
 }
 
 /** One start of a client. */
@@ -36,10 +37,18 @@ export interface ClientCall {
   readonly session: ClientSession;
   /** Environment of this process. */
   readonly ours: Environment;
+  /** Environment of the client, which decides where it finds its settings. */
+  readonly environment: Readonly<Record<string, string>>;
   /** Usage that earlier processes of the session have reported. Some clients include it in their numbers. */
   readonly earlier: Usage;
   /** A private folder that exists until the client has ended. */
   readonly folder: string;
+  /**
+   * Runs the client with `args` in the task's folder, and returns its standard output.
+   *
+   * @throws SwarmError BAD_INPUT when it exits with an error; TIMEOUT when it does not exit by itself.
+   */
+  query(args: readonly string[]): Promise<string>;
 }
 
 export interface ClientSession {
@@ -52,7 +61,7 @@ export interface ClientSession {
   readonly spent: Usage;
 }
 
-interface ClientCommand {
+export interface ClientCommand {
   readonly args: readonly string[];
   /** Written to standard input, which is closed then. Absent: it is empty. */
   readonly input?: string;
@@ -60,6 +69,8 @@ interface ClientCommand {
   readonly environment?: Readonly<Record<string, string>>;
   /** Written into the folder of the call, by name. */
   readonly files?: Readonly<Record<string, string>>;
+  /** Shown before the client starts, one line each: where its permissions differ from those of the agent file. */
+  readonly notices?: readonly string[];
 }
 
 /** What a client has reported, in bounded memory. */
@@ -106,70 +117,6 @@ const NO_NAME_HERE = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(
 export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {
   const chosen = model ?? agent.model.find((name) => !NO_NAME_HERE.test(name));
   return chosen === 'inherit' || chosen === 'default' || chosen === '' ? undefined : chosen;
-}
-
-/** What an agent may do without a question, as far as clients can tell it apart. */
-export interface Grants {
-  /** Edits below the working folder. `settings`: as the user's own settings of the client say. */
-  readonly edits: 'allowed' | 'denied' | 'settings';
-  /** Whole commands, or with ` *` at the end those that begin so. `settings` as above. */
-  readonly commands: 'all' | 'settings' | readonly string[];
-  readonly web: 'allowed' | 'denied' | 'settings';
-}
-
-const EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write'];
-
-/**
- * What the tools of the agent file mean for a client with other tools. Without `tools` everything is left to the user's
- * settings, except in a worktree: there edits and `verify` are allowed, and what else would need a question is not.
- */
-export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): Grants {
-  const { allowed, denied } = agent.tools;
-  const verify = worktree?.verify === undefined ? [] : [worktree.verify, `${worktree.verify} *`];
-  const granted = allowed === undefined ? usualGrants(worktree === undefined, verify) : listedGrants(allowed, verify);
-  return {
-    edits: EDIT_TOOLS.every((tool) => denied.includes(tool)) ? 'denied' : granted.edits,
-    commands: denied.includes('Bash') ? [] : granted.commands,
-    web: denied.includes('WebFetch') ? 'denied' : granted.web,
-  };
-}
-
-function usualGrants(isShared: boolean, verify: readonly string[]): Grants {
-  if (isShared) return { edits: 'settings', commands: 'settings', web: 'settings' };
-  return { edits: 'allowed', commands: verify, web: 'denied' };
-}
-
-function listedGrants(allowed: readonly string[], verify: readonly string[]): Grants {
-  const tools = new Set(allowed.map(toolOf));
-  return {
-    edits: EDIT_TOOLS.some((tool) => tools.has(tool)) ? 'allowed' : 'denied',
-    commands: tools.has('Bash') ? commandsIn(allowed, verify) : [],
-    web: tools.has('WebFetch') ? 'allowed' : 'denied',
-  };
-}
-
-/** `Bash` alone allows every command. `Bash(git:*)` is an older form of `Bash(git *)`. */
-function commandsIn(allowed: readonly string[], verify: readonly string[]): 'all' | readonly string[] {
-  const patterns = allowed
-    .filter((rule) => toolOf(rule) === 'Bash')
-    .flatMap((rule) => (/\((.*)\)$/s.exec(rule)?.[1] ?? '*').split(','))
-    .map((pattern) => pattern.trim().replace(/:\*$/, ' *'));
-  return patterns.includes('*') ? 'all' : [...new Set([...patterns, ...verify])];
-}
-
-/** Returns why a client with other tools could not keep the rules of the agent file, for people. */
-export function objectionToRules({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
-  const { allowed = [], denied } = agent.tools;
-  const hasAllEdits = EDIT_TOOLS.some((tool) => allowed.includes(tool));
-  const rule =
-    denied.find((one) => one.includes('(')) ??
-    allowed.find((one) => !hasAllEdits && one.includes('(') && EDIT_TOOLS.includes(toolOf(one)));
-  if (rule === undefined) return undefined;
-  return `${agent.source.path} has the rule "${rule}", which ${title} cannot be told; remove it, or choose the executor claude-code or claude`;
-}
-
-function toolOf(rule: string): string {
-  return rule.replace(/\s*\(.*$/s, '').trim();
 }
 
 /** Precedes the agent's own instructions: facts, and the rules of the swarm. */

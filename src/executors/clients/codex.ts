@@ -7,20 +7,16 @@ import {
   type ClientCall,
   type ClientEnd,
   type ClientFailure,
-  grantsOf,
   type Heard,
   modelOf,
   NOTHING_HEARD,
-  objectionToRules,
   promptWithRules,
   type Transcript,
 } from './client.ts';
+import { codexPermissions } from './codex-permissions.ts';
+import { readCodexSettings } from './codex-settings.ts';
+import { grantsOf, objectionToRules } from './grants.ts';
 import { failureIn } from './outcome.ts';
-
-/** Not for the model's commands: keys of the account, and the time zone that only the client needs. */
-const HIDDEN = ['CODEX_API_KEY', 'CODEX_ACCESS_TOKEN', 'OPENAI_API_KEY', 'TZ'];
-
-const SANDBOXES = { allowed: ['--sandbox=workspace-write'], denied: ['--sandbox=read-only'], settings: [] } as const;
 
 /**
  * OpenAI's Codex, with `codex exec`. Its own sandbox confines commands; in a linked worktree `.git` is read-only there.
@@ -38,15 +34,14 @@ export const codex: AgentClient = {
   login: 'run "codex login", or set CODEX_API_KEY and start the swarm again',
   reports: 'tokens',
   objectionTo: (execution) => objectionToRules(execution, 'Codex'),
-  command: ({ execution, session }) => {
+  command: async ({ environment, execution, session }) => {
     const model = modelOf(execution);
-    const { TZ: zone } = execution.environment;
+    const settings = await readCodexSettings(execution.cwd, environment);
+    const { args, notices } = codexPermissions(grantsOf(execution), settings, environment.TZ);
     return {
+      notices,
       args: [
-        ...['exec', '--json', '--skip-git-repo-check', '--config=approval_policy="never"'],
-        `--config=shell_environment_policy.exclude=${JSON.stringify(HIDDEN)}`,
-        ...(zone === undefined ? [] : [`--config=shell_environment_policy.set.TZ=${JSON.stringify(zone)}`]),
-        ...SANDBOXES[grantsOf(execution).edits],
+        ...['exec', '--json', '--skip-git-repo-check', ...args],
         ...(model === undefined ? [] : [`--model=${model}`]),
         // The flags before `resume` would not hold if they stood after it.
         ...(session.kind === 'new' ? [] : ['resume', session.id]),

@@ -10,6 +10,7 @@ import {
   promptWithRules,
   type Transcript,
 } from './client.ts';
+import { objectionToRestrictions } from './grants.ts';
 
 const PROMPT_FILE = 'prompt.txt';
 
@@ -45,16 +46,20 @@ export function customClient(name: ExecutorName): AgentClient {
     reports: 'nothing',
     objectionTo: (execution) => {
       const model = modelOf(execution);
-      if (!needsModel || (model !== undefined && !model.startsWith('-'))) return undefined;
+      if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
+        return objectionToRestrictions(execution, program);
+      }
       return `"${name}" needs the name of a model; give one with --model, or as model: of the task`;
     },
-    command: ({ execution, folder, session }) => {
+    command: async ({ execution, folder, session }) => {
       const prompt = promptWithRules(execution, session);
       const promptFile = `${folder}/${PROMPT_FILE}`;
       const values: Record<Placeholder, string> = {
         ...{ promptFile, folder: execution.cwd, model: modelOf(execution) ?? '', session: session.id },
       };
+      const { source, tools } = execution.agent;
       return {
+        notices: tools.allowed === undefined ? [] : [`"tools" in ${source.path} does not limit ${program}`],
         args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };

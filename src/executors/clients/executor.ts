@@ -2,11 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { accessSync, constants, statSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { systemClock } from '../../node/clock.ts';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
+import { failureOf, runProgram } from '../../shell/program.ts';
 import { isBound, usageSince } from '../../tasks/usage.ts';
 import { AccountPauses } from '../failures.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
-import type { AgentClient, ClientSession, Environment } from './client.ts';
+import type { AgentClient, ClientCall, ClientSession, Environment } from './client.ts';
 import { decodeSession, type SessionPlace } from './saved-session.ts';
 import { type SessionEnd, SessionRun } from './session-run.ts';
 
@@ -115,17 +117,42 @@ class Attempt {
     const folder = await makeTemporaryFolder();
     try {
       const earlier = usageSince(session.spent, execution.budget.spent);
+      const query: ClientCall['query'] = (args) => this.#query(program, args, timeoutMs);
+      const call = { execution, session, ours, environment: this.#environment(), earlier, folder, query };
+      const command = await this.#client.command(call).catch((error: unknown) => this.#unprepared(error));
+      if ('result' in command) return { ...command, wasFound: true };
       return await new SessionRun({
-        client: this.#client,
-        call: { execution, session, ours, earlier, folder },
-        program,
-        environment: this.#environment(),
+        ...{ client: this.#client, call, command, program, timeoutMs, lingerMs },
         place: this.#place(),
-        ...{ timeoutMs, lingerMs },
       }).run();
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
+  }
+
+  async #query(program: string, args: readonly string[], timeoutMs: number): Promise<string> {
+    const { cwd, signal } = this.#execution;
+    let stdout = '';
+    const { end, stderr } = await runProgram({
+      ...{ program, args, cwd, signal, timeoutMs },
+      environment: this.#environment(),
+      onStdout(text) {
+        stdout += text;
+      },
+    });
+    const failure = failureOf(end, timeoutMs);
+    if (failure === undefined) return stdout;
+    const cause = [failure.reason, stderr.trim()].filter((part) => part !== '').join(': ');
+    const code = end.kind === 'exited' ? 'BAD_INPUT' : 'TIMEOUT';
+    throw new SwarmError(code, `"${[this.#client.program, ...args].join(' ')}" failed: ${cause}`);
+  }
+
+  /** The end of an attempt whose command could not be built. */
+  #unprepared(error: unknown): AttemptEnd {
+    if (!hasCode(error, 'BAD_INPUT', 'TIMEOUT')) throw error;
+    const end = refused({ reason: error.message, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
+    if (!this.#execution.signal.aborted) return end;
+    return { ...end, result: { ...end.result, outcome: 'cancelled', next: 'retry' } };
   }
 }
 

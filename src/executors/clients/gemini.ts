@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import * as z from 'zod';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../tasks/usage.ts';
@@ -7,20 +6,16 @@ import {
   type AgentClient,
   type ClientCall,
   type ClientEnd,
-  type Grants,
-  grantsOf,
   type Heard,
   modelOf,
   NOTHING_HEARD,
-  objectionToRules,
   promptWithRules,
   type Transcript,
 } from './client.ts';
+import { geminiPermissions } from './gemini-permissions.ts';
+import { readGeminiSettings } from './gemini-settings.ts';
+import { grantsOf, objectionToRules } from './grants.ts';
 import { failureIn } from './outcome.ts';
-
-const APPROVAL = { allowed: ['--approval-mode=auto_edit'], denied: ['--approval-mode=default'], settings: [] } as const;
-
-const POLICY_FILE = 'policy.toml';
 
 /**
  * Google's Gemini CLI. Without a person it does not offer tools that would need a question.
@@ -33,43 +28,29 @@ export const gemini: AgentClient = {
   program: 'gemini',
   variable: 'RAFT_MANAGER_GEMINI',
   variables:
-    /^(GEMINI_(API_KEY|MODEL|CLI_HOME)|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+    /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   folderVariable: 'GEMINI_CLI_HOME',
   login: 'run "gemini" and log in there, or set GEMINI_API_KEY and start the swarm again',
   reports: 'tokens',
   objectionTo: (execution) => objectionToRules(execution, 'Gemini CLI'),
-  command: ({ execution, folder, session }) => {
+  command: async ({ environment, execution, folder, ours, session }) => {
     const model = modelOf(execution);
-    const grants = grantsOf(execution);
-    const policy = policyOf(grants);
+    const settings = await readGeminiSettings(execution.cwd, { environment, ours });
+    const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, folder);
     return {
+      ...{ files, notices },
+      environment: settings.sandbox === undefined ? {} : { GEMINI_SANDBOX: settings.sandbox },
       args: [
         // Trusts the folder's files for this call, and does not start the MCP servers that they name.
-        ...['--output-format=stream-json', '--skip-trust'],
-        ...APPROVAL[grants.edits],
-        ...(policy === '' ? [] : [`--policy=${join(folder, POLICY_FILE)}`]),
+        ...['--output-format=stream-json', '--skip-trust', ...args],
         ...(model === undefined ? [] : [`--model=${model}`]),
         session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
       ],
       input: promptWithRules(execution, session),
-      files: policy === '' ? {} : { [POLICY_FILE]: policy },
     };
   },
   listen: (call) => new GeminiTranscript(call),
 };
-
-/** Rules for what needs no question beside edits, as TOML. */
-function policyOf({ commands, web }: Grants): string {
-  const shell = 'toolName = "run_shell_command"\n';
-  // It can tell commands apart only by their beginning.
-  const beginnings = typeof commands === 'string' ? [] : new Set(commands.map((one) => one.replace(/ \*$/, '')));
-  const rules = [
-    ...(commands === 'all' ? [shell] : []),
-    ...[...beginnings].map((one) => `${shell}commandPrefix = ${JSON.stringify(one)}\n`),
-    ...(web === 'allowed' ? ['toolName = "web_fetch"\n'] : []),
-  ];
-  return rules.map((rule) => `[[rule]]\n${rule}decision = "allow"\npriority = 100\n`).join('\n');
-}
 
 const text = z.string().catch('');
 const count = z.number().nonnegative().catch(0);

@@ -6,16 +6,14 @@ import {
   type AgentClient,
   type ClientEnd,
   type ClientFailure,
-  type Environment,
-  type Grants,
-  grantsOf,
   type Heard,
   modelOf,
   NOTHING_HEARD,
-  objectionToRules,
   promptWithRules,
   type Transcript,
 } from './client.ts';
+import { grantsOf, objectionToRules } from './grants.ts';
+import { openCodePermissions } from './opencode-permissions.ts';
 import { failureIn } from './outcome.ts';
 
 /**
@@ -30,14 +28,14 @@ export const openCode: AgentClient = {
   variable: 'RAFT_MANAGER_OPENCODE',
   // The keys of the providers that it has built in.
   variables:
-    /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+    /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   folderVariable: 'XDG_DATA_HOME',
   login: 'run "opencode auth login", or set the key of your provider and start the swarm again',
   reports: 'cost',
   objectionTo: (execution) => objectionToRules(execution, 'OpenCode'),
-  command: ({ execution, ours, session }) => {
+  command: async ({ environment, execution, query, session }) => {
     const model = modelOf(execution);
-    const permission = permissionsOf(grantsOf(execution));
+    const permissions = await openCodePermissions(grantsOf(execution), { environment, query });
     return {
       args: [
         ...['run', '--format=json'],
@@ -45,41 +43,11 @@ export const openCode: AgentClient = {
         ...(session.kind === 'new' ? [] : [`--session=${session.id}`]),
       ],
       input: promptWithRules(execution, session),
-      environment: {
-        OPENCODE_DISABLE_AUTOUPDATE: '1',
-        ...(permission === undefined ? {} : { OPENCODE_CONFIG_CONTENT: settingsWith(permission, ours) }),
-      },
+      environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...permissions },
     };
   },
   listen: () => new OpenCodeTranscript(),
 };
-
-type Permissions = Readonly<Record<string, string | Readonly<Record<string, string>>>>;
-
-/** Undefined: the user's settings decide. */
-function permissionsOf({ commands, edits, web }: Grants): Permissions | undefined {
-  if (edits === 'settings' && commands === 'settings' && web === 'settings') return undefined;
-  const inWords = (grant: Grants['edits']): string => (grant === 'allowed' ? 'allow' : 'deny');
-  return {
-    external_directory: 'deny',
-    ...(edits === 'settings' ? {} : { edit: inWords(edits) }),
-    ...(commands === 'settings' ? {} : { bash: commands === 'all' ? 'allow' : onlyThese(commands) }),
-    ...(web === 'settings' ? {} : { webfetch: inWords(web) }),
-  };
-}
-
-/** The last pattern that matches decides. */
-function onlyThese(commands: readonly string[]): Readonly<Record<string, string>> {
-  // Not every release takes `make *` for `make`, too.
-  const patterns = commands.flatMap((one) => [one.replace(/ \*$/, ''), one]);
-  return { '*': 'deny', ...Object.fromEntries(patterns.map((pattern) => [pattern, 'allow'])) };
-}
-
-/** The variable may hold settings of the user. */
-function settingsWith(permission: Permissions, { OPENCODE_CONFIG_CONTENT: theirs = '' }: Environment): string {
-  const settings = parseJson(theirs);
-  return JSON.stringify({ ...(typeof settings === 'object' ? settings : {}), permission });
-}
 
 const text = z.string().catch('');
 const count = z.number().nonnegative().catch(0);

@@ -6,7 +6,14 @@ import { endMarked } from '../../shell/processes.ts';
 import { OutputTail, type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
 import { type ExecutionResult, type SavedTurn, WORK_VARIABLE } from '../port.ts';
-import { type AgentClient, type ClientCall, type ClientFailure, modelOf, type Transcript } from './client.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientCommand,
+  type ClientFailure,
+  modelOf,
+  type Transcript,
+} from './client.ts';
 import { endIn, type OwnStop, verdictOf } from './outcome.ts';
 import { encodeSession, type SessionPlace } from './saved-session.ts';
 
@@ -14,8 +21,7 @@ export interface SessionOptions {
   readonly client: AgentClient;
   readonly call: ClientCall;
   readonly program: string;
-  /** The client's whole environment. */
-  readonly environment: Readonly<Record<string, string>>;
+  readonly command: ClientCommand;
   readonly place: SessionPlace;
   readonly timeoutMs: number;
   /** How long the client may stay silent after its result before it is stopped. */
@@ -45,10 +51,10 @@ export class SessionRun {
   #linger: NodeJS.Timeout | undefined;
 
   constructor(options: SessionOptions) {
-    const { call, client } = options;
+    const { call, client, command } = options;
     const { checkpoint } = call.execution;
     this.#options = options;
-    this.#transcript = client.listen(call);
+    this.#transcript = client.listen(call, command);
     this.#saver = new TurnSaver({
       save: (turn) => checkpoint.save(turn),
       onLost: () => this.#stop.abort('lost'),
@@ -57,9 +63,10 @@ export class SessionRun {
   }
 
   async run(): Promise<SessionEnd> {
-    const { call, client, environment, program, timeoutMs } = this.#options;
+    const { call, command, program, timeoutMs } = this.#options;
     const { cwd, signal } = call.execution;
-    const { args, environment: more, files = {}, input } = client.command(call);
+    const { args, environment: more, files = {}, input, notices = [] } = command;
+    for (const notice of notices) this.#tell(`${notice}\n`);
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(call.folder, name), text, { mode: 0o600 });
     }
@@ -69,7 +76,7 @@ export class SessionRun {
     const run = await runProgram({
       ...{ program, args, cwd, timeoutMs },
       ...(input === undefined ? {} : { input }),
-      environment: { ...environment, ...more, ...mark },
+      environment: { ...call.environment, ...more, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
       onStdout: (text) => this.#hear(text),
     });

@@ -7,6 +7,7 @@ import {
   objectionTo,
   permissionModeOf,
 } from '../../../src/executors/claude-code/executor.ts';
+import { agentWith } from '../execution.ts';
 import { agent } from './stand-in.ts';
 
 const CALL: ClaudeCall = {
@@ -17,6 +18,7 @@ const CALL: ClaudeCall = {
   maxTurns: undefined,
   maxCostUsd: undefined,
   permissionMode: undefined,
+  settings: { defaultMode: undefined, allow: [] },
 };
 
 const ALWAYS = [
@@ -60,11 +62,34 @@ describe('what the client is told', () => {
       },
       more: ['--tools=Read,Bash', '--allowedTools=Read,Bash(git:*, npm:*),Bash(ls),mcp__raft-manager__*'],
     },
-    { why: 'that there are none', definition: { tools: { allowed: [], denied: [] } }, more: ['--tools='] },
+    {
+      why: 'that there are none',
+      definition: { tools: { allowed: [], denied: [] } },
+      more: ['--tools=', '--disallowedTools=mcp__*'],
+    },
     {
       why: 'which are denied',
       definition: { tools: { allowed: undefined, denied: ['WebFetch', 'Bash(rm:*)'] } },
       more: ['--disallowedTools=WebFetch,Bash(rm:*)'],
+    },
+    {
+      why: 'each command of a denied list',
+      definition: { tools: { allowed: undefined, denied: ['Bash(rm:*, mv:*)'] } },
+      more: ['--disallowedTools=Bash(rm:*, mv:*),Bash(rm:*),Bash(mv:*)'],
+    },
+    {
+      why: 'no allow rules in the plan mode of the user, which they would outrank',
+      definition: { tools: { allowed: ['Bash'], denied: [] } },
+      changed: { settings: { defaultMode: 'plan', allow: [] } },
+      more: ['--tools=Bash', '--disallowedTools=mcp__*'],
+    },
+    {
+      why: 'that MCP tools which only the user allows are denied',
+      definition: { tools: { allowed: ['mcp__a__*', 'mcp__b__get'], denied: [] } },
+      changed: {
+        settings: { defaultMode: undefined, allow: ['Read', 'mcp__a__x', 'mcp__b__get', 'mcp__b__put', 'mcp__c'] },
+      },
+      more: ['--tools=', '--allowedTools=mcp__a__*,mcp__b__get', '--disallowedTools=mcp__b__put,mcp__c'],
     },
   ])('$why', ({ changed, definition, more }) => {
     expect(clientArguments({ ...CALL, agent: agent(definition), ...changed })).toEqual([...ALWAYS, ...more]);
@@ -98,6 +123,8 @@ test('the client finds its account, and not the session that we may be part of',
     CLAUDE_CODE_CERT_STORE: 'system',
     GCLOUD_PROJECT: 'garden',
     AZURE_CLIENT_ID: 'ann',
+    CLAUDE_CODE_RESTRICTED: '1',
+    CLAUDE_CODE_SHELL_PREFIX: 'confine',
   };
   const unwanted = {
     CLAUDECODE: '1',
@@ -117,5 +144,19 @@ test('the client finds its account, and not the session that we may be part of',
 test('the permission mode "manual" of an agent file is "default", which older clients know, too', () => {
   const definition = agent({ extra: { permissionMode: 'manual' } });
   expect(objectionTo(definition, {})).toBeUndefined();
-  expect(permissionModeOf(definition, {})).toBe('default');
+  expect(permissionModeOf({ agent: definition }, {}, CALL.settings)).toBe('default');
+});
+
+test.each([
+  { why: 'edits are accepted', lines: [], is: 'acceptEdits' },
+  { why: 'not for an agent that may not edit', lines: ['disallowedTools: Write, Edit'], is: 'default' },
+  { why: 'nor for one without such tools', lines: ['tools: Read, Bash(ls)'], is: 'default' },
+  { why: "the user's plan mode stays", lines: [], defaultMode: 'plan', is: undefined },
+  { why: 'an agent file cannot lift dontAsk', lines: ['permissionMode: auto'], defaultMode: 'dontAsk', is: undefined },
+  { why: 'the user can', lines: [], defaultMode: 'plan', chosen: 'acceptEdits', is: 'acceptEdits' },
+  { why: "the agent's plan mode stays", lines: ['permissionMode: plan'], chosen: 'acceptEdits', is: 'plan' },
+])('the permission mode in a worktree: $why', ({ chosen, defaultMode, is, lines }) => {
+  const execution = { agent: agentWith(...lines), worktree: { verify: undefined } };
+  const ours = { RAFT_MANAGER_CLAUDE_PERMISSION_MODE: chosen };
+  expect(permissionModeOf(execution, ours, { defaultMode, allow: [] })).toBe(is);
 });

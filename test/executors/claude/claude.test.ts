@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { blocksOf } from '../../claude-api/request.ts';
 import { says, text, thought, use, wants } from '../../claude-api/script.ts';
-import { agentWith, openGarden } from './garden.ts';
+import { agentWith } from '../execution.ts';
+import { openGarden } from './garden.ts';
 
 describe('a task', () => {
   test('without tool calls takes one turn', async () => {

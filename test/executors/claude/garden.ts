@@ -5,14 +5,9 @@ import { type ClaudeOptions, createClaudeExecutor } from '../../../src/executors
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../claude-api/server.ts';
 import { ownFolder, PATH } from '../../shell/playground.ts';
-import { agentOf, executionOf, MemoryCheckpoint } from '../execution.ts';
+import { executionOf, MemoryCheckpoint } from '../execution.ts';
 
 export const TASK = { taskId: 'roses', title: 'Roses', prompt: 'Prune the roses.' } as const;
-
-/** An agent with these lines in its frontmatter. */
-export function agentWith(...lines: readonly string[]): Execution['agent'] {
-  return agentOf(['---', 'name: gardener', 'description: d', ...lines, '---', 'You look after roses.', ''].join('\n'));
-}
 
 /** An executor on a scripted API, a workspace, and what was kept and told. */
 export interface Garden {

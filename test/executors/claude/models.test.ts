@@ -3,7 +3,8 @@ import { costOf, hasPrice, modelOf, thinksAdaptively } from '../../../src/execut
 import type { Execution } from '../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { fails, says, stops, use, wants } from '../../claude-api/script.ts';
-import { agentWith, openGarden } from './garden.ts';
+import { agentWith } from '../execution.ts';
+import { openGarden } from './garden.ts';
 
 describe('a model', () => {
   test.each<{

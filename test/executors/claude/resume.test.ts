@@ -6,8 +6,8 @@ import { SwarmError } from '../../../src/protocol/errors.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { blocksOf } from '../../claude-api/request.ts';
 import { breaks, fails, says, silence, text, thought, use, wants } from '../../claude-api/script.ts';
-import { executionOf, MemoryCheckpoint } from '../execution.ts';
-import { agentWith, openGarden, TASK } from './garden.ts';
+import { agentWith, executionOf, MemoryCheckpoint } from '../execution.ts';
+import { openGarden, TASK } from './garden.ts';
 
 /** Writes a line to a file that counts how often it was done. */
 const mark = (line: string) => use('Bash', { command: `echo ${line} >> done.txt` });

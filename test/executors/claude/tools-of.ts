@@ -5,8 +5,7 @@ import type { ToolOutcome } from '../../../src/executors/claude/tools/tool.ts';
 import { openToolbox } from '../../../src/executors/claude/tools/toolbox.ts';
 import type { Execution } from '../../../src/executors/port.ts';
 import { ownFolder, PATH } from '../../shell/playground.ts';
-import { executionOf } from '../execution.ts';
-import { agentWith } from './garden.ts';
+import { agentWith, executionOf } from '../execution.ts';
 
 /** The tools of an agent in a folder of its own. */
 export interface Bench {

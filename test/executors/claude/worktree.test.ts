@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { blocksOf } from '../../claude-api/request.ts';
 import { fails, says, use, wants } from '../../claude-api/script.ts';
-import { agentWith, openGarden } from './garden.ts';
+import { agentWith } from '../execution.ts';
+import { openGarden } from './garden.ts';
+import { openBench } from './tools-of.ts';
 
 const verify = 'test -f roses.txt && echo passed';
 
@@ -37,6 +39,28 @@ test('an agent whose file names its tools has no others in a worktree', async ()
   const names = garden.api.requests[0]?.body.tools?.map(({ name }) => name) ?? [];
   expect(names).toContain('Read');
   expect(names.filter((name) => /Write|Edit|Bash/.test(name))).toEqual([]);
+});
+
+test.each([
+  { lines: ['tools: Read, Write, Edit, Bash', 'permissionMode: plan'], has: [] },
+  { lines: ['permissionMode: default'], has: ['Bash'] },
+])('the permission mode of an agent restricts it: $lines', async ({ has, lines }) => {
+  const { names } = await openBench(undefined, { agent: agentWith(...lines), worktree: { verify } });
+  expect(names.filter((name) => /Write|Edit|Bash/.test(name))).toEqual(has);
+});
+
+test('each command of a denied list is denied', async () => {
+  const { use: call } = await openBench('Bash(echo *)\ndisallowedTools: Bash(echo one:*, echo two:*)');
+  expect(JSON.stringify(await call('Bash', { command: 'echo two' }))).toContain('not allowed');
+  expect(JSON.stringify(await call('Bash', { command: 'echo three' }))).toContain('three');
+});
+
+test('an unknown permission mode parks the task', async () => {
+  const garden = await openGarden([]);
+  expect(await garden.work({ agent: agentWith('permissionMode: readonly') })).toMatchObject({
+    next: 'park',
+    reason: expect.stringContaining('unknown permissionMode "readonly"'),
+  });
 });
 
 test('a key that is refused puts the account on hold, and says what to do', async () => {

@@ -105,22 +105,41 @@ describe('permissions', () => {
     await setup.execute({ worktree: { verify } });
     const [call] = setup.calls();
     expect(call?.args).toContain('--approval-mode=auto_edit');
-    const [policy] = Object.values(call?.files ?? {});
-    expect(policy).toContain('toolName = "run_shell_command"\ncommandPrefix = "npm test"\ndecision = "allow"');
+    expect(Object.values(call?.files ?? {}).at(-1)).toContain('commandPrefix = "npm test"\ndecision = "allow"');
   });
 
   test('OpenCode may run the check of a worktree, and edit there, beside other settings of the user', async () => {
     const theirs = { OPENCODE_CONFIG_CONTENT: '{"model":"local/one"}' };
     const setup = setUpClient(OPENCODE.client, [OPENCODE.work], theirs);
     await setup.execute({ worktree: { verify } });
-    expect(JSON.parse(setup.calls()[0]?.env.OPENCODE_CONFIG_CONTENT ?? '')).toEqual({
-      model: 'local/one',
-      permission: {
-        external_directory: 'deny',
-        edit: 'allow',
-        bash: { '*': 'deny', 'npm test': 'allow', 'npm test *': 'allow' },
-        webfetch: 'deny',
-      },
+    const { env = {} } = setup.calls()[0] ?? {};
+    expect(env).toMatchObject(theirs);
+    expect(JSON.parse(env.OPENCODE_PERMISSION ?? '')).toEqual({
+      'external_directory*': { '*': 'deny' },
+      'bash*': { '*': 'deny', 'npm test': 'allow', 'npm test *': 'allow' },
+      'webfetch*': { '*': 'deny' },
     });
+  });
+
+  test('a task is parked when the restrictions of the user cannot be read', async () => {
+    const setup = setUpClient(OPENCODE.client, [], { OPENCODE_CONFIG_CONTENT: '{"permission":' });
+    expect(await setup.execute({ worktree: { verify } })).toMatchObject({
+      ...{ outcome: 'failed', next: 'park' },
+      reason: expect.stringContaining('your permissions of OpenCode are unknown'),
+    });
+  });
+
+  test('a task is cancelled while the client is asked for its configuration', async () => {
+    const setup = setUpClient(OPENCODE.client, []);
+    const result = await setup.execute({ worktree: { verify }, signal: AbortSignal.abort() });
+    expect(result.outcome).toBe('cancelled');
+  });
+
+  test.each([
+    { client: GEMINI, name: 'GEMINI_SANDBOX' },
+    { client: GEMINI, name: 'GEMINI_CLI_SYSTEM_SETTINGS_PATH' },
+    { client: OPENCODE, name: 'OPENCODE_PERMISSION' },
+  ])('$name of the user reaches the client', ({ client, name }) => {
+    expect(name).toMatch(client.client.variables);
   });
 });

@@ -1,9 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { grantsOf, objectionToRules } from '../../../src/executors/clients/client.ts';
-import { agentOf } from '../execution.ts';
-
-const agentWith = (...lines: readonly string[]) =>
-  agentOf(['---', 'name: gardener', 'description: d', ...lines, '---', 'You prune.'].join('\n'));
+import { grantsOf, objectionToRestrictions, objectionToRules } from '../../../src/executors/clients/grants.ts';
+import { agentWith } from '../execution.ts';
 
 const worktree = { verify: 'npm test' };
 const CHECK = ['npm test', 'npm test *'];
@@ -30,16 +27,44 @@ describe('what an agent may do in another client', () => {
       lines: ['tools: Bash, Edit, Write', 'disallowedTools: Bash, Edit, MultiEdit, Write'],
       is: { edits: 'denied', commands: [], web: 'denied' },
     },
+    { why: 'Write and Edit denied', lines: ['disallowedTools: Write, Edit'], worktree, is: { edits: 'denied' } },
+    { why: 'Write denied, which is the same tool', lines: ['disallowedTools: Write'], is: { edits: 'denied' } },
+    { why: 'only notebooks denied', lines: ['disallowedTools: NotebookEdit'], worktree, is: { edits: 'allowed' } },
+    { why: 'a star denies the whole tool', lines: ['disallowedTools: Bash(*)'], is: { commands: [] } },
+    {
+      why: 'plan mode',
+      lines: ['tools: Edit, Bash', 'permissionMode: plan'],
+      worktree,
+      is: { edits: 'denied', commands: [] },
+    },
+    { why: 'a mode that asks', lines: ['permissionMode: default'], worktree, is: { edits: 'settings' } },
+    { why: 'unlisted tools', lines: ['tools: Read, Task'], is: { withheld: ['grep', 'glob', 'search', 'skills'] } },
+    { why: 'denied tools', lines: ['disallowedTools: WebSearch, Agent'], is: { withheld: ['search', 'subagents'] } },
   ] as const)('$why', ({ lines, is, ...place }) => {
-    expect(grantsOf({ agent: agentWith(...lines), ...place })).toEqual(is);
+    expect(grantsOf({ agent: agentWith(...lines), ...place })).toMatchObject(is);
   });
 
   test.each([
     { lines: ['tools: Read, Edit(docs/**)'], rule: 'Edit(docs/**)' },
     { lines: ['tools: Read, Edit', 'disallowedTools: Bash(rm *)'], rule: 'Bash(rm *)' },
+    { lines: ['tools: Bash', 'disallowedTools: Bash(git push:*)'], rule: 'Bash(git push:*)' },
+    { lines: ['tools: Read(src/**)'], rule: 'Read(src/**)' },
+    { lines: ['tools: WebFetch(domain:example.com)'], rule: 'WebFetch(domain:example.com)' },
+    { lines: ['disallowedTools: Web*'], rule: 'Web*' },
     { lines: ['tools: Edit, Write(package.json), Bash(make)'], rule: undefined },
   ])('a rule that it could not keep is named: $rule', ({ lines, rule }) => {
     const objection = objectionToRules({ agent: agentWith(...lines) }, 'Codex') ?? 'none';
-    expect(objection).toContain(rule === undefined ? 'none' : `"${rule}", which Codex cannot be told`);
+    expect(objection).toContain(rule === undefined ? 'none' : `"${rule}", which Codex cannot enforce`);
   });
+});
+
+test.each([
+  { lines: ['disallowedTools: Write'], told: 'the rule "Write", which my-agent cannot enforce' },
+  { lines: ['permissionMode: plan'], told: 'the permission mode "plan"' },
+  { lines: ['permissionMode: Plan'], told: 'the unknown permissionMode "Plan"' },
+  { lines: ['tools: Read, Grep'], told: 'a list of tools without Edit, Write or Bash' },
+  { lines: ['tools: Read, Edit'], told: 'none' },
+  { lines: [], told: 'none' },
+])('a program with unknown tools is not started with a restriction: $lines', ({ lines, told }) => {
+  expect(objectionToRestrictions({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
 });

@@ -40,7 +40,12 @@ export function setUpClient(client: AgentClient, answers: readonly Answer[], our
   const named = client.variable === undefined ? {} : { [client.variable]: CLIENT };
   const executor = createClientExecutor(client, { environment: { PATH, ...named, ...ours }, lingerMs: 60_000 });
   const checkpoint = new MemoryCheckpoint();
-  const environment = { PATH: `${join(process.execPath, '..')}:${PATH}`, STAND_IN: script, STAND_IN_LOG: log };
+  const environment = {
+    HOME: folder,
+    PATH: `${join(process.execPath, '..')}:${PATH}`,
+    STAND_IN: script,
+    STAND_IN_LOG: log,
+  };
   let heard = '';
   const onOutput = (text: string): void => {
     heard += text;

@@ -1,7 +1,13 @@
 #!/usr/bin/env node
 // Stands in for a coding agent's client: each call prints what the file STAND_IN has for it, and adds itself to STAND_IN_LOG.
-import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, statSync, writeSync } from 'node:fs';
 import { text as allOf } from 'node:stream/consumers';
+
+// OpenCode's resolved configuration: here only what the variable has.
+if (process.argv[2] === 'debug') {
+  writeSync(1, process.env.OPENCODE_CONFIG_CONTENT ?? '{}');
+  process.exit(0);
+}
 
 const { STAND_IN, STAND_IN_LOG, ...env } = process.env;
 const stdin = await allOf(process.stdin);

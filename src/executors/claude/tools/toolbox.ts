@@ -5,6 +5,7 @@ import { stateAround } from '../../../hooks/user-folder.ts';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { clip } from '../../../tasks/text.ts';
 import type { Execution } from '../../port.ts';
+import { asksBeforeEdits, deniedRulesOf } from '../../restrictions.ts';
 import { bashTool, shellGrant } from './bash.ts';
 import {
   checkNewNames,
@@ -146,16 +147,18 @@ function secretsOf(swarm: string | undefined): readonly string[] {
 }
 
 /**
- * In a worktree an agent that names no tools may also edit. One with a shell may run the command that decides about its
- * task.
+ * In a worktree an agent that names no tools may also edit, unless its permission mode asks first. One with a shell may
+ * run the command that decides about its task.
  */
 function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
-  const { allowed, denied } = agent.tools;
-  if (worktree === undefined) return agent.tools;
+  const { allowed } = agent.tools;
+  const denied = deniedRulesOf(agent);
+  if (worktree === undefined) return { allowed, denied };
+  const usual = asksBeforeEdits(agent) ? READ_ONLY : [...READ_ONLY, 'Write', 'Edit'];
   const { verify } = worktree;
   const check = verify === undefined ? [] : [`Bash(${verify})`, `Bash(${verify} *)`];
   const hasShell = allowed === undefined || allowed.some((rule) => /^Bash\b/.test(rule));
-  return { allowed: [...(allowed ?? [...READ_ONLY, 'Write', 'Edit']), ...(hasShell ? check : [])], denied };
+  return { allowed: [...(allowed ?? usual), ...(hasShell ? check : [])], denied };
 }
 
 /** Opens the tools that the agent file allows. Tasks cannot change them. */

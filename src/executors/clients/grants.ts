@@ -1,0 +1,118 @@
+import type { ToolRules } from '../../agents/fields.ts';
+import type { Execution } from '../port.ts';
+import {
+  asksBeforeEdits,
+  commandsOf,
+  covers,
+  deniedRulesOf,
+  EDIT_TOOLS,
+  editsOf,
+  objectionToMode,
+  ownModeOf,
+  patternOf,
+  serverOf,
+  toolOf,
+} from '../restrictions.ts';
+
+/** Tools that clients offer without a question, with their names in agent files. */
+const OFFERED = {
+  read: ['Read'],
+  grep: ['Grep'],
+  glob: ['Glob'],
+  search: ['WebSearch'],
+  subagents: ['Agent', 'Task'],
+  skills: ['Skill'],
+} as const;
+
+export type OfferedTool = keyof typeof OFFERED;
+
+/** What an agent may do, as far as clients can distinguish it. The user's restrictions apply in addition. */
+export interface Grants {
+  /** Edits below the working folder. `settings`: as the user's own settings of the client say. */
+  readonly edits: 'allowed' | 'denied' | 'settings';
+  /** Whole commands, or with ` *` at the end those that begin so. `settings` as above. */
+  readonly commands: 'all' | 'settings' | readonly string[];
+  readonly web: 'allowed' | 'denied' | 'settings';
+  /** Tools that `tools` omits, or that are denied. */
+  readonly withheld: readonly OfferedTool[];
+  /** The rules of the agent file, for MCP servers and for tools that are denied by name. */
+  readonly rules: ToolRules;
+}
+
+/**
+ * What the tools of the agent file mean for a client with other tools. Without `tools` everything is left to the user's
+ * settings, except in a worktree: there edits and `verify` are allowed, and what else would need a question is not.
+ */
+export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): Grants {
+  const { allowed } = agent.tools;
+  const denied = deniedRulesOf(agent);
+  const verify = worktree?.verify === undefined ? [] : [worktree.verify, `${worktree.verify} *`];
+  const granted = allowed === undefined ? usualGrants(worktree, verify) : listedGrants(allowed, verify);
+  const edits = allowed === undefined && asksBeforeEdits(agent) ? 'settings' : granted.edits;
+  const isWithheld = (tool: OfferedTool): boolean =>
+    covers(denied, ...OFFERED[tool]) || (allowed !== undefined && !covers(allowed, ...OFFERED[tool]));
+  return {
+    // These clients create and change files with the same tool, so denying one of the two denies both.
+    edits: covers(denied, 'Edit', 'Write') || editsOf({ allowed, denied }) === 'none' ? 'denied' : edits,
+    commands: covers(denied, 'Bash') ? [] : granted.commands,
+    web: covers(denied, 'WebFetch') ? 'denied' : granted.web,
+    withheld: (Object.keys(OFFERED) as OfferedTool[]).filter(isWithheld),
+    rules: { allowed, denied: agent.tools.denied },
+  };
+}
+
+type Granted = Pick<Grants, 'commands' | 'edits' | 'web'>;
+
+function usualGrants(worktree: Execution['worktree'], verify: readonly string[]): Granted {
+  if (worktree === undefined) return { edits: 'settings', commands: 'settings', web: 'settings' };
+  return { edits: 'allowed', commands: verify, web: 'denied' };
+}
+
+function listedGrants(allowed: readonly string[], verify: readonly string[]): Granted {
+  const shell = allowed.filter((rule) => toolOf(rule) === 'Bash');
+  return {
+    edits: covers(allowed, ...EDIT_TOOLS) ? 'allowed' : 'denied',
+    commands: shell.length > 0 ? commandsIn(shell, verify) : [],
+    web: covers(allowed, 'WebFetch') ? 'allowed' : 'denied',
+  };
+}
+
+/** `Bash` alone allows every command. `Bash(git:*)` is an older form of `Bash(git *)`. */
+function commandsIn(rules: readonly string[], verify: readonly string[]): 'all' | readonly string[] {
+  const patterns = rules.flatMap(commandsOf).map((pattern) => pattern.replace(/:\*$/, ' *'));
+  return patterns.includes('*') ? 'all' : [...new Set([...patterns, ...verify])];
+}
+
+/** Tools that these clients can allow only for all paths or addresses. Those of one group are one tool there. */
+const INDIVISIBLE: readonly (readonly string[])[] = [EDIT_TOOLS, ['Read'], ['Grep'], ['Glob'], ['WebFetch']];
+
+/** Returns why a client with other tools could not enforce the rules of the agent file, for people. */
+export function objectionToRules({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
+  const { allowed = [], denied } = agent.tools;
+  const isPartial = (rule: string): boolean =>
+    INDIVISIBLE.some((tools) => tools.includes(toolOf(rule)) && !covers(allowed, ...tools));
+  const hasWildcard = (rule: string): boolean =>
+    rule !== '*' && serverOf(rule) === undefined && toolOf(rule).includes('*');
+  const lost = denied.find((rule) => patternOf(rule) !== undefined || hasWildcard(rule)) ?? allowed.find(isPartial);
+  return lost === undefined ? objectionToMode(agent) : cannotEnforce({ agent }, { title, what: `the rule "${lost}"` });
+}
+
+/** For a program whose tools are unknown: returns the restriction that would be lost, for people. */
+export function objectionToRestrictions({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
+  const { allowed, denied } = agent.tools;
+  const [rule] = denied;
+  const isReadOnly = allowed !== undefined && !covers(allowed, ...EDIT_TOOLS, 'Bash');
+  const what = [
+    ...(rule === undefined ? [] : [`the rule "${rule}"`]),
+    ...(ownModeOf(agent) === 'plan' ? ['the permission mode "plan"'] : []),
+    ...(isReadOnly ? ['a list of tools without Edit, Write or Bash'] : []),
+  ].at(0);
+  return what === undefined ? objectionToMode(agent) : cannotEnforce({ agent }, { title, what });
+}
+
+function cannotEnforce(
+  { agent }: Pick<Execution, 'agent'>,
+  { title, what }: { readonly title: string; readonly what: string },
+): string {
+  return `${agent.source.path} has ${what}, which ${title} cannot enforce; remove it, or choose the executor claude-code or claude`;
+}

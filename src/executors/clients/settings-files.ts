@@ -1,0 +1,85 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { parse as parseJsonc } from 'jsonc-parser';
+import { parse as parseToml } from 'smol-toml';
+import * as z from 'zod';
+import { ifCode, isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
+import type { Environment } from './client.ts';
+
+/** A list in a settings file; empty when it is missing. */
+export const strings = z
+  .array(z.unknown())
+  .catch([])
+  .transform((items) => items.filter((item) => typeof item === 'string'));
+
+/** A table in a settings file; empty when it is missing. */
+export const table = z.record(z.string(), z.unknown()).catch({});
+
+/** The home folder of a client with this environment. */
+export function homeOf(environment: Environment): string {
+  return environment.HOME ?? homedir();
+}
+
+/**
+ * Reads a client's TOML file, or JSON file with comments. A missing file is empty.
+ *
+ * @throws SwarmError BAD_INPUT when it cannot be read: its restrictions are unknown then.
+ */
+export async function readSettingsFile(path: string): Promise<Readonly<Record<string, unknown>>> {
+  try {
+    const text = (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
+    return table.parse(path.endsWith('.toml') ? parseToml(text, { integersAsBigInt: 'asNeeded' }) : parseJsonc(text));
+  } catch (error) {
+    if (isCode(error, 'ENOENT', 'ENOTDIR')) return {};
+    throw unreadable(path, error);
+  }
+}
+
+/**
+ * Paths of the entries of `folder` whose names end with `suffix`, sorted. A missing folder has none.
+ *
+ * @throws SwarmError BAD_INPUT when it cannot be read.
+ */
+export async function filesIn(folder: string, suffix = ''): Promise<readonly string[]> {
+  const names = await readdir(folder).catch((error: unknown) => {
+    if (isCode(error, 'ENOENT', 'ENOTDIR')) return [];
+    throw unreadable(folder, error);
+  });
+  return names
+    .filter((name) => name.endsWith(suffix))
+    .sort()
+    .map((name) => join(folder, name));
+}
+
+/** Only the first line of the cause: a parser quotes the file below it, which may contain keys. */
+function unreadable(path: string, error: unknown): SwarmError {
+  const [cause] = messageOf(error).split('\n');
+  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it, and retry the task`);
+}
+
+/** `path` without symbolic links, if it exists. */
+export function realPathOf(path: string): string {
+  return existsSync(path) ? realpathSync(path) : resolve(path);
+}
+
+/**
+ * The folders whose project settings apply in `cwd`, the nearest first: it and its parents within the repository. For a
+ * linked worktree also the main checkout, which has the untracked settings and is the folder that the user trusts or not.
+ */
+export async function projectFolders(cwd: string): Promise<readonly string[]> {
+  const start = realPathOf(cwd);
+  const folders = [start];
+  let top = start;
+  while (!existsSync(join(top, '.git'))) {
+    if (top === dirname(top)) return [start];
+    top = dirname(top);
+    folders.push(top);
+  }
+  const link = await readFile(join(top, '.git'), 'utf8').catch(ifCode('EISDIR'));
+  const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link?.trim() ?? '')?.[1];
+  if (common === undefined || basename(common) !== '.git') return folders;
+  const main = realPathOf(dirname(resolve(top, common)));
+  return [...folders, ...folders.map((folder) => join(main, folder.slice(top.length)))];
+}

@@ -1,0 +1,16 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { parse, stringify } from 'smol-toml';
+
+/** Contents by relative path: text, or keys to add to a TOML or JSON file. */
+export type Files = Readonly<Record<string, object | string>>;
+
+export function writeFiles(folder: string, files: Files): void {
+  for (const [name, content] of Object.entries(files)) {
+    const path = join(folder, name);
+    const format = name.endsWith('.toml') ? { parse, stringify } : JSON;
+    const before = existsSync(path) ? format.parse(readFileSync(path, 'utf8')) : {};
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, typeof content === 'string' ? content : format.stringify({ ...before, ...content }));
+  }
+}
