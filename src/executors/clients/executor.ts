@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { accessSync, constants, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { systemClock } from '../../node/clock.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
@@ -117,7 +118,7 @@ class Attempt {
     const folder = await makeTemporaryFolder();
     try {
       const earlier = usageSince(session.spent, execution.budget.spent);
-      const query: ClientCall['query'] = (args) => this.#query(program, args, timeoutMs);
+      const query: ClientCall['query'] = (args) => this.#query(program, args, { folder, timeoutMs });
       const call = { execution, session, ours, environment: this.#environment(), earlier, folder, query };
       const command = await this.#client.command(call).catch((error: unknown) => this.#unprepared(error));
       if ('result' in command) return { ...command, wasFound: true };
@@ -130,18 +131,20 @@ class Attempt {
     }
   }
 
-  async #query(program: string, args: readonly string[], timeoutMs: number): Promise<string> {
+  /** The output goes to a file, because OpenCode exits without flushing a pipe. It may contain keys, so it is removed. */
+  async #query(
+    program: string,
+    args: readonly string[],
+    { folder, timeoutMs }: { readonly folder: string; readonly timeoutMs: number },
+  ): Promise<string> {
     const { cwd, signal } = this.#execution;
-    let stdout = '';
+    const file = join(folder, 'query.out');
     const { end, stderr } = await runProgram({
-      ...{ program, args, cwd, signal, timeoutMs },
-      environment: this.#environment(),
-      onStdout(text) {
-        stdout += text;
-      },
+      ...{ program: '/bin/sh', args: ['-c', 'exec "$@" >"$0"', file, program, ...args] },
+      ...{ cwd, signal, timeoutMs, environment: this.#environment() },
     });
     const failure = failureOf(end, timeoutMs);
-    if (failure === undefined) return stdout;
+    if (failure === undefined) return readFile(file, 'utf8').finally(() => rm(file));
     const cause = [failure.reason, stderr.trim()].filter((part) => part !== '').join(': ');
     const code = end.kind === 'exited' ? 'BAD_INPUT' : 'TIMEOUT';
     throw new SwarmError(code, `"${[this.#client.program, ...args].join(' ')}" failed: ${cause}`);
