@@ -208,6 +208,19 @@ describe('functions that change files', () => {
   });
 });
 
+describe('processes', () => {
+  test.each([
+    { why: 'with Node', text: "import { spawn } from 'node:child_process';", told: 'node:child_process' },
+    { why: 'without the prefix', text: "import { fork } from 'child_process';", told: 'child_process' },
+    { why: 'with execa, loaded later', text: "await import('execa');", told: 'execa' },
+  ])('are started in one file: $why', ({ text, told }) => {
+    expect(violations(alone('src/cli/a.ts', text))).toEqual([
+      `src/cli/a.ts:1: ${told}: start processes through src/shell/spawn.ts`,
+    ]);
+    expect(violations(alone('src/shell/spawn.ts', text))).toEqual([]);
+  });
+});
+
 describe('import cycles', () => {
   const imports = (...targets: string[]) => targets.map((name) => `import './${name}.ts';`).join('\n');
 

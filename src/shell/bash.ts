@@ -1,8 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { processFolder, rm, writeFile } from './files.ts';
 import { absolutePath, type ProgramResult, type ProgramRun, runProgram } from './program.ts';
+import { spawnSync } from './spawn.ts';
 
 export interface BashRun extends Pick<ProgramRun, 'environment' | 'cwd' | 'timeoutMs' | 'signal' | 'onOutput'> {
   /** Passed to bash as a file, without any substitution. */

@@ -1,10 +1,10 @@
-import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ifMissing, orElse, SwarmError } from '../protocol/errors.ts';
+import { ifMissing, isCode, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { absolutePath, type ProgramEnd, runProgram } from './program.ts';
+import { spawnSync } from './spawn.ts';
 
 export interface GitOptions {
   /** Default: the current folder. */
@@ -49,20 +49,21 @@ const asArguments = (settings: readonly string[]): string[] => settings.flatMap(
  */
 export function git(args: readonly string[], options: GitOptions = {}): string {
   const { cwd, hooks, exitCodes = [] } = options;
-  try {
-    return execFileSync('git', [...asArguments(safeSettings(hooks)), ...args], {
-      ...(cwd === undefined ? {} : { cwd }),
-      // A look at the repository must not hold a lock that a commit needs at the same moment.
-      env: { ...process.env, PATH: absolutePath(process.env.PATH), GIT_OPTIONAL_LOCKS: '0' },
-      encoding: 'utf8',
-      maxBuffer: MAX_OUTPUT_BYTES,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-  } catch (error) {
-    const { status, stdout } = error as { status?: number | null; stdout?: string };
-    if (exitCodes.includes(status ?? 0) && stdout !== undefined) return stdout;
-    throw refusalOf(error);
-  }
+  const command = [...asArguments(safeSettings(hooks)), ...args];
+  const { error, signal, status, stderr, stdout } = spawnSync('git', command, {
+    ...(cwd === undefined ? {} : { cwd }),
+    // A look at the repository must not hold a lock that a commit needs at the same moment.
+    env: { ...process.env, PATH: absolutePath(process.env.PATH), GIT_OPTIONAL_LOCKS: '0' },
+    encoding: 'utf8',
+    maxBuffer: MAX_OUTPUT_BYTES,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const cause = error?.message;
+  if (isCode(error, 'ENOENT')) throw notFound();
+  if (cause === undefined && status !== null && (status === 0 || exitCodes.includes(status))) return stdout;
+  // The name of a real-time signal is empty.
+  const ending = status === null ? `ended by ${signal || 'a signal'}` : `exit code ${status}`;
+  throw new SwarmError('BAD_INPUT', `git: ${cause ?? (stderr.trim() || ending)}`, { exitCode: status });
 }
 
 /** Runs git on the person's terminal, with the pager of the person and not of the repository. */
@@ -192,16 +193,6 @@ function failureOf(
 
 function notFound(): SwarmError {
   return new SwarmError('BAD_INPUT', 'git was not found; install it, or add it to PATH');
-}
-
-function refusalOf(error: unknown): unknown {
-  if (!(error instanceof Error)) return error;
-  const { code, status, stderr } = error as { code?: string; status?: number | null; stderr?: string };
-  if (code === 'ENOENT') return notFound();
-  const said = (stderr ?? '').trim();
-  return new SwarmError('BAD_INPUT', `git: ${said === '' ? error.message : said}`, {
-    exitCode: status ?? null,
-  });
 }
 
 /**

@@ -1,8 +1,8 @@
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { closeSync, readFileSync, readSync, writeSync } from 'node:fs';
-import type { Writable } from 'node:stream';
+import { closeSync, readFileSync, readSync, realpathSync, writeSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
+import { ifMissing, orElse } from '../protocol/errors.ts';
 import { openSync } from './files.ts';
+import type { Spawn, Spawned } from './spawn.ts';
 
 /**
  * Every process of the same user, and so every task, can read the environment that a process was started with from
@@ -24,32 +24,18 @@ function mayBeSeen(name: string): boolean {
 
 /**
  * Starts another process of this program with the environment of this one. Secrets are passed through a pipe, which it
- * reads by calling `takeEnvironment` first. `stdio`: its first four descriptors.
+ * reads by calling `takeEnvironment` first. It has an IPC channel, and its output goes to the descriptor `log`.
  */
-export function spawnOwn(
-  [program = process.execPath, ...args]: readonly string[],
-  { stdio, detached }: { readonly stdio: readonly ('ignore' | 'ipc' | number)[]; readonly detached: boolean },
-): ChildProcess {
+export function spawnOwn(spawn: Spawn, command: readonly string[], log: number | 'ignore'): Spawned {
   const entries = Object.entries(process.env);
-  const seen = entries.filter(([name]) => mayBeSeen(name));
-  const options: SpawnOptions = {
-    env: { ...Object.fromEntries(seen), [HANDED_OVER]: String(HANDED_OVER_FD) },
-    stdio: [...stdio, 'pipe'],
-    detached,
-  };
-  const child = spawn(program, args, options);
-  const pipe = child.stdio[HANDED_OVER_FD] as Writable | null | undefined;
-  // The new process may end before it has read anything.
-  pipe?.on('error', () => undefined);
-  pipe?.end(JSON.stringify(Object.fromEntries(entries.filter(([name]) => !mayBeSeen(name)))));
-  return child;
-}
-
-let isOwnChild = false;
-
-/** True if `spawnOwn` has started this process, which release 0.1.0 did not have yet. */
-export function wasStartedByOwn(): boolean {
-  return isOwnChild;
+  const seen = Object.fromEntries(entries.filter(([name]) => mayBeSeen(name)));
+  const secrets = Object.fromEntries(entries.filter(([name]) => !mayBeSeen(name)));
+  return spawn(command, {
+    // A supervisor may outlive the folder in which it was started.
+    cwd: orElse(() => realpathSync.native('.'), ifMissing) ?? '/',
+    environment: { ...seen, [HANDED_OVER]: String(HANDED_OVER_FD) },
+    stdio: ['ignore', log, log, 'ipc', new TextEncoder().encode(JSON.stringify(secrets))],
+  });
 }
 
 /** Adds the variables passed by `spawnOwn` to `process.env`, and hides the secrets of a user's own environment. */
@@ -57,7 +43,6 @@ export function takeEnvironment(): void {
   const { [HANDED_OVER]: descriptor } = process.env;
   if (descriptor !== undefined) {
     delete process.env[HANDED_OVER];
-    isOwnChild = true;
     const text = readFileSync(Number(descriptor), 'utf8');
     closeSync(Number(descriptor));
     // Empty when the starting process has already ended.

@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, ifMissing, isCode, orElse } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { spawnSync } from './spawn.ts';
 
 /** First pause between checks whether a group has ended. Each is twice as long as the one before, up to `MAX_CHECK_MS`. */
 const CHECK_MS: Millis = 5;

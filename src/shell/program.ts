@@ -1,34 +1,23 @@
 import { StringDecoder } from 'node:string_decoder';
-import { SwarmError } from '../protocol/errors.ts';
+import { invariant, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
-import { type Exit, launch, type Started } from './launcher.ts';
 import { hideEnvironment } from './own-environment.ts';
+import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
+import { loadSpawn, type Spawn } from './spawn.ts';
+import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
 
-export interface ProgramRun {
-  readonly program: string;
-  readonly args: readonly string[];
-  /** Written to standard input, which is closed then; absent: standard input is empty. */
-  readonly input?: string;
-  /** The whole environment of the process. */
-  readonly environment: Readonly<Record<string, string>>;
-  readonly cwd: string;
+export interface ProgramRun extends Start {
   /** Time asleep does not count. */
   readonly timeoutMs: Millis;
-  /** Aborting kills the process group. */
-  readonly signal: AbortSignal;
   /** What comes on either stream. */
   onOutput?(text: string): void;
   /** What comes on standard output alone. */
   onStdout?(text: string): void;
 }
 
-export type ProgramEnd =
-  | Exit
-  | { readonly kind: 'timed-out' }
-  | { readonly kind: 'cancelled' }
-  | { readonly kind: 'could-not-start'; readonly reason: string };
+export type ProgramEnd = Exit | NotStarted | { readonly kind: 'timed-out' };
 
 export interface ProgramResult {
   readonly end: ProgramEnd;
@@ -73,57 +62,36 @@ const MAX_DRAIN_ROUNDS = 20;
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   checkEnvironment(run.environment);
   hideEnvironment();
+  const spawn = await loadSpawn();
   if (run.signal.aborted) return neverStarted({ kind: 'cancelled' });
-  const launched = run.input === undefined ? launch(run) : undefined;
-  const result = launched && (await follow(run, launched));
-  if (result !== undefined) return result;
-  const child = await startDirectly(run);
-  return 'kind' in child ? neverStarted(child) : ((await follow(run, child)) ?? neverStarted({ kind: 'cancelled' }));
-}
-
-/** Undefined when the program did not start. */
-async function follow(run: ProgramRun, child: Started): Promise<ProgramResult | undefined> {
+  const shell = findParentShell();
+  const child = await (shell === undefined ? startDirectly(run, spawn) : startUnderShell(run, shell, spawn));
+  if (child.kind !== 'started') return neverStarted(child);
   const begun = performance.now();
+  // A program that ends without reading its input is no error.
+  child.stdin?.on('error', () => undefined).end(run.input);
   const reader = listen(child, run);
   const end = await settle(run, child, reader);
-  if (end === 'not-started') return undefined;
-  const { stdout, stderr, output } = reader.all();
-  return { end, stdout, stderr, output, durationMs: Math.round(performance.now() - begun) };
+  return { end, ...reader.all(), durationMs: Math.round(performance.now() - begun) };
 }
 
-async function startDirectly(run: ProgramRun): Promise<Started | ProgramEnd> {
-  // Loaded on first use, because it would delay the start of a node more than any other module.
-  const { execa } = await import('execa');
-  // Cancelled during the import: the program must not start at all.
-  if (run.signal.aborted) return { kind: 'cancelled' };
-  const child = execa(run.program, run.args, {
-    cwd: run.cwd,
-    env: run.environment,
-    extendEnv: false,
-    detached: true,
-    stdin: run.input === undefined ? 'ignore' : 'pipe',
-    buffer: false,
-    reject: false,
-  });
-  const { pid, stdout, stderr } = child;
-  if (pid === undefined) {
-    const { shortMessage = `${run.program} cannot be started` } = await child;
-    return { kind: 'could-not-start', reason: shortMessage };
-  }
-  if (run.input !== undefined) feed(child.stdin, run.input);
+/** Where programs have no parent shell, as on macOS. */
+async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotStarted> {
+  const { args, cwd, environment, input, program } = start;
+  const stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'] as const;
+  const spawned = spawn([program, ...args], { cwd, environment, stdio });
+  if (spawned.kind === 'failed') return couldNotStart(start, await spawned.error);
+  const { child, closed, pid } = spawned;
+  const { stdin, stdout, stderr } = child;
+  invariant(stdout !== null && stderr !== null, 'the program was started with pipes');
+  reportSession(pid, 'begun');
   const exited = new Promise<Exit>((done) => {
     child.once('exit', (code, signal) => {
       if (code !== null) done({ kind: 'exited', exitCode: code });
       else done({ kind: 'signalled', signal: signal ?? 'unknown' });
     });
   });
-  return { pid, session: 'own', stdout, stderr, exited, closed: child };
-}
-
-/** A program that ends without reading its input is no error. */
-function feed(stdin: NodeJS.WritableStream | null | undefined, input: string): void {
-  stdin?.on('error', () => undefined);
-  stdin?.end(input);
+  return { kind: 'started', pid, reported: [pid], stdin: stdin ?? undefined, stdout, stderr, exited, closed };
 }
 
 function neverStarted(end: ProgramEnd): ProgramResult {
@@ -181,10 +149,9 @@ function listen({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 
   };
 }
 
-async function settle(run: ProgramRun, child: Started, reader: OutputReader): Promise<ProgramEnd | 'not-started'> {
-  const { pid, session } = child;
+async function settle(run: ProgramRun, child: Started, reader: OutputReader): Promise<ProgramEnd> {
+  const { pid, reported } = child;
   groups.add(pid);
-  if (session === 'own') reportSession(pid, 'begun');
   let stopped: { readonly kind: 'timed-out' | 'cancelled'; readonly at: Millis } | undefined;
   let killer: NodeJS.Timeout | undefined;
   const stop = (kind: 'timed-out' | 'cancelled'): void => {
@@ -206,8 +173,9 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
   const grace = stopped === undefined ? LEFTOVER_GRACE_MS : stopped.at + KILL_GRACE_MS - performance.now();
   await killAfter(pid, grace);
   groups.delete(pid);
-  if (session === 'own') reportSession(pid, 'ended');
-  if (exit === 'not-started') closeOutput(child);
+  for (const leader of reported) reportSession(leader, 'ended');
+  // A daemon may hold the input open without reading it.
+  child.stdin?.destroy();
   await drain(child, reader);
   return stopped === undefined ? exit : { kind: stopped.kind };
 }
@@ -218,12 +186,8 @@ async function drain(child: Started, reader: OutputReader): Promise<void> {
     heard = reader.chunks;
     if ((await closedOrQuiet(child.closed)) === 'closed') return;
   }
-  closeOutput(child);
-}
-
-function closeOutput({ stderr, stdout }: Started): void {
-  stdout.destroy();
-  stderr.destroy();
+  child.stdout.destroy();
+  child.stderr.destroy();
 }
 
 function closedOrQuiet(closed: Started['closed']): Promise<'closed' | 'quiet'> {

@@ -57,6 +57,10 @@ const FILE_WRITER = 'src/shell/files.ts';
 const CHANGES_FILES =
   /^node:fs(\/promises)?#(\*|append|ch(mod|own)|copy|cp|createWrite|l(chmod|chown|ink|utimes)|mk|open(?!dir)|rename|rm|symlink|truncate|unlink|utimes|writeFile)/;
 
+/** The one file that may import a module which starts processes. */
+const PROCESS_STARTER = 'src/shell/spawn.ts';
+const STARTS_PROCESSES = /^(execa|(node:)?(child_process|cluster))$/;
+
 /** Folder names that do not say what the folder contains. */
 const VAGUE = /^(utils?|helpers?|common|misc|shared|lib)$/;
 
@@ -76,6 +80,7 @@ export function violations(files: FileMap): readonly string[] {
       ...purityViolations(source),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
+      ...processStartViolations(source),
     ]),
     ...cycles(sources),
   ].sort();
@@ -179,6 +184,13 @@ function fileWriteViolations({ path, imported }: Source): readonly string[] {
   return imported
     .filter(({ name }) => CHANGES_FILES.test(name))
     .map(({ line, name }) => `${path}:${line}: ${name}: import it from ${FILE_WRITER}, which refuses links`);
+}
+
+function processStartViolations({ path, imports }: Source): readonly string[] {
+  if (path === PROCESS_STARTER) return [];
+  return imports
+    .filter(({ name }) => STARTS_PROCESSES.test(name))
+    .map(({ line, name }) => `${path}:${line}: ${name}: start processes through ${PROCESS_STARTER}`);
 }
 
 /** At least one cycle of every knot of imports, told from its first file in the alphabet. */

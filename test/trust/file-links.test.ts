@@ -17,7 +17,7 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import * as files from '../../src/shell/files.ts';
 import { lockFolder } from '../../src/storage/folder-lock.ts';
 import { openWalFile } from '../../src/storage/wal-file.ts';
-import { startChild } from '../../src/swarm/cluster/child.ts';
+import { openLog } from '../../src/swarm/cluster/child.ts';
 import { BlobStore } from '../../src/swarm/data-dir/blob-store.ts';
 import { writeWhole } from '../../src/swarm/data-dir/files.ts';
 import { draftSwarm } from '../../src/swarm/data-dir/roster.ts';
@@ -69,7 +69,7 @@ describe('a link that a repository holds is not written through', () => {
       why: 'as the log file of an instance',
       path: `${NODE}/node.log`,
       target: 'notes',
-      write: (link) => startChild(['true'], link, { onMessage: () => undefined, onExit: () => undefined }),
+      write: (link) => openLog(link, 'a', () => undefined),
     },
     {
       why: 'as the draft of a new swarm',

@@ -1,6 +1,6 @@
-import { spawn } from 'node:child_process';
 import type { Command } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { loadSpawn } from '../../shell/spawn.ts';
 import { listRuns } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
@@ -53,7 +53,7 @@ async function executeBoard(options: BoardOptions): Promise<void> {
   try {
     const { link } = board;
     printResult(options, { link }, `the board is at ${link}`);
-    if (options.open && !options.json) openInBrowser(board.openingLink);
+    if (options.open && !options.json) await openInBrowser(board.openingLink);
     await interrupts.first;
   } finally {
     interrupts.close();
@@ -86,13 +86,13 @@ const OPENERS: Partial<Record<NodeJS.Platform, readonly string[]>> = {
 };
 
 /** The link is printed already, so a machine without a browser loses nothing. */
-function openInBrowser(link: string): void {
+async function openInBrowser(link: string): Promise<void> {
   const { BROWSER, DISPLAY, WAYLAND_DISPLAY } = process.env;
   // There xdg-open would start a browser for terminals.
   if (process.platform === 'linux' && (BROWSER ?? DISPLAY ?? WAYLAND_DISPLAY) === undefined) return;
-  const [program = '', ...args] = OPENERS[process.platform] ?? ['xdg-open'];
-  // Not in our process group: Ctrl-C ends the board, and not the browser.
-  const child = spawn(program, [...args, link], { detached: true, stdio: 'ignore' });
-  child.on('error', () => printLine('no browser could be started here: open the link yourself'));
-  child.unref();
+  const command = [...(OPENERS[process.platform] ?? ['xdg-open']), link];
+  const spawn = await loadSpawn();
+  const spawned = spawn(command, { cwd: '/', environment: process.env, stdio: ['ignore', 'ignore', 'ignore'] });
+  if (spawned.kind === 'failed') printLine('no browser could be started here: open the link yourself');
+  else spawned.child.unref();
 }

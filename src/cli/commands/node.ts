@@ -4,8 +4,6 @@ import { pino } from 'pino';
 import { startInstance } from '../../compose.ts';
 import { hasCode, isSystemError, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
-import { startAllDirectly } from '../../shell/launcher.ts';
-import { wasStartedByOwn } from '../../shell/own-environment.ts';
 import { reportSessions } from '../../shell/processes.ts';
 import { type ChildOrder, type ChildWord, INSTANCE_EXIT, instanceExitCode, named } from '../../swarm/cluster/child.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
@@ -35,8 +33,6 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
     process.send?.(message);
   };
   reportSessions((pid, change) => tell({ type: 'group', pid, change }));
-  // A supervisor that release 0.1.0 has left running ends one process group for each message, and no whole session.
-  if (!wasStartedByOwn()) startAllDirectly();
   const stopFor = (cause: unknown, what: string): void => {
     const error = named(cause);
     const exitCode = instanceExitCode(error);

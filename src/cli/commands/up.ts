@@ -10,7 +10,8 @@ import type { NodeId } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { rmSync } from '../../shell/files.ts';
 import { spawnOwn } from '../../shell/own-environment.ts';
-import { named, openLog } from '../../swarm/cluster/child.ts';
+import { loadSpawn } from '../../shell/spawn.ts';
+import { describeExit, named, openLog } from '../../swarm/cluster/child.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
@@ -227,22 +228,21 @@ async function detach(
     process.stderr.write(`raft-manager: the supervisor works without a log: ${reason}\n`);
   });
   const place = dir === undefined ? [] : ['--dir', dir];
-  const child = spawnOwn(
-    [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...more, ...place],
-    {
-      detached: true,
-      stdio: ['ignore', log, log, 'ipc'],
-    },
-  );
+  const command = [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...more, ...place];
+  const spawned = spawnOwn(await loadSpawn(), command, log);
   if (log !== 'ignore') closeSync(log);
+  if (spawned.kind === 'failed') {
+    throw new SwarmError('STOPPED', `cannot start the supervisor: ${(await spawned.error).message}`);
+  }
+  const { child } = spawned;
   const word = await new Promise<Exclude<Word, { type: 'waiting' }>>((resolve) => {
     child.on('message', (message) => {
       const said = message as Word;
       if (said.type === 'waiting') process.stderr.write(`raft-manager: ${said.message}\n`);
       else resolve(said);
     });
-    child.once('exit', (code) => {
-      const message = `the supervisor ended with exit code ${code}; see ${logFile}`;
+    child.once('exit', (code, signal) => {
+      const message = `the supervisor ended with ${describeExit({ code, signal })}; see ${logFile}`;
       resolve({ type: 'failed', code: 'STOPPED', message });
     });
   });

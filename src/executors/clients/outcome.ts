@@ -13,11 +13,12 @@ type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' 
     readonly answer?: string;
   };
 
-/** The end that the client has reported, or that the exit of its process means. */
+/** The end that the client has reported, or that the exit of its process means. A killed client has not succeeded. */
 export function endIn(
   { end, endAtExit }: Pick<Transcript, 'end' | 'endAtExit'>,
   run: Pick<ProgramResult, 'end'>,
 ): ClientEnd | undefined {
+  if (run.end.kind === 'signalled' && end?.kind === 'done') return undefined;
   return end ?? (run.end.kind === 'exited' && run.end.exitCode === 0 ? endAtExit : undefined);
 }
 

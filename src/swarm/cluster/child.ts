@@ -5,6 +5,7 @@ import { type ErrorCode, InvariantError, isCode, isSystemError, SwarmError } fro
 import { mkdirSync, openSync } from '../../shell/files.ts';
 import { spawnOwn } from '../../shell/own-environment.ts';
 import { endSession } from '../../shell/processes.ts';
+import type { Spawn } from '../../shell/spawn.ts';
 
 /** Time for the scripts of a dead instance to remove their lock files, before another instance repeats the task. */
 const SCRIPT_GRACE_MS = 500;
@@ -43,7 +44,15 @@ export interface ChildExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-export interface ChildHandlers {
+/** Describes an exit of one of our own processes that nobody has ordered. */
+export function describeExit({ code, signal }: ChildExit): string {
+  if (signal !== null) return `signal ${signal}`;
+  // Node cannot tell them apart.
+  return code === 0 && process.platform === 'linux' ? 'exit code 0 or a real-time signal' : `exit code ${code}`;
+}
+
+export interface ChildOptions {
+  readonly spawn: Spawn;
   onMessage(message: ChildMessage): void;
   onExit(exit: ChildExit): void;
 }
@@ -71,21 +80,24 @@ export interface Child {
  * Starts a process whose output goes to `logFile`, or nowhere if that cannot be written. It ends by itself when this
  * process is gone.
  */
-export function startChild(command: readonly string[], logFile: string, handlers: ChildHandlers): Child {
-  const log = openLog(logFile, 'a', (reason) => handlers.onMessage({ type: 'no-log', reason }));
-  const child = spawnOwn(command, {
-    stdio: ['ignore', log, log, 'ipc'],
-    // Ctrl-C in the terminal is for the supervisor; it tells its children in order.
-    detached: true,
-  });
+export function startChild(command: readonly string[], logFile: string, options: ChildOptions): Child {
+  const log = openLog(logFile, 'a', (reason) => options.onMessage({ type: 'no-log', reason }));
+  const spawned = spawnOwn(options.spawn, command, log);
   if (log !== 'ignore') closeSync(log);
+  if (spawned.kind === 'failed') {
+    void spawned.error.then(({ message }) => {
+      options.onMessage({ type: 'unfit', code: 'BAD_INPUT', message: `cannot start ${command[0]}: ${message}` });
+      options.onExit({ code: null, signal: null });
+    });
+    return { pid: undefined, order: () => undefined, kill: () => undefined };
+  }
+  const { child } = spawned;
   const sessions = new Set<number>();
   let ended = false;
   const onExit = async (exit: ChildExit): Promise<void> => {
-    if (ended) return;
     ended = true;
     await Promise.all([...sessions].map((pid) => endSession(pid, SCRIPT_GRACE_MS)));
-    handlers.onExit(exit);
+    options.onExit(exit);
   };
   const onSession = ({ pid, change }: SessionMessage): void => {
     if (change === 'ended') sessions.delete(pid);
@@ -97,13 +109,9 @@ export function startChild(command: readonly string[], logFile: string, handlers
     const parsed = fromChild.safeParse(message);
     if (!parsed.success) return;
     if (parsed.data.type === 'group') onSession(parsed.data);
-    else handlers.onMessage(parsed.data);
+    else options.onMessage(parsed.data);
   });
   child.on('exit', (code, signal) => void onExit({ code, signal }));
-  child.on('error', (error) => {
-    handlers.onMessage({ type: 'unfit', code: 'BAD_INPUT', message: `cannot start ${command[0]}: ${error.message}` });
-    void onExit({ code: null, signal: null });
-  });
   return {
     pid: child.pid,
     order(order) {

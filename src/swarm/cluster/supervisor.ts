@@ -2,11 +2,12 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ErrorCode, hasCode, SwarmError } from '../../protocol/errors.ts';
+import { type ErrorCode, hasCode, invariant, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { majority } from '../../protocol/state.ts';
 import { mkdirSync } from '../../shell/files.ts';
+import { loadSpawn, type Spawn } from '../../shell/spawn.ts';
 import { type Hold, holderOf, holdOf, lockFolder } from '../../storage/folder-lock.ts';
 import { isLeftDown, isRemoved } from '../data-dir/identity.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
@@ -15,6 +16,7 @@ import {
   type Child,
   type ChildExit,
   type ChildMessage,
+  describeExit,
   fateOf,
   INSTANCE_EXIT,
   isOfTheSwarm,
@@ -98,6 +100,7 @@ export class Supervisor {
   readonly #instances: readonly ManagedInstance[];
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
   #lookForReturn: NodeJS.Timeout | undefined;
+  #spawnProcess: Spawn | undefined;
   #waiters: (() => void)[] = [];
 
   constructor(options: SupervisorOptions) {
@@ -112,6 +115,7 @@ export class Supervisor {
    * @throws SwarmError of the first instance that cannot work otherwise; the others are stopped then.
    */
   async start(): Promise<void> {
+    this.#spawnProcess = await loadSpawn();
     await this.#beginInTurn();
     const hasSettled = ({ state }: ManagedInstance): boolean => ['ready', 'down', 'removed'].includes(state);
     await this.#until(() => this.#instances.every(hasSettled));
@@ -247,7 +251,9 @@ export class Supervisor {
     instance.isCaughtUp = false;
     instance.shortage = undefined;
     const { command, folder, onEvent } = this.#options;
+    invariant(this.#spawnProcess !== undefined, 'instances are spawned only after `start`');
     instance.child = startChild(command(instance.id), folder.nodeLog(instance.id), {
+      spawn: this.#spawnProcess,
       onMessage: (message) => this.#onMessage(instance, message),
       onExit: (exit) => this.#onExit(instance, exit),
     });
@@ -303,7 +309,7 @@ export class Supervisor {
   }
 
   #afterCrash(instance: ManagedInstance, exit: ChildExit): void {
-    const how = exit.signal === null ? `exit code ${exit.code}` : `signal ${exit.signal}`;
+    const how = describeExit(exit);
     const reported = instance.failure;
     // If its data were deleted, its disk is in order, and it restarts under another id.
     const isWiped = exit.code === INSTANCE_EXIT.diskFailed && !existsSync(this.#options.folder.wal(instance.id));

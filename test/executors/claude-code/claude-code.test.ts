@@ -147,6 +147,11 @@ describe('a client without a result', () => {
       end: { exitCode: undefined, reason: 'claude ended without a result: ended by SIGKILL', next: 'retry' },
     },
     {
+      why: 'it is killed after reporting success',
+      begun: [...WORK, { killed: 'SIGKILL' }],
+      end: { exitCode: undefined, reason: 'claude ended without a result: ended by SIGKILL', next: 'retry' },
+    },
+    {
       why: 'it fails at the start',
       begun: [{ stderr: 'one\nerror: unknown option --tools\n' }, { exit: 1 }],
       end: {

@@ -1,0 +1,64 @@
+import { type ChildProcess, spawnSync as spawnAndWait } from 'node:child_process';
+import type { Options } from 'execa';
+
+// Every process is started through this file; the architecture test checks that.
+
+/**
+ * For synchronous callers, which run short queries such as `git rev-parse` and `ps`. They cannot use execa: `execaSync` 9.6
+ * throws a TypeError when a real-time signal kills the process, and needs a static import, which would add some 30 ms of
+ * CPU time to every command and to every hook of Claude Code. `status` is null after any signal, real-time ones included.
+ */
+export const spawnSync: typeof spawnAndWait = spawnAndWait;
+
+/** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. */
+export type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
+
+interface SpawnOptions {
+  readonly cwd: string;
+  /** The whole environment of the process. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly stdio: readonly Descriptor[];
+}
+
+/** Why a process could not be started. */
+export interface SpawnError {
+  /** As in errno(3), such as `ENOENT`. */
+  readonly code: string;
+  readonly message: string;
+}
+
+export type Spawned =
+  | {
+      readonly kind: 'running';
+      readonly pid: number;
+      /** Reports exit code 0 after a real-time signal, for which Node has no name. */
+      readonly child: ChildProcess;
+      /** Resolves when the process has exited and its pipes are closed. Never rejects. */
+      readonly closed: PromiseLike<unknown>;
+    }
+  | { readonly kind: 'failed'; readonly error: Promise<SpawnError> };
+
+/** Starts a program with its arguments in a new session, where signals from the terminal do not reach it. */
+export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawned;
+
+/** Loads execa on first use, because it would delay the start of an instance more than any other module. */
+export async function loadSpawn(): Promise<Spawn> {
+  const { execa } = await import('execa');
+  return ([program = '', ...args], { cwd, environment, stdio }) => {
+    const child = execa(program, args, {
+      cwd,
+      env: environment,
+      extendEnv: false,
+      stdio: stdio as NonNullable<Options['stdio']>,
+      // The format of IPC messages in all releases.
+      serialization: 'json',
+      detached: true,
+      buffer: false,
+      reject: false,
+    });
+    const { pid } = child;
+    if (pid !== undefined) return { kind: 'running', pid, child: child as ChildProcess, closed: child };
+    const error = child.then(({ code = 'EINVAL', originalMessage = '' }) => ({ code, message: originalMessage }));
+    return { kind: 'failed', error };
+  };
+}

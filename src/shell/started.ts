@@ -1,0 +1,44 @@
+import type { Readable, Writable } from 'node:stream';
+import { shellWord } from './processes.ts';
+import type { SpawnError } from './spawn.ts';
+
+/** What a program is started with. */
+export interface Start {
+  readonly program: string;
+  readonly args: readonly string[];
+  /** Written to standard input, which is closed then; absent: standard input is empty. */
+  readonly input?: string;
+  /** The whole environment of the process. On Linux its parent shell sets `PWD` and `SHLVL`, too. */
+  readonly environment: Readonly<Record<string, string>>;
+  readonly cwd: string;
+  /** Aborting kills the process group. */
+  readonly signal: AbortSignal;
+}
+
+export type Exit =
+  | { readonly kind: 'exited'; readonly exitCode: number }
+  | { readonly kind: 'signalled'; readonly signal: string };
+
+export type NotStarted = { readonly kind: 'cancelled' } | { readonly kind: 'could-not-start'; readonly reason: string };
+
+/** A program that leads a process group. */
+export interface Started {
+  readonly kind: 'started';
+  /** Of the program and its group. */
+  readonly pid: number;
+  /** The pids that were passed to `reportSession`. The caller reports their end. */
+  readonly reported: readonly number[];
+  /** Undefined without input. */
+  readonly stdin: Writable | undefined;
+  readonly stdout: Readable;
+  readonly stderr: Readable;
+  readonly exited: Promise<Exit>;
+  /** Resolves when both output streams are closed. */
+  readonly closed: PromiseLike<unknown>;
+}
+
+/** The reason names the command and the error code, by which callers recognize a missing program. */
+export function couldNotStart({ args, program }: Start, { code, message }: SpawnError): NotStarted {
+  const command = [program, ...args].map(shellWord).join(' ');
+  return { kind: 'could-not-start', reason: `Command failed with ${code}: ${command}\n${message}` };
+}
