@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, ifMissing, isCode, orElse } from '../protocol/errors.ts';
+import { ifCode, ifMissing, invariant, isCode, orElse } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { spawnSync } from './spawn.ts';
 
@@ -88,6 +89,9 @@ export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
   }
 }
 
+/** Environment variables that identify processes. */
+export type Mark = Readonly<Record<string, string>>;
+
 /** Between SIGTERM and SIGKILL, in which `git` removes its lock files. */
 const GRACE_MS: Millis = 500;
 /** Interval of checks whether marked processes have ended: each reads the environment of all processes. */
@@ -97,18 +101,17 @@ const MAX_ROUNDS = 100;
 
 /**
  * Ends all processes of this user that have these variables in their environment, whatever group, session or parent they
- * have. ASCII only. Linux only: elsewhere nothing happens.
+ * have. Linux only: elsewhere nothing happens.
  *
  * A pid namespace would end them as surely. But in one the holders of our locks look dead (`storage/folder-lock.ts`), and
  * an agent that calls `raft-manager` there could start a second swarm on the same data.
  */
-export async function endMarked(mark: Readonly<Record<string, string>>): Promise<void> {
+export async function endMarked(mark: Mark): Promise<void> {
   if (process.platform !== 'linux') return;
-  const words = Object.entries(mark).map(([name, value]) => `\0${name}=${value}\0`);
   const killAt = performance.now() + GRACE_MS;
   const told = new Set<number>();
   for (let round = 0; round < MAX_ROUNDS; round += 1) {
-    const found = await findMarked(words);
+    const found = await findMarked(mark);
     if (found.length === 0) return;
     const isOver = performance.now() >= killAt;
     for (const pid of found) {
@@ -120,7 +123,23 @@ export async function endMarked(mark: Readonly<Record<string, string>>): Promise
   }
 }
 
-async function findMarked(words: readonly string[]): Promise<readonly number[]> {
+/** `USER_HZ`, the unit of times in proc_pid_stat(5). */
+const TICKS_PER_SECOND = 100;
+
+/** Session leaders that have these variables and started within the last `withinMs`. Linux only: empty elsewhere. */
+export async function recentSessions(mark: Mark, withinMs: Millis): Promise<readonly number[]> {
+  if (process.platform !== 'linux') return [];
+  const since = uptime() - withinMs / 1_000;
+  return (await findMarked(mark)).filter((pid) => {
+    const stat = readIfThere(`/proc/${pid}/stat`);
+    const fields = stat === undefined ? [] : fieldsOf(stat);
+    return Number(fields[3]) === pid && Number(fields[19]) / TICKS_PER_SECOND >= since;
+  });
+}
+
+async function findMarked(mark: Mark): Promise<readonly number[]> {
+  const words = Object.entries(mark).map(([name, value]) => Buffer.from(`\0${name}=${value}\0`).toString('latin1'));
+  invariant(words.length > 0, 'an empty mark would match every process');
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   const environments = await Promise.all(pids.map(readEnvironment));
   return pids.filter((_pid, at) => words.every((word) => `\0${environments[at]}`.includes(word))).map(Number);

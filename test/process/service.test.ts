@@ -60,6 +60,17 @@ test('the script of an instance that was killed ends before another instance run
   await eventually('another one', () => begun().length === 2);
 });
 
+test('a script that kills its instance immediately is ended, too', async () => {
+  const project = openProject();
+  const folder = await bringUp(project);
+  const instance = process.platform === 'linux' ? '$(ps -o ppid= -p $PPID)' : '$PPID';
+  const run = `if [ -e script ]; then exit 0; fi; echo $$ > script; kill -KILL ${instance}; sleep 600 & wait`;
+  expect(await project.run(['task', 'add', 'deadly', '--run', run])).toMatchObject({ exitCode: 0 });
+  const script = await eventually('the script to run', () => Number(project.read('script')) || undefined);
+  await eventually('it to be gone', () => !project.processes().includes(script));
+  await eventually('another attempt to complete the task', async () => (await countsOf(folder)).completed === 1);
+});
+
 test('an instance that crashes five times in a minute is reported and left down; the others go on', async () => {
   const project = openProject();
   const folder = await bringUp(project);

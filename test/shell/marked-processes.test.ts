@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { endMarked } from '../../src/shell/processes.ts';
+import { endMarked, endSession, recentSessions } from '../../src/shell/processes.ts';
 import { processesWith } from '../processes.ts';
 import { PATH, SETSID } from './playground.ts';
 
@@ -23,4 +23,16 @@ test('ends what a client has left in other sessions, even if it ignores SIGTERM,
   expect(processesWith(theirs).length).toBeGreaterThan(0);
   await endMarked({ WORK: theirs });
   expect(processesWith(theirs)).toEqual([]);
+});
+
+test('finds the leaders of recently started sessions by a mark, which need not be ASCII', async () => {
+  const mark = { WORK: `mark-${process.pid}-ü` };
+  const script = 'echo $$; sleep 1000 & wait';
+  const { pid = 0, stdout } = spawn('sh', ['-c', script], { env: { PATH, ...mark }, detached: true });
+  await once(stdout, 'data');
+  expect(await recentSessions(mark, 60_000)).toEqual([pid]);
+  expect(await recentSessions(mark, -60_000)).toEqual([]);
+  expect(await recentSessions({ ...mark, MORE: 'no' }, 60_000)).toEqual([]);
+  await endSession(pid, 60_000);
+  expect(await recentSessions(mark, 60_000)).toEqual([]);
 });

@@ -120,6 +120,21 @@ test('it has stopped when the scripts of its instances have ended, too', async (
   expect(processesWith(mark)).toEqual([]);
 });
 
+test.runIf(process.platform === 'linux').each([
+  { signal: 9, how: 'signal SIGKILL' },
+  { signal: 35, how: 'exit code 0 or a real-time signal' },
+])('an unreported script ends with an instance that signal $signal kills', async ({ how, signal }) => {
+  const mark = randomUUID();
+  const script = `
+    const env = { AGENT_ID: '${id}', RAFT_MANAGER_DIR: ${JSON.stringify(join(root, String(swarms + 1)))} };
+    const args = ['-c', 'echo; sleep 1000 & wait', '${mark}'];
+    const sh = require('node:child_process').spawn('/bin/sh', args, { detached: true, env });
+    sh.stdout.once('data', () => { ${readyThen(`process.kill(process.pid, ${signal})`)} });`;
+  const { last } = await supervise(script, ({ type }) => type === 'exited');
+  expect(last).toMatchObject({ type: 'exited', how });
+  expect(processesWith(mark)).toEqual([]);
+});
+
 test('a folder that is still held by a process of an earlier supervisor is waited for', async () => {
   swarms += 1;
   const folder = swarmFolder(join(root, String(swarms)));

@@ -4,11 +4,14 @@ import * as z from 'zod/mini';
 import { type ErrorCode, InvariantError, isCode, isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { mkdirSync, openSync } from '../../shell/files.ts';
 import { spawnOwn } from '../../shell/own-environment.ts';
-import { endSession } from '../../shell/processes.ts';
+import { endSession, type Mark, recentSessions } from '../../shell/processes.ts';
 import type { Spawn } from '../../shell/spawn.ts';
 
 /** Time for the scripts of a dead instance to remove their lock files, before another instance repeats the task. */
 const SCRIPT_GRACE_MS = 500;
+
+/** A session that an instance started this shortly before it died may not have been reported. */
+const UNREPORTED_MS = 5_000;
 
 /** Messages of an instance's process to its supervisor, over the IPC channel. */
 const fromChild = z.discriminatedUnion('type', [
@@ -53,6 +56,8 @@ export function describeExit({ code, signal }: ChildExit): string {
 
 export interface ChildOptions {
   readonly spawn: Spawn;
+  /** Variables that the tasks and hooks of this instance have, and those of no other instance. */
+  readonly mark: Mark;
   onMessage(message: ChildMessage): void;
   onExit(exit: ChildExit): void;
 }
@@ -94,9 +99,12 @@ export function startChild(command: readonly string[], logFile: string, options:
   const { child } = spawned;
   const sessions = new Set<number>();
   let ended = false;
+  let wasStopped = false;
   const onExit = async (exit: ChildExit): Promise<void> => {
     ended = true;
-    await Promise.all([...sessions].map((pid) => endSession(pid, SCRIPT_GRACE_MS)));
+    // Exit code 0 alone proves nothing: Node reports it after a real-time signal, too.
+    const unreported = wasStopped && exit.code === 0 ? [] : await recentSessions(options.mark, UNREPORTED_MS);
+    await Promise.all([...new Set([...sessions, ...unreported])].map((pid) => endSession(pid, SCRIPT_GRACE_MS)));
     options.onExit(exit);
   };
   const onSession = ({ pid, change }: SessionMessage): void => {
@@ -115,6 +123,7 @@ export function startChild(command: readonly string[], logFile: string, options:
   return {
     pid: child.pid,
     order(order) {
+      wasStopped ||= order.type === 'stop';
       // A disconnected child is about to exit.
       if (child.connected) child.send(order, () => undefined);
     },

@@ -254,6 +254,7 @@ export class Supervisor {
     invariant(this.#spawnProcess !== undefined, 'instances are spawned only after `start`');
     instance.child = startChild(command(instance.id), folder.nodeLog(instance.id), {
       spawn: this.#spawnProcess,
+      mark: { AGENT_ID: instance.id, RAFT_MANAGER_DIR: folder.root },
       onMessage: (message) => this.#onMessage(instance, message),
       onExit: (exit) => this.#onExit(instance, exit),
     });
