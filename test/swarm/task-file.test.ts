@@ -341,32 +341,33 @@ describe('the file on disk', () => {
       name: 'huge.yaml',
       told: 'larger than the 4194304 bytes that are allowed; split it into several runs',
     },
-  ])('$why', ({ name, told }) => {
+  ])('$why', async ({ name, told }) => {
     const path = join(folder, name);
-    expect(refusal(() => readTaskFile(path))).toEqual([`${path}: ${told}`]);
+    await expect(readTaskFile(path)).rejects.toMatchObject({ code: 'BAD_INPUT', message: `${path}: ${told}` });
   });
 
-  test.each(['utf-16le', 'utf-16be'])('may be %s with a byte order mark, as PowerShell writes it', (encoding) => {
+  test.each(['utf-16le', 'utf-16be'])('may be %s with a byte order mark, as PowerShell writes it', async (encoding) => {
     const bytes = Buffer.from(`\uFEFF${taskA('run: café')}`, 'utf16le');
     const path = join(folder, `${encoding}.yaml`);
     writeFileSync(path, encoding === 'utf-16be' ? bytes.swap16() : bytes);
-    expect(readTaskFile(path).tasks).toMatchObject([{ id: 'a', run: 'café' }]);
+    expect((await readTaskFile(path)).tasks).toMatchObject([{ id: 'a', run: 'café' }]);
   });
 
-  test('names itself as it was given', () => {
+  test('names itself as it was given', async () => {
     writeFileSync(join(folder, 'bad.yaml'), 'tasks: 1');
     const path = join(folder, 'bad.yaml');
-    expect(refusal(() => readTaskFile(path))).toEqual([
-      `${path}:1:8: \`tasks\` must be a list, and is \`1\`; begin each item with \`- \``,
-    ]);
+    await expect(readTaskFile(path)).rejects.toMatchObject({
+      code: 'BAD_INPUT',
+      message: `${path}:1:8: \`tasks\` must be a list, and is \`1\`; begin each item with \`- \``,
+    });
   });
 
-  test('may begin with a byte order mark', () => {
-    expect(readTaskFile(join(folder, 'bom.yaml')).tasks).toHaveLength(1);
+  test('may begin with a byte order mark', async () => {
+    expect((await readTaskFile(join(folder, 'bom.yaml'))).tasks).toHaveLength(1);
   });
 
-  test.each(['release.yaml', 'map-reduce.yaml', 'fan-out.yaml'])('the example %s is sound', (name) => {
-    const file = readTaskFile(join(import.meta.dirname, '../../examples', name));
+  test.each(['release.yaml', 'map-reduce.yaml', 'fan-out.yaml'])('the example %s is sound', async (name) => {
+    const file = await readTaskFile(join(import.meta.dirname, '../../examples', name));
     expect(() => checkWork(file, commandExecutor)).not.toThrow();
   });
 });

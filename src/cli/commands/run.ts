@@ -205,7 +205,7 @@ async function unfinishedRun(project: ProjectFolder, options: CarryOptions): Pro
     process.stderr.write(`raft-manager: ${order.taskFile} is gone; the run continues with the tasks as they were\n`);
     return { folder, order };
   }
-  const taskFile = resumedFile(order);
+  const taskFile = await resumedFile(order);
   checkWork(taskFile, executor);
   checkVariables(taskFile, process.env);
   const { added, changed, tasks } = compareTasks(order.tasks, taskFile.tasks);
@@ -218,8 +218,8 @@ async function unfinishedRun(project: ProjectFolder, options: CarryOptions): Pro
 }
 
 /** The task file as it is now. Tasks in worktrees keep their branches and the commit at which the run began. */
-function resumedFile({ besides, retries, taskFile: path, tasks, worktrees }: RunOrder): TaskFile {
-  const file = readTaskFile(path, besides ?? { given: present({ retries }) });
+async function resumedFile({ besides, retries, taskFile: path, tasks, worktrees }: RunOrder): Promise<TaskFile> {
+  const file = await readTaskFile(path, besides ?? { given: present({ retries }) });
   const base = tasks.find(({ worktree }) => worktree !== undefined)?.worktree?.base;
   return worktrees === undefined || base === undefined ? file : inWorktrees(file, { run: worktrees.run, base });
 }
@@ -250,7 +250,7 @@ async function foundRun(file: string | undefined, options: RunOptions, project: 
   }
   const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
   const besides = { given: taskDefaults(options), otherwise: await stepsIn(options.agentFile ?? []) };
-  const read = readTaskFile(file, besides);
+  const read = await readTaskFile(file, besides);
   const { taskFile, worktrees } = await planWorktrees(read, { cwd: process.cwd(), agents, options });
   checkWork(taskFile, await workforceFrom(options));
   checkVariables(taskFile, process.env);

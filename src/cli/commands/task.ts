@@ -249,7 +249,7 @@ async function addTask(id: string | undefined, options: AddOptions): Promise<voi
 async function tasksOfFile(path: string, options: AddOptions): Promise<readonly TaskSpec[]> {
   // With its parser of YAML, which single tasks do without.
   const { readTaskFile } = await import('../../swarm/task-file/task-file.ts');
-  const file = readTaskFile(path, { given: taskDefaults(options) });
+  const file = await readTaskFile(path, { given: taskDefaults(options) });
   const { taskFile, worktrees } = await planWorktrees(file, { cwd: process.cwd(), agents: 1, options });
   if (worktrees?.into !== undefined) {
     process.stderr.write(`raft-manager: only "run" takes the merged work into ${worktrees.into}\n`);

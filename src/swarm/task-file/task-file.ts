@@ -1,11 +1,10 @@
-import { closeSync, readSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { type Place, placesIn } from '../../agents/diagnostic.ts';
 import { explain, readYaml } from '../../agents/yaml.ts';
 import type { Executor } from '../../executors/port.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
-import { openSync } from '../../shell/files.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
 import { type Besides, type Placed, type PlacedTask, readContent } from './fields.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
@@ -28,14 +27,14 @@ interface Origin {
 const MAX_TOLD = 20;
 
 /**
- * Reads a task file in YAML or JSON. The path may be a pipe, and `-` is standard input. `besides`: for tasks without
+ * Reads a task file in YAML or JSON. The path may be a pipe, and `-` is standard input; both are read to their end. `besides`: for tasks without
  * their own values.
  *
  * @throws SwarmError `BAD_INPUT` with one line for each problem, `file:line:column: problem; remedy`.
  *   `details.problems` has them as objects.
  */
-export function readTaskFile(path: string, besides?: Besides): TaskFile {
-  const bytes = readBounded(path);
+export async function readTaskFile(path: string, besides?: Besides): Promise<TaskFile> {
+  const bytes = await readBounded(path);
   if (bytes.byteLength > MAX_TASK_FILE_BYTES) {
     throw unreadable(path, `larger than the ${MAX_TASK_FILE_BYTES} bytes that are allowed; split it into several runs`);
   }
@@ -153,23 +152,21 @@ function refuse(origin: Pick<Origin, 'name' | 'place'>, problems: readonly Probl
   throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: origin.name, problems: placed });
 }
 
-/** Reads at most one byte more than allowed, because the size of a pipe is unknown. */
-function readBounded(path: string): Uint8Array {
-  const buffer = new Uint8Array(MAX_TASK_FILE_BYTES + 1);
+/** Stops reading once the limit is exceeded, because the size of a pipe is unknown. */
+async function readBounded(path: string): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
   let length = 0;
   try {
-    const file = path === '-' ? process.stdin.fd : openSync(path, 'r');
-    try {
-      for (let read = -1; read !== 0 && length < buffer.byteLength; length += read) {
-        read = readSync(file, buffer, length, buffer.byteLength - length, null);
-      }
-    } finally {
-      if (path !== '-') closeSync(file);
+    // Standard input may be non-blocking, which fails a synchronous read, or a socket, which Linux cannot open by name.
+    for await (const chunk of path === '-' || path === '/dev/stdin' ? process.stdin : createReadStream(path)) {
+      chunks.push(chunk);
+      length += chunk.length;
+      if (length > MAX_TASK_FILE_BYTES) break;
     }
   } catch (error) {
     throw unreadable(path, reasonOf(error));
   }
-  return buffer.subarray(0, length);
+  return Buffer.concat(chunks);
 }
 
 /** PowerShell writes UTF-16 with a byte order mark. */
