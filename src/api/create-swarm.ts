@@ -92,6 +92,7 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
   let client: SwarmClient | undefined;
   const stop = async (): Promise<void> => {
     await client?.close();
+    await Promise.all(instances.map((instance) => instance.withdraw()));
     // All drain before the first one stops: handing work back takes a quorum.
     await Promise.all(instances.map((instance) => instance.drain()));
     await Promise.all(instances.map((instance) => instance.end()));
@@ -238,6 +239,8 @@ function warn(error: unknown): void {
 }
 
 interface StartedInstance extends SwarmInstance {
+  /** Takes no new tasks, such as those that other instances hand back. */
+  withdraw(): Promise<void>;
   /** Hands its tasks back and takes no new ones. */
   drain(): Promise<void>;
   /** Stops without a transfer of leadership, because the other instances stop as well. */
@@ -278,6 +281,7 @@ function started(running: RunningInstance): StartedInstance {
     url,
     status: () => instance.status(),
     stop: () => stop('hand-over'),
+    withdraw: () => instance.withdraw(),
     drain,
     end: () => stop('at-once'),
   };

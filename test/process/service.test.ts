@@ -60,6 +60,20 @@ test('the script of an instance that was killed ends before another instance run
   await eventually('another one', () => begun().length === 2);
 });
 
+test('"down" during tasks counts no extra attempt', async () => {
+  const project = openProject();
+  const folder = await bringUp(project);
+  const run = 'echo $TASK_ATTEMPT >> attempts; [ -e resumed ] || sleep 600';
+  for (const id of ['one', 'two'])
+    expect(await project.run(['task', 'add', id, '--run', run])).toMatchObject({ exitCode: 0 });
+  await eventually('both to run', () => project.read('attempts') === '1\n1\n');
+  expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
+  project.write('resumed', '');
+  await bringUp(project);
+  await eventually('both to be completed', async () => (await countsOf(folder)).completed === 2);
+  expect(project.read('attempts')).toBe('1\n1\n2\n2\n');
+});
+
 test('a script that kills its instance immediately is ended, too', async () => {
   const project = openProject();
   const folder = await bringUp(project);

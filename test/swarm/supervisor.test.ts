@@ -135,6 +135,23 @@ test.runIf(process.platform === 'linux').each([
   expect(processesWith(mark)).toEqual([]);
 });
 
+test('no instance hands its tasks back before all have withdrawn', async () => {
+  const folder = swarmFolder(join(root, 'withdrawing'));
+  const orders = join(root, 'orders');
+  const script = `
+    process.on('message', ({ type }) => {
+      require('node:fs').appendFileSync(${JSON.stringify(orders)}, type + ' ');
+      if (type === 'stop') process.exit(0);
+      process.send({ type: type === 'withdraw' ? 'withdrawn' : 'drained' });
+    });
+    ${readyThen('undefined')}`;
+  const command = (): string[] => [process.execPath, '-e', script];
+  const supervisor = new Supervisor({ folder, ids: [id, nodeId('n2')], command, onEvent: () => undefined });
+  await supervisor.start();
+  await supervisor.stop();
+  expect(readFileSync(orders, 'utf8')).toBe('withdraw withdraw drain drain stop stop ');
+});
+
 test('a folder that is still held by a process of an earlier supervisor is waited for', async () => {
   swarms += 1;
   const folder = swarmFolder(join(root, String(swarms)));

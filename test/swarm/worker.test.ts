@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock } from '../../src/node/clock.ts';
 import type { Clock } from '../../src/node/port.ts';
@@ -114,6 +115,23 @@ test('a long task is renewed in time, however many short ones begin meanwhile', 
   expect(log.state('short-9')).toBe('completed');
   const renewals = asked.filter(({ kind }) => kind === 'renew');
   expect(renewals.length).toBeGreaterThanOrEqual(3);
+});
+
+test('a task that a stopping worker hands back is not assigned to it again', async () => {
+  const handedBack = { kind: 'handed-back', reason: 'stopping' } as const;
+  const untilStopped = (_id: string, signal: AbortSignal): Promise<AttemptEnd> =>
+    signal.aborted ? Promise.resolve(handedBack) : once(signal, 'abort').then(() => handedBack);
+  let planned: unknown;
+  const { assign, log, worker } = await employ(untilStopped, [], {
+    onAsked(kind) {
+      if (kind === 'unregister') planned = log.machine.plan(log.at);
+    },
+  });
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+  assign('a');
+  await worker.leave();
+  expect(planned).toEqual([]);
+  expect(log.machine.tasks.get('a')).toMatchObject({ attempts: 1, last: { outcome: 'released' } });
 });
 
 test('the end of an attempt is reported again until a majority has heard of it', async () => {

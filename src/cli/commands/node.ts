@@ -71,6 +71,7 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
     process.on('message', (order: ChildOrder) => {
       if (order.type === 'halt') process.exit(INSTANCE_EXIT.crashed);
       if (order.type === 'stop') void leave('at-once');
+      else if (order.type === 'withdraw') void running.instance.withdraw().then(() => tell({ type: 'withdrawn' }));
       else void drain().then(() => tell({ type: 'drained' }));
     });
     // The supervisor is gone: no process would restart or stop this one.

@@ -18,6 +18,7 @@ const fromChild = z.discriminatedUnion('type', [
   z.object({ type: z.literal('ready'), url: z.string() }),
   /** It has applied everything that was committed before the present term. */
   z.object({ type: z.literal('caught-up') }),
+  z.object({ type: z.literal('withdrawn') }),
   z.object({ type: z.literal('drained') }),
   /** Programs run in sessions of their own, which survive when the instance is killed. `pid`: leader of one. */
   z.object({ type: z.literal('group'), pid: z.int().check(z.minimum(2)), change: z.enum(['begun', 'ended']) }),
@@ -37,10 +38,11 @@ export type ChildMessage =
   | { readonly type: 'no-log'; readonly reason: string };
 
 /**
- * Orders to an instance's process. When the whole swarm stops: first `drain` (hand tasks back while there is still a quorum),
- * then `stop`. `halt`: end at once together with the processes of its tasks, which SIGKILL would leave behind.
+ * Orders to an instance's process. When the whole swarm stops: first `withdraw` (accept no more tasks), then `drain` (hand
+ * tasks back while there is still a quorum), then `stop`. `halt`: end at once together with the processes of its tasks, which
+ * SIGKILL would leave behind.
  */
-export type ChildOrder = { readonly type: 'drain' | 'stop' | 'halt' };
+export type ChildOrder = { readonly type: 'withdraw' | 'drain' | 'stop' | 'halt' };
 
 export interface ChildExit {
   readonly code: number | null;

@@ -58,6 +58,8 @@ const ORPHAN_TIMEOUT_MS = 15_000;
 const LOOK_FOR_ORPHAN_MS = 50;
 /** Time for a stopping instance to hand its tasks back. */
 const STOP_GRACE_MS = 10_000;
+/** Time for all instances to withdraw. One that hangs must not keep the others from handing their tasks back. */
+const WITHDRAW_GRACE_MS = 2_500;
 /** Time for a halting instance to end the processes of its tasks. */
 const HALT_GRACE_MS = 1_000;
 /** After this time the other instances start too, as one of them may be needed for a majority. */
@@ -80,7 +82,7 @@ const SINGLE_INSTANCE_ERRORS: ReadonlySet<ErrorCode> = new Set([
 interface ManagedInstance {
   readonly id: NodeId;
   child?: Child | undefined;
-  state: 'starting' | 'ready' | 'drained' | 'waiting' | 'down' | 'removed';
+  state: 'starting' | 'ready' | 'withdrawn' | 'drained' | 'waiting' | 'down' | 'removed';
   isCaughtUp: boolean;
   crashes: number[];
   restart?: NodeJS.Timeout;
@@ -170,12 +172,9 @@ export class Supervisor {
 
   /** Until they serve, or one of them will not. */
   async #headStart(first: readonly ManagedInstance[]): Promise<void> {
-    const over = new AbortController();
-    const late = delay(HEAD_START_MS, undefined, { signal: over.signal }).catch(() => undefined);
     const serve = (): boolean => first.every(({ isCaughtUp }) => isCaughtUp);
     const isHindered = (): boolean => first.some(({ state }) => state !== 'starting' && state !== 'ready');
-    await Promise.race([late, this.#until(() => serve() || isHindered())]);
-    over.abort();
+    await this.#untilAtMost(HEAD_START_MS, () => serve() || isHindered());
   }
 
   #begin(instance: ManagedInstance): void {
@@ -213,9 +212,12 @@ export class Supervisor {
     const late = setTimeout(() => void this.halt(), STOP_GRACE_MS);
     for (const instance of this.#instances) {
       clearTimeout(instance.restart);
-      if (instance.state === 'ready') instance.child?.order({ type: 'drain' });
-      else instance.child?.kill();
+      if (instance.state === 'ready') instance.child?.order({ type: 'withdraw' });
+      else if (instance.state !== 'withdrawn') instance.child?.kill();
     }
+    // Otherwise a task that one hands back could be assigned to another, which counts as an attempt.
+    await this.#untilAtMost(WITHDRAW_GRACE_MS, () => this.#instances.every(({ state }) => state !== 'ready'));
+    for (const { child } of this.#instances) child?.order({ type: 'drain' });
     await this.#until(() => this.#instances.every(({ child, state }) => child === undefined || state === 'drained'));
     for (const { child } of this.#instances) child?.order({ type: 'stop' });
     await this.#until(() => this.#instances.every(({ child }) => child === undefined));
@@ -276,6 +278,7 @@ export class Supervisor {
     }
     if (message.type === 'needed') return this.#options.onNeeded?.(message.isNeeded);
     if (message.type === 'no-log') return this.#options.onEvent({ ...message, id: instance.id });
+    if (message.type === 'withdrawn' && instance.state !== 'ready') return;
     instance.state = message.type;
     if (message.type === 'ready') instance.hindrance = undefined;
     if (message.type === 'ready') this.#options.onEvent({ type: 'ready', id: instance.id, url: message.url });
@@ -360,6 +363,12 @@ export class Supervisor {
   /** Resolves once `condition` holds. It is checked whenever an instance changes. */
   async #until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.#waiters.push(resolve));
+  }
+
+  async #untilAtMost(ms: number, condition: () => boolean): Promise<void> {
+    const over = new AbortController();
+    await Promise.race([delay(ms, undefined, { signal: over.signal }).catch(() => undefined), this.#until(condition)]);
+    over.abort();
   }
 
   #wake(): void {

@@ -327,6 +327,11 @@ export class Instance {
     return this.#required().status();
   }
 
+  /** Accepts no more tasks. When several instances stop, all withdraw before the first one drains. */
+  withdraw(): Promise<void> {
+    return this.#worker.withdraw();
+  }
+
   /** Hands unfinished tasks back. The node keeps running. */
   drain(): Promise<void> {
     return this.#worker.leave();

@@ -69,7 +69,10 @@ export class Worker {
   readonly #clock: Clock;
   readonly #leases: LeaseRenewer;
   readonly #running = new Set<RunningAttempt>();
-  #phase: 'joining' | 'working' | 'leaving' = 'joining';
+  /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
+  #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
+  #withdrawal: Promise<void> | undefined;
+  #unregistration: Promise<boolean> | undefined;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
@@ -128,12 +131,37 @@ export class Worker {
     this.#leases.schedule();
   }
 
+  /**
+   * Stops the assignment of tasks to this instance; running attempts continue. Otherwise the coordinator would assign a
+   * task that is handed back to a stopping instance, which counts as an attempt.
+   */
+  withdraw(): Promise<void> {
+    this.#withdrawal ??= this.#withdraw();
+    return this.#withdrawal;
+  }
+
+  async #withdraw(): Promise<void> {
+    const { machine, session } = this.#options;
+    if (this.#running.size === 0) return this.#stopAndUnregister();
+    const isWorking = this.#phase === 'working';
+    if (this.#phase !== 'leaving') this.#phase = 'withdrawn';
+    const command = { ...this.#registration(), capacity: 0 };
+    if (!isWorking || levelOf(command) > machine.level) return;
+    await this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
+  }
+
   /** Hands unfinished tasks back and unregisters. */
   async leave(): Promise<void> {
+    await this.withdraw();
+    await this.#stopAndUnregister();
+  }
+
+  async #stopAndUnregister(): Promise<void> {
     await this.abandon('stopping');
     const { instanceId, life, session } = this.#options;
     const command = { kind: 'unregister', instanceId, life, cause: 'stopped' } as const;
-    await this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
+    this.#unregistration ??= this.#settle(() => session.execute(command, { timeoutMs: LEAVE_TIMEOUT_MS }));
+    await this.#unregistration;
   }
 
   /** Ends all attempts. `lost`: without a report, as the instance was removed and its tasks went to others. */
