@@ -11,7 +11,7 @@ import type { Options } from 'execa';
 export const spawnSync: typeof spawnAndWait = spawnAndWait;
 
 /** A file descriptor of the new process. A `pipe` is a Unix socket. A number is a descriptor of this process; bytes are input. */
-export type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
+type Descriptor = 'ignore' | 'pipe' | 'ipc' | number | Uint8Array;
 
 interface SpawnOptions {
   readonly cwd: string;
