@@ -55,7 +55,17 @@ export class Members {
 
   /** True when all agree on the members, all members run, and a voter could be lost. */
   canLoseOne(): boolean {
-    return this.isSettled && this.#options.committed().voters.length >= 3;
+    const config = this.#options.committed();
+    return this.isSettled && config.voters.length >= 3 && members(config).every((id) => this.#isTruncatedOnDisk(id));
+  }
+
+  /** False while a crash could bring back overwritten entries, and with them a change that needs the lost voter. */
+  #isTruncatedOnDisk(id: NodeId): boolean {
+    const { swarm } = this.#options;
+    const { durable } = swarm.disk(id);
+    const log = swarm.server(id)?.node.inspect().log;
+    const { lastIndex } = durable;
+    return log !== undefined && (lastIndex < log.base.index || log.termAt(lastIndex) === durable.termAt(lastIndex));
   }
 
   /** Removes members that have failed permanently, however long it takes. */
