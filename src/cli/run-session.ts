@@ -43,8 +43,8 @@ export class RunSession {
   readonly #options: RunSessionOptions;
   readonly #states = new Map<string, TaskState>();
   readonly #down = new Set<string>();
-  /** For each pending query of the task list, the tasks of notices that arrived since. */
-  readonly #heardSince = new Set<TaskJson[]>();
+  /** While the latest query of the task list is pending: the tasks of notices that arrived since. */
+  #heard: TaskJson[] | undefined;
   #phase: 'beginning' | 'following' = 'beginning';
   #resolveSettled: () => void = () => undefined;
   #rejectSettled: (error: unknown) => void = () => undefined;
@@ -91,7 +91,7 @@ export class RunSession {
         if (event.hold?.code === 'LOGIN') this.#endWithoutLogin();
       }
     }
-    for (const heard of this.#heardSince) heard.push(...notice.tasks);
+    this.#heard?.push(...notice.tasks);
     this.#note(notice.tasks);
   }
 
@@ -174,17 +174,17 @@ export class RunSession {
 
   async #catchUp(): Promise<void> {
     const heard: TaskJson[] = [];
-    this.#heardSince.add(heard);
-    try {
-      // Notices may arrive before the list does, and are newer than it.
-      const { budget, holds } = await this.#options.client.query({ kind: 'overview' });
-      this.#exhausted = budget.exhausted ?? undefined;
-      const tasks = [...(await this.tasks()), ...heard];
-      this.#options.display.onTasks(tasks, holds);
-      this.#note(tasks);
-    } finally {
-      this.#heardSince.delete(heard);
-    }
+    this.#heard = heard;
+    const { budget, holds } = await this.#options.client.query({ kind: 'overview' });
+    const listed = await this.tasks();
+    // A later query replaces this one: after a reconnection, `heard` has a gap and may be older than the list.
+    if (this.#heard !== heard) return;
+    this.#heard = undefined;
+    this.#exhausted = budget.exhausted ?? undefined;
+    // Notices may arrive before the list does, and are newer than it.
+    const tasks = [...listed, ...heard];
+    this.#options.display.onTasks(tasks, holds);
+    this.#note(tasks);
   }
 
   #note(tasks: readonly TaskJson[]): void {

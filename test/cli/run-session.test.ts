@@ -1,3 +1,4 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RunSession } from '../../src/cli/run-session.ts';
 import type { RunDisplay } from '../../src/cli/view/run-display.ts';
@@ -67,7 +68,7 @@ const TASKS = [
 
 /** A session whose list of tasks is answered by `answer`, which may let notices overtake it. */
 function sessionWith(
-  answer: (session: RunSession) => readonly TaskJson[],
+  answer: (session: RunSession) => readonly TaskJson[] | Promise<readonly TaskJson[]>,
   tasks: readonly Partial<TaskJson>[] = TASKS,
   more: { readonly isAttended?: boolean } = {},
 ): RunSession {
@@ -98,6 +99,28 @@ test('a notice that overtakes the list it belongs behind is not undone by it', a
   });
   await session.begin();
   await Promise.resolve();
+  expect(isSettled).toBe(true);
+});
+
+test('a notice from before a reconnection does not undo the list from after it', async () => {
+  const list = [task('one', 'completed'), task('two', 'running')];
+  let isReconnected = false;
+  const session = sessionWith(async (self) => {
+    if (isReconnected) return list;
+    isReconnected = true;
+    self.onNotice({ type: 'applied', index: 3, events: [], tasks: [task('one', 'running')] });
+    self.onRelinked();
+    // The first query is repeated after a pause, so the second is answered before it.
+    await turn();
+    return list;
+  });
+  let isSettled = false;
+  void session.settled.then(() => {
+    isSettled = true;
+  });
+  await session.begin();
+  session.onNotice(completed('two'));
+  await turn();
   expect(isSettled).toBe(true);
 });
 

@@ -337,9 +337,12 @@ export class SwarmClient implements Swarm {
 
   async #open(dialler: Dialler, where: Where): Promise<ClientLink> {
     const { onNotice, onRelinked } = this.#options;
+    let isOpen = false;
     const link = await dialler.open({
       ...where,
       onPush: (body) => {
+        // An abandoned link delivers until its close is confirmed. Those notices are older than the next link's.
+        if (isOpen && this.#link !== link) return undefined;
         const notice = unpackNotice(body);
         if (!notice.ok) return notice.error;
         onNotice?.(notice.value);
@@ -356,6 +359,7 @@ export class SwarmClient implements Swarm {
     });
     if (this.#closed) void link.close();
     this.#link = link;
+    isOpen = true;
     if (onNotice !== undefined) {
       link.request(REQUEST.watch, new Uint8Array(0), () => onRelinked?.());
     }
