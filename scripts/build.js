@@ -7,11 +7,16 @@ import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import { buildBoard } from './board.js';
 import { BUNDLED, COMMON_JS, licences, root } from './bundle.js';
+import { inputsHash, isCurrent, writeStamp } from './build-stamp.js';
 import { writeTypes } from './types.js';
 
 const dist = join(root, 'dist');
 const bin = join(dist, 'bin');
 if (process.argv.includes('--clean')) rmSync(dist, { recursive: true, force: true });
+
+// Before the build, so that a file that is edited during it causes another one.
+const inputs = inputsHash();
+if (isCurrent(inputs)) process.exit(0);
 
 const tsc = join(root, 'node_modules/typescript/bin/tsc');
 const { status } = spawnSync(process.execPath, [tsc, '-p', root], { stdio: 'inherit' });
@@ -49,6 +54,7 @@ for (const name of readdirSync(dist)) {
   if (!['bin', 'board', 'plugin', 'types', 'index.js', 'index.d.ts'].includes(name))
     rmSync(join(dist, name), { recursive: true });
 }
+writeStamp(inputs);
 
 function bundle(entryPoints, { plugins = [], ...options }) {
   return build({
