@@ -64,7 +64,7 @@ function expectLedgerMatches(
 
 /**
  * Stops the coordinator's process while it works on a task itself, until another instance has finished that
- * task, and lets it go on. Expects its word to be refused by fence, and everything else as after a kill.
+ * task, and lets it go on. Expects a completion with its fence to be rejected, and all else as after a kill.
  */
 export async function pauseCoordinator(): Promise<void> {
   const project = openProject();
@@ -91,12 +91,11 @@ export async function pauseCoordinator(): Promise<void> {
     }),
   );
   kill(paused.pid, 'SIGCONT');
-  await withClient(folder, successor.id, (client) =>
-    eventually(`the late word of ${paused.id} in the log`, async () => {
-      const { lines } = await client.query({ kind: 'log', from: 1, limit: 10_000 });
-      return lines.some(({ command }) => isComplete(command, { taskId, fence }));
-    }),
-  );
+  // It sends no completion if it notices the lost lease before the exit of its script, so the test sends one through it.
+  await withClient(folder, paused.id, async (client) => {
+    const late = client.execute({ kind: 'complete', taskId, fence, output: '', hooks: [] });
+    await expect(late).rejects.toMatchObject({ code: 'STALE_FENCE' });
+  });
   project.write('go', '');
 
   const { exitCode, stdout, stderr } = await run.ended;
@@ -110,11 +109,6 @@ export async function pauseCoordinator(): Promise<void> {
     code: 'STALE_FENCE',
     command: expect.objectContaining({ kind: 'complete', taskId, fence }),
   });
-}
-
-function isComplete(command: unknown, held: { readonly taskId: string; readonly fence: number }): boolean {
-  const { kind, taskId, fence } = (command ?? {}) as Record<string, unknown>;
-  return kind === 'complete' && taskId === held.taskId && fence === held.fence;
 }
 
 function begunBy(project: Project, instance: string): { readonly taskId: string; readonly fence: number }[] {

@@ -10,7 +10,7 @@ test('all of two hundred tasks are completed although the coordinator is killed'
   await killCoordinatorOfFanOut(60);
 });
 
-test('a coordinator that was paused finds its task done by another, and its word refused (pitfall 26)', async () => {
+test('rejects a stale completion from a paused coordinator', async () => {
   await pauseCoordinator();
 });
 

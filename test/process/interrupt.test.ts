@@ -102,9 +102,14 @@ test('"task watch" ends when no node is left that could tell of the task', async
   const project = openProject();
   await ok(project, ['up', '--agents', '1']);
   await ok(project, ['task', 'add', 'waits', '--prompt', 'x', '--requires', 'nothing-has-this']);
-  const watch = project.start(['task', 'watch', '--timeout', '1s']);
-  await ok(project, ['task', 'add', 'seen', '--run', 'true']);
-  await eventually('the watch to tell of a task', () => watch.stdout().includes('seen'));
+  const watch = project.start(['task', 'watch', '--timeout', '3s']);
+  let added = 0;
+  await eventually('the watch to tell of a task', async () => {
+    // It reports only what happens after it has connected.
+    added += 1;
+    await ok(project, ['task', 'add', `seen-${added}`, '--run', 'true']);
+    return watch.stdout().includes('seen');
+  });
   await ok(project, ['down']);
   expect(await watch.ended).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('raft-manager:') });
 });
