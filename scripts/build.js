@@ -6,8 +6,8 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync 
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import { buildBoard } from './board.js';
-import { BUNDLED, COMMON_JS, licences, root } from './bundle.js';
 import { inputsHash, isCurrent, writeStamp } from './build-stamp.js';
+import { BUNDLED, COMMON_JS, licences, root } from './bundle.js';
 import { writeTypes } from './types.js';
 
 const dist = join(root, 'dist');

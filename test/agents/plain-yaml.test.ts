@@ -96,7 +96,7 @@ test('every text that it accepts has the same meaning, at the same places, for t
       if (isPlain) accepted += 1;
       expect(document).toEqual(parse(written));
     }),
-    { numRuns: 5_000, seed: 1 },
+    { numRuns: 5_000 },
   );
   expect(accepted).toBeGreaterThan(100);
 });

@@ -36,12 +36,7 @@ export async function runCampaign(seed: number, count: number): Promise<Campaign
   const findings: Finding[] = [];
   const chance = new Chance(seed);
   const rows: Row[] = [];
-  const targets = [
-    ...createTargets(),
-    ...createDocumentTargets(),
-    ...(await createSecurityTargets()),
-    createHttpTarget(),
-  ];
+  const targets = [...createTargets(), ...createDocumentTargets(), ...createSecurityTargets(), createHttpTarget()];
   for (const target of targets) {
     const inputs = Math.ceil((count * target.share) / 100);
     const worstMs = await attack(target, inputs, { chance, findings });

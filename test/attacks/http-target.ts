@@ -1,12 +1,14 @@
 import { createServer } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
+import { createRandom } from '../../src/raft/random.ts';
 import { encodeRequests } from '../../src/transport/client-codec.ts';
 import { createConnectionAcceptor } from '../../src/transport/connection-acceptor.ts';
 import { encodeHello } from '../../src/transport/hello.ts';
 import { createGuard, serveHttp } from '../../src/transport/http.ts';
 import { createPeerNetwork } from '../../src/transport/peer-network.ts';
 import type { LinkSecurity } from '../../src/transport/port.ts';
+import { SEED } from '../seed.ts';
 import { identityOf } from '../transport/ws-lab.ts';
 import type { Target } from './targets.ts';
 
@@ -30,7 +32,7 @@ function openServer() {
     ours: identity,
     host: '127.0.0.1',
     resolve: async () => undefined,
-    random: Math.random,
+    random: createRandom(SEED),
   });
   network.transport.start({ onMessages: nothing, onLinkOpened: nothing, onLinkClosed: nothing });
   const reception = createConnectionAcceptor({

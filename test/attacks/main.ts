@@ -1,11 +1,12 @@
 import { parseArgs } from 'node:util';
+import { SEED } from '../seed.ts';
 import { runCampaign } from './campaign.ts';
 
 /** `npm run test:attacks`: feeds a million mutated inputs and prints the slowest. Exit code 1 when one was a finding. */
 const { values } = parseArgs({
   options: { inputs: { type: 'string', default: '1000000' }, seed: { type: 'string' } },
 });
-const seed = Number(values.seed ?? Math.floor(Math.random() * 2 ** 31));
+const seed = Number(values.seed ?? SEED);
 const began = performance.now();
 const { rows, findings } = await runCampaign(seed, Number(values.inputs));
 
@@ -19,4 +20,6 @@ console.log(`${total} inputs in ${Math.round((performance.now() - began) / 1_000
 for (const { target, what, input, detail, bytes } of findings.slice(0, 20)) {
   console.log(`\n${what.toUpperCase()} ${target}, input ${input} of seed ${seed}: ${detail}\n${bytes.slice(0, 2_000)}`);
 }
+if (findings.length > 0)
+  console.log(`\nrepeat with: node --import tsx test/attacks/main.ts --inputs ${values.inputs} --seed ${seed}`);
 process.exitCode = findings.length > 0 ? 1 : 0;

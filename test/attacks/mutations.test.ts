@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
+import { SEED } from '../seed.ts';
 import { runCampaign } from './campaign.ts';
 
-/**
- * Seed 3 has found a client's command that stopped every node, and 4 an answer that crashed the requesting process. The
- * last one changes every day.
- */
-const SEEDS = [3, 4, Math.floor(Date.now() / 86_400_000)];
+const SEEDS = [
+  { seed: 3, why: "found a client's command that stopped every node" },
+  { seed: 4, why: 'found a response that crashed the requesting process' },
+  { seed: SEED, why: 'the seed of this run' },
+];
 
-test.each(SEEDS)('10,000 untrusted inputs cause no crash, seed %i', async (seed) => {
+test.each(SEEDS)('10,000 untrusted inputs cause no crash, seed $seed: $why', async ({ seed }) => {
   const { findings, rows } = await runCampaign(seed, 10_000);
   // The time they take is measured by `npm run test:attacks`, because the tests here run in parallel.
   expect(findings.filter(({ what }) => what !== 'stall')).toEqual([]);

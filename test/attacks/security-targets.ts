@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { decodeRequest, encodeRequest } from '../../src/siblings/quorum-manager/requests.ts';
-import { createRequest, newKey, verifyRequest } from '../../src/siblings/security-manager/authority.ts';
+import { verifyRequest } from '../../src/siblings/security-manager/authority.ts';
 import {
   authorize,
   formatJoinToken,
@@ -13,11 +14,14 @@ import { createRequestHandler } from '../../src/siblings/security-manager/reques
 import { pack } from '../../src/swarm/client/wire.ts';
 import type { PluginHost } from '../../src/swarm/server/instance-plugin.ts';
 import { TaskMachine } from '../../src/tasks/machine.ts';
-import { authority, certify, HOUR_MS, trustIn, x509 } from '../siblings/security-manager/pki.ts';
+import { HOUR_MS, trustIn } from '../siblings/security-manager/pki.ts';
 import { isClean, refusing, type Target } from './targets.ts';
 
 const SECRET = 'a-secret-of-32-characters-or-so_';
-const NOW = Date.now();
+/** Stored, because new keys and signatures would give other inputs for the same seed. */
+const PEM: Readonly<Record<'authority' | 'member' | 'client' | 'foreign' | 'request', string> & { validAt: number }> =
+  JSON.parse(readFileSync(new URL('certificates.json', import.meta.url), 'utf8'));
+const NOW = PEM.validAt;
 const nothing = async (): Promise<void> => undefined;
 
 const RECORDS = {
@@ -65,19 +69,13 @@ function certificateOf(der: Buffer): X509Certificate | undefined {
 }
 
 /** Untrusted input for the security manager and the quorum manager. */
-export async function createSecurityTargets(): Promise<readonly Target[]> {
-  const ca = await authority();
-  const certificates = await Promise.all([
-    certify(ca, { name: 'n1' }),
-    certify(ca, { name: 'c1', kind: 'client' }),
-    certify(await authority(), { name: 'n1' }),
-  ]);
-  const csr = await createRequest(newKey());
+export function createSecurityTargets(): readonly Target[] {
+  const csr = PEM.request;
   const ask = handler();
   const view = {
     clusterId: 'test',
     localToken: SECRET,
-    trust: trustIn([ca.certificate]),
+    trust: trustIn([PEM.authority]),
     records: readRecords(raw),
   };
   const claim = { kind: 'client', clusterId: 'test', nodeId: 'n1', isLocal: true } as const;
@@ -85,7 +83,7 @@ export async function createSecurityTargets(): Promise<readonly Target[]> {
     {
       name: 'certificates',
       share: 2,
-      seeds: certificates.map((one) => x509(one).raw),
+      seeds: [PEM.member, PEM.client, PEM.foreign].map(derOf),
       feed(der) {
         const certificate = certificateOf(der);
         if (certificate === undefined) return;

@@ -7,6 +7,7 @@ import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { toJson } from '../../src/tasks/task.ts';
 import { openProject, type Project, ROOT } from '../process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../process/history.ts';
+import { waitFor } from '../waits.ts';
 
 /** Plays the story as its first lines say, but for the package runner. */
 async function play(project: Project) {
@@ -17,7 +18,10 @@ async function play(project: Project) {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  const [stdout, stderr] = await Promise.all([buffer(child.stdout), buffer(child.stderr)]);
+  const [stdout, stderr] = await waitFor(
+    () => 'the exit of examples/five-machines.ts',
+    Promise.all([buffer(child.stdout), buffer(child.stderr)]),
+  );
   return { exitCode: await ended, stdout: stdout.toString('utf8'), stderr: stderr.toString('utf8') };
 }
 

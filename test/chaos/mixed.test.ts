@@ -1,14 +1,14 @@
 import { beforeAll, expect, test } from 'vitest';
 import { createRandom, type Random } from '../../src/raft/random.ts';
 import { requireStrace } from '../faults/strace.ts';
+import { IS_SAMPLE, SEED } from '../seed.ts';
 import { FAULTS, type World } from './faults.ts';
 import { Machine, requireFaketime } from './machines.ts';
 import { Network } from './network.ts';
 import { RecordClients } from './record-clients.ts';
 
-/** `CHAOS_MINUTES` and `CHAOS_SEED` change the length, and repeat a mix. */
-const MINUTES = Number(process.env.CHAOS_MINUTES ?? 20);
-const SEED = Number(process.env.CHAOS_SEED ?? Date.now() % 1_000_000);
+/** Each round has every kind of fault once, and takes most of a minute. A count, so that a seed fixes all faults. */
+const ROUNDS = Number(process.env.CHAOS_ROUNDS ?? (IS_SAMPLE ? 2 : 30));
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
@@ -17,9 +17,9 @@ beforeAll(() => {
   requireFaketime();
 });
 
-/** All kinds of faults in random order, again and again: one at a time, or two at once. */
-function* mixFaults(random: Random): Generator<readonly string[], never> {
-  for (;;) {
+/** All kinds of faults in random order, `ROUNDS` times: one at a time, or two at once. */
+function* mixFaults(random: Random): Generator<readonly string[]> {
+  for (let round = 0; round < ROUNDS; round++) {
     const left = Object.keys(FAULTS);
     while (left.length > 0) {
       const [one = ''] = left.splice(Math.floor(random() * left.length), 1);
@@ -52,11 +52,12 @@ async function strike(world: World, names: readonly string[]): Promise<void> {
     const fit = free.filter(({ hasSupervisor }) => fault?.byHand === undefined || !hasSupervisor);
     const machine = fit[Math.floor(random() * fit.length)] as Machine;
     free.splice(free.indexOf(machine), 1);
-    return { name, machine };
+    // A separate stream, because the order in which concurrent faults draw depends on timing.
+    return { name, machine, random: createRandom(random() * 2 ** 32) };
   });
   const began = performance.now();
   console.log(struck.map(({ name, machine }) => `${machine.name}: ${name}`).join(' and '));
-  await Promise.all(struck.map(({ name, machine }) => FAULTS[name]?.run(machine, world)));
+  await Promise.all(struck.map((one) => FAULTS[one.name]?.run(one.machine, { ...world, random: one.random })));
   for (const machine of machines) await machine.isWell();
   console.log(`all are well after ${((performance.now() - began) / 1000).toFixed(1)} s`);
 }
@@ -65,7 +66,7 @@ const quantile = (sorted: readonly number[], share: number): string =>
   `${Math.round(sorted[Math.ceil(share * sorted.length) - 1] ?? 0)} ms`;
 
 test(
-  `${Object.keys(FAULTS).length} kinds of faults for ${MINUTES} minutes, seed ${SEED}: all clients see one order of writes`,
+  `${Object.keys(FAULTS).length} kinds of faults in ${ROUNDS} rounds, seed ${SEED}: all clients see one order of writes`,
   async () => {
     const random = createRandom(SEED);
     const world = await foundSwarm(random);
@@ -73,12 +74,10 @@ test(
       world.machines.map((machine) => machine.connect()),
       createRandom(SEED + 1),
     );
-    const mix = mixFaults(random);
     const counts = new Map<string, number>();
     const recoveries: number[] = [];
-    for (const end = performance.now() + MINUTES * 60_000; performance.now() < end; ) {
+    for (const names of mixFaults(random)) {
       const began = performance.now();
-      const names = mix.next().value;
       await strike(world, names);
       for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
       recoveries.push(clients.recoveryMs(began) ?? Number.POSITIVE_INFINITY);
@@ -94,5 +93,5 @@ test(
     const { exitCode, stdout } = await (world.machines[0] as Machine).run('verify', '--full', '--timeout', '60s');
     expect({ exitCode, stdout }).toMatchObject({ exitCode: 0 });
   },
-  (MINUTES + 15) * 60_000,
+  (2 * ROUNDS + 5) * 60_000,
 );

@@ -1,14 +1,15 @@
 import { describe, test } from 'vitest';
 import { killCoordinatorWhileSubmitting, killEverythingWhileSubmitting } from '../process/submissions.ts';
+import { sample } from '../seed.ts';
 
 const ROUNDS = Array.from({ length: 4 }, (_, at) => ({ round: at + 1 }));
 
 describe('no acknowledged submission is lost', () => {
-  test.each(ROUNDS)('after the coordinator was killed, round $round', async () => {
+  test.each(sample(ROUNDS, 4))('after the coordinator was killed, round $round', async () => {
     await killCoordinatorWhileSubmitting();
   });
 
-  test.each(ROUNDS)('after all processes were killed, round $round', async () => {
+  test.each(sample(ROUNDS, 4))('after all processes were killed, round $round', async () => {
     await killEverythingWhileSubmitting();
   });
 });

@@ -7,6 +7,7 @@ import { eventually, openProject, ROOT } from '../process/harness.ts';
 import { keepBusy, type SteadyWork } from '../process/steady-work.ts';
 import { bringUp, expectAcknowledged } from '../process/submissions.ts';
 import { coordinatorOf, type Found, nextLife } from '../process/swarm-view.ts';
+import { sample } from '../seed.ts';
 import { type Fault, type Injection, injectInto, requireStrace } from './strace.ts';
 
 beforeAll(requireStrace);
@@ -90,12 +91,15 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
     });
   });
 
-  test.each([1, 2, 5].map((nth) => ({ nth })))('kills its process at sync $nth of a thread', async ({ nth }) => {
-    await strikeCoordinator(`fdatasync:signal=SIGKILL:when=${nth}`, async ({ folder, victim, submitters }) => {
-      await nextLife(folder, victim);
-      await moreOf(submitters);
-    });
-  });
+  test.each(sample([1, 2, 5], 3).map((nth) => ({ nth })))(
+    'kills its process at sync $nth of a thread',
+    async ({ nth }) => {
+      await strikeCoordinator(`fdatasync:signal=SIGKILL:when=${nth}`, async ({ folder, victim, submitters }) => {
+        await nextLife(folder, victim);
+        await moreOf(submitters);
+      });
+    },
+  );
 
   test('takes half a second for each sync', async () => {
     await strikeCoordinator('fdatasync:delay_enter=500000', async ({ submitters }) => {

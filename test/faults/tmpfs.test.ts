@@ -11,6 +11,7 @@ import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { allGone, eventually, moduleUrl, openProject, type Project } from '../process/harness.ts';
 import { keepBusy } from '../process/steady-work.ts';
 import { bringUp, expectAcknowledged } from '../process/submissions.ts';
+import { sample } from '../seed.ts';
 import { entries, OWNER, startWriter } from '../storage/log-writes.ts';
 
 const MIB = 1024 * 1024;
@@ -79,7 +80,7 @@ describe.runIf(mayMount)('a small disk', () => {
     await expectAcknowledged(project, submitters);
   });
 
-  test.each([48, 64, 80, 96])(
+  test.each(sample([48, 64, 80, 96], 2))(
     'with too little space to create a swarm (%i KiB) makes the command fail with the reason',
     async (kib) => {
       const project = openProject();

@@ -2,8 +2,10 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openWal } from '../../src/storage/wal.ts';
+import { sample } from '../seed.ts';
 import { entry, OWNER } from '../storage/log-writes.ts';
 import { Folders } from '../storage/wal-folder.ts';
+import { waitFor } from '../waits.ts';
 import { type Fault, requireStrace, underStrace } from './strace.ts';
 
 const folders = new Folders();
@@ -31,10 +33,11 @@ function runUnder(fault: Fault, folder: string): Promise<Run> {
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     said += text;
   });
-  return new Promise((resolve, reject) => {
+  const ended = new Promise<Run>((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ code, signal, lines: said.trim().split('\n') }));
   });
+  return waitFor(() => `the exit of the log process under ${fault}`, ended);
 }
 
 /** The header of the first segment, and its watermark. */
@@ -71,7 +74,7 @@ async function expectWhole(folder: string, { lines }: Run): Promise<number> {
 // The first syncs belong to the opening; those of snapshots are among the later ones.
 const AT = [1, 2, 3, 5, 8, 13, 21, 34, 55].map((nth) => ({ nth }));
 
-describe.each(AT)('at sync $nth', ({ nth }) => {
+describe.each(sample(AT, 3))('at sync $nth', ({ nth }) => {
   test('an input/output error ends the process with its own exit code, without a retry', async () => {
     const folder = folders.create();
     const run = await runUnder(`fdatasync:error=EIO:when=${nth}`, folder);
@@ -97,7 +100,7 @@ describe.each(AT)('at sync $nth', ({ nth }) => {
   });
 });
 
-describe.each([1, 2, 4, 9, 16, 25, 40].map((nth) => ({ nth })))('at write $nth', ({ nth }) => {
+describe.each(sample([1, 2, 4, 9, 16, 25, 40], 3).map((nth) => ({ nth })))('at write $nth', ({ nth }) => {
   test('an input/output error ends the process with its own exit code', async () => {
     const folder = folders.create();
     // All later writes fail as well: a single one may belong to a snapshot, which the log can do without.

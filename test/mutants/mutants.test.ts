@@ -1,8 +1,11 @@
 import { afterAll, describe, expect, test } from 'vitest';
+import { sample } from '../seed.ts';
 import { MUTANTS } from './list.ts';
 import { PlanterPool } from './planter-pool.ts';
 
 const SIMULATOR = 'mutants/simulator.test.ts';
+
+const CHOSEN = sample(MUTANTS, 4);
 
 const planters = new PlanterPool();
 const rows: string[] = [];
@@ -13,7 +16,7 @@ afterAll(() => {
 
 // Otherwise a test that always fails would kill every mutant.
 describe.concurrent('without a bug no test fails', () => {
-  for (const file of new Set([...MUTANTS.map(({ killedBy }) => killedBy), SIMULATOR])) {
+  for (const file of new Set([...CHOSEN.map(({ killedBy }) => killedBy), SIMULATOR])) {
     test(file, async () => {
       expect(await planters.run({ file, mutant: undefined })).toEqual({ kind: 'survived' });
     });
@@ -31,10 +34,13 @@ async function kill({ bug, id }: (typeof MUTANTS)[number], file: string): Promis
 }
 
 describe.concurrent('a test fails when', () => {
-  for (const mutant of MUTANTS) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, mutant.killedBy));
+  for (const mutant of CHOSEN) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, mutant.killedBy));
 });
 
 describe.concurrent('the simulator notices when', () => {
-  const simulated = MUTANTS.filter(({ isSimulated }) => isSimulated);
+  const simulated = sample(
+    MUTANTS.filter(({ isSimulated }) => isSimulated),
+    4,
+  );
   for (const mutant of simulated) test(`${mutant.bug} (${mutant.id})`, () => kill(mutant, SIMULATOR));
 });

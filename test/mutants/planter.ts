@@ -25,7 +25,8 @@ export async function createPlanter(): Promise<Planter> {
     'test',
     {
       ...{ config: false, watch: false, pool: 'threads', maxWorkers: 1, bail: 1, reporters: [{}] },
-      ...{ include: ['test/**/*.test.ts'], testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS },
+      ...{ include: ['test/**/*.test.ts'], setupFiles: ['test/setup.ts'] },
+      ...{ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS },
     },
     {
       plugins: [

@@ -6,12 +6,14 @@ import { createNode } from '../../src/node/node.ts';
 import { clusterId, type NodeId } from '../../src/protocol/ids.ts';
 import { configuration } from '../../src/protocol/state.ts';
 import { raftConfig } from '../../src/raft/config.ts';
+import { createRandom } from '../../src/raft/random.ts';
 import type { LogStorage } from '../../src/storage/port.ts';
 import { openWal } from '../../src/storage/wal.ts';
 import type { Transport } from '../../src/transport/port.ts';
 import { openTransportServer } from '../../src/transport/server.ts';
 import { EtcdSwarm } from '../etcd/members-of-etcd.ts';
 import { MemoryEtcd } from '../etcd/memory-etcd.ts';
+import { SEED } from '../seed.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { openMemoryStorage } from '../storage/memory-storage.ts';
 import { createMemoryHub } from '../transport/memory-hub.ts';
@@ -65,7 +67,7 @@ logContract('on disks and sockets', async () => {
       };
       const storage = await openWal({ folder: join(root, id), clusterId: identity.clusterId, nodeId: id });
       const server = await openTransportServer({
-        ...{ identity, host: '127.0.0.1', port: 0, random: Math.random, health: () => ({}) },
+        ...{ identity, host: '127.0.0.1', port: 0, random: createRandom(SEED), health: () => ({}) },
         resolve: async (peer) => urls.get(peer),
         onClient: () => ({ onRequests: () => undefined, onClosed: () => undefined }),
         onTrouble: () => undefined,

@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitFor } from '../waits.ts';
 import { type Ended, type Project, ROOT } from './harness.ts';
 
 const RECORDED = join(ROOT, 'test/fixtures/claude-code/hook-events.json');
@@ -94,8 +95,9 @@ function endOf(child: ReturnType<typeof spawn>): Promise<Ended> {
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
     stderr += text;
   });
-  return new Promise((resolve, reject) => {
+  const ended = new Promise<Ended>((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (exitCode) => resolve({ exitCode, stdout, stderr }));
   });
+  return waitFor(() => `the exit of ${child.spawnargs.join(' ')}: ${stderr}`, ended);
 }

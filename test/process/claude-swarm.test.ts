@@ -17,7 +17,7 @@ const MANY = 100;
 /** One model behind all instances: it knows by the words of a conversation which task that is about. */
 class Garden {
   /** Told only to the worker that counts. */
-  readonly #counts = PARTS.map((part) => `${part}: ${Math.floor(Math.random() * 1e6)}`);
+  readonly #counts = PARTS.map((part, at) => `${part}: ${104_729 * (at + 1)}`);
   readonly #counting = new Set<Part>();
   /** Parts that have been counted, once a request asks for them and this is settled. */
   readonly #gates = new Map<string, Gate>(PARTS.map((part) => [part, new Gate()]));

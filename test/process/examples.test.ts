@@ -6,6 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { says, use, wants } from '../claude-api/script.ts';
 import { type Step, startClaudeApi } from '../claude-api/server.ts';
+import { waitFor } from '../waits.ts';
 import { ROOT } from './harness.ts';
 
 /** Runs an example as its first lines say, but for the package runner; afterwards nothing may be left of it. */
@@ -22,7 +23,10 @@ async function runExample(name: string, env: NodeJS.ProcessEnv = {}) {
     child.kill('SIGKILL');
   });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  const [stdout, stderr] = await Promise.all([buffer(child.stdout), buffer(child.stderr)]);
+  const [stdout, stderr] = await waitFor(
+    () => `the exit of examples/${name}.ts`,
+    Promise.all([buffer(child.stdout), buffer(child.stderr)]),
+  );
   const exitCode = await ended;
   const left = readdirSync(temporary).filter((file) => file.startsWith('raft-manager'));
   return {

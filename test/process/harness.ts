@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished } from 'vitest';
 import { processesWith } from '../processes.ts';
+import { waitFor } from '../waits.ts';
 
 /** This repository. */
 export const ROOT = resolve(import.meta.dirname, '../..');
@@ -30,6 +31,8 @@ export const PATIENCE_MS = 250_000;
 const LOOK_AGAIN_MS = 20;
 /** Of each log, when a test failed: the end is what tells. */
 const MAX_SHOWN_LOG = 4_000;
+/** Of each output of a command that did not exit. */
+const MAX_SHOWN_OUTPUT = 300;
 
 export interface Ended {
   /** `null` when a signal ended it. */
@@ -132,10 +135,16 @@ function follow(child: ChildProcess): Command {
     child.once('error', reject);
     child.once('close', (exitCode) => resolveEnd({ exitCode, stdout, stderr }));
   });
+  const describe = (): string => {
+    const output = { stdout: stdout.slice(-MAX_SHOWN_OUTPUT), stderr: stderr.slice(-MAX_SHOWN_OUTPUT) };
+    return `the exit of raft-manager ${child.spawnargs.slice(2).join(' ')}, ${JSON.stringify(output)}`;
+  };
   return {
     pid: child.pid ?? 0,
     stdout: () => stdout,
-    ended,
+    get ended() {
+      return waitFor(describe, ended);
+    },
     signal: (name) => {
       child.kill(name);
     },
@@ -154,16 +163,20 @@ export async function json<T>(project: Project, args: readonly string[]): Promis
 }
 
 /** Waits until `look` finds something, and says what it was waiting for when it never does. */
-export async function eventually<T>(
-  what: string | (() => string),
-  look: () => T | undefined | false | Promise<T | undefined | false>,
-): Promise<T> {
+export function eventually<T>(what: string | (() => string), look: Look<T>): Promise<T> {
+  const describe = typeof what === 'string' ? () => what : what;
+  return waitFor(describe, poll(describe, look));
+}
+
+type Look<T> = () => T | undefined | false | Promise<T | undefined | false>;
+
+async function poll<T>(describe: () => string, look: Look<T>): Promise<T> {
   for (const deadline = performance.now() + PATIENCE_MS; ; ) {
     const began = performance.now();
     const found = await look();
     if (found !== undefined && found !== false) return found;
     const now = performance.now();
-    if (now > deadline) throw new Error(`waited in vain for: ${typeof what === 'string' ? what : what()}`);
+    if (now > deadline) throw new Error(`waited in vain for: ${describe()}`);
     // A look that starts a process takes a processor from what is waited for.
     await delay(Math.max(LOOK_AGAIN_MS, now - began));
   }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
+import { waitFor } from '../waits.ts';
 import { MAIN, openProject, type Project } from './harness.ts';
 import { mcpEnvironment } from './mcp-client.ts';
 import { bringUp } from './submissions.ts';
@@ -27,7 +28,10 @@ async function inspect(project: Project, ...args: readonly string[]): Promise<un
   inspector.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr += text;
   });
-  const exitCode = await new Promise((resolve) => inspector.once('close', resolve));
+  const exitCode = await waitFor(
+    () => `the exit of the inspector: ${stderr}`,
+    new Promise((resolve) => inspector.once('close', resolve)),
+  );
   if (exitCode !== 0) throw new Error(`the inspector ended with ${exitCode}: ${stderr}`);
   return JSON.parse(stdout);
 }

@@ -7,6 +7,7 @@ import type { ClusterStatus } from '../../src/swarm/cluster/status.ts';
 import { type Endpoint, findEndpoint } from '../../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import type { Answers, Query } from '../../src/swarm/port.ts';
+import { waitFor } from '../waits.ts';
 import { eventually, PATIENCE_MS, type Project } from './harness.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
@@ -108,7 +109,7 @@ async function talk<T>(
 ): Promise<T> {
   const client = new SwarmClient({ ...to, name: 'test', version: VERSION, timeoutMs: PATIENCE_MS });
   try {
-    return await work(client);
+    return await waitFor(() => `a response from ${to.only ?? 'the swarm'} to ${work}`, work(client));
   } finally {
     await client.close();
   }

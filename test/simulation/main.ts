@@ -2,13 +2,14 @@ import { fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { SEED } from '../seed.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import { SteeringStats } from './steering-stats.ts';
 
 const USAGE = `usage: npm run test:sim -- [--instances | --quorum] [--seeds N] [--start S] [--minutes M] | --seed X [--trace]
 
   --seeds N     how many seeds to live through (default 1000)
-  --start S     the first of them (default: drawn from the time of day)
+  --start S     the first of them (default: TEST_SEED, or 1)
   --minutes M   end after this time, however many seeds are left
   --seed X      one seed only
   --trace       print its whole story
@@ -128,7 +129,7 @@ function parse(args: readonly string[]) {
       args: [...args],
       options: {
         seeds: { type: 'string' },
-        start: { type: 'string', default: `${Date.now() % 1_000_000_000}` },
+        start: { type: 'string', default: String(SEED) },
         seed: { type: 'string' },
         minutes: { type: 'string' },
         trace: { type: 'boolean', default: false },

@@ -1,16 +1,15 @@
 import { describe, expect, test } from 'vitest';
+import { SEED } from '../seed.ts';
 import { APPLIED_AT_ONCE } from './plan.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 
-/** Each test run uses other seeds; `SIM_START` repeats those of an earlier one. */
-const START = Number(process.env.SIM_START ?? Date.now() % 1_000_000_000);
 const SEEDS = 500;
 /** Separate tests, so that none comes near the timeout on a busy machine. */
 const PARTS = 10;
 
 function describeFailure({ seed, failure }: SimulationReport): string {
   if (failure === undefined) return `seed ${seed}: all properties hold`;
-  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}`;
+  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}\nnpm run test:sim -- --seed ${seed} --trace`;
 }
 
 /** Each of these must have occurred, or a green run would prove nothing. */
@@ -29,10 +28,9 @@ const REQUIRED_EVENTS = [
 
 describe('the node under random faults and membership changes', () => {
   const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: START + (part * SEEDS) / PARTS }));
+  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
 
-  test.each(parts)(`keeps every property from seed $from on (SIM_START=${START} repeats it)`, async ({ from }) => {
-    console.log(`simulation: seeds from ${from} on; SIM_START=${START} repeats them`);
+  test.each(parts)('keeps every property from seed $from on', async ({ from }) => {
     for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
       const report = await simulate({ seed });
       expect(report.failure, describeFailure(report)).toBeUndefined();

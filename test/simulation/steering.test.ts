@@ -3,12 +3,11 @@ import type { NodeStatus } from '../../src/node/port.ts';
 import type { Millis, NodeId } from '../../src/protocol/ids.ts';
 import { Autopilot, type AutopilotAction, type AutopilotInputs } from '../../src/siblings/quorum-manager/autopilot.ts';
 import type { MembershipChange } from '../../src/swarm/cluster/membership.ts';
+import { SEED } from '../seed.ts';
 import type { Plan } from './plan.ts';
 import { type SimulationReport, simulate } from './simulation.ts';
 import type { CreateAutopilot } from './steering.ts';
 
-/** Each test run uses other seeds; `SIM_START` repeats those of an earlier one. */
-const START = Number(process.env.SIM_START ?? Date.now() % 1_000_000_000);
 const SEEDS = 60;
 const PARTS = 4;
 
@@ -28,10 +27,10 @@ const REQUIRED_EVENTS = [
 
 describe('the quorum manager while machines fail, join, flap and are cut off', () => {
   const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: START + (part * SEEDS) / PARTS }));
+  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
 
   test.each(parts)(
-    `never gives up the quorum, and replaces failed voters in time, from seed $from on (SIM_START=${START})`,
+    'never gives up the quorum, and replaces failed voters in time, from seed $from on',
     async ({ from }) => {
       for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
         const report = await simulate({ seed, steered: true });

@@ -14,6 +14,7 @@ import type { SwarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { createSwarm, type Roster } from '../../src/swarm/data-dir/roster.ts';
 import type { Notice } from '../../src/swarm/port.ts';
 import { LATEST_LEVEL } from '../../src/tasks/level.ts';
+import { waitFor } from '../waits.ts';
 
 interface Founding {
   readonly instances: number;
@@ -116,6 +117,9 @@ export async function stand({
 }
 
 /** Asks again and again; the test's own time is the limit. */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await turn();
+export function until(isSo: () => Promise<boolean>): Promise<void> {
+  const poll = async (): Promise<void> => {
+    while (!(await isSo())) await turn();
+  };
+  return waitFor(() => String(isSo), poll());
 }

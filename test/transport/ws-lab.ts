@@ -1,10 +1,12 @@
 import { SwarmError } from '../../src/protocol/errors.ts';
 import { clusterId, type NodeId, nodeId } from '../../src/protocol/ids.ts';
 import type { Ballot, Misconduct } from '../../src/protocol/message.ts';
+import { createRandom } from '../../src/raft/random.ts';
 import type { ClientConnection, ClientHandlers } from '../../src/transport/client-connection.ts';
 import type { Identity } from '../../src/transport/hello.ts';
 import type { LinkCredentials, LinkSecurity } from '../../src/transport/port.ts';
 import { openTransportServer, type TransportServer, type TransportServerOptions } from '../../src/transport/server.ts';
+import { SEED } from '../seed.ts';
 import type { LabNode, TransportLab } from './contract.ts';
 import { Recorder } from './recorder.ts';
 
@@ -59,7 +61,7 @@ export function createWsLab(): WsLab {
         host,
         port: 0,
         resolve: async (peer) => urls.get(peer),
-        random: Math.random,
+        random: createRandom(SEED),
         onClient,
         health: () => ({ node: id }),
         metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: `node ${id}\n` }),

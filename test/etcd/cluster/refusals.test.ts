@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomBytes, webcrypto } from 'node:crypto';
+import { generateKeyPairSync, webcrypto } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import 'reflect-metadata';
@@ -72,9 +72,9 @@ test('a certificate of an unknown authority', async () => {
 
 test('a full etcd', async () => {
   const etcd = await start({ flags: ['--quota-backend-bytes', String(4 * 1024 * 1024)] });
-  const value = randomBytes(1_000_000).toString('base64');
-  for (let answer: object = {}; !('error' in answer); ) {
-    answer = await etcd.operate('kv/put', { key: base64(String(Math.random())), value });
+  const value = Buffer.alloc(1_000_000, 'x').toString('base64');
+  for (let key = 0, answer: object = {}; !('error' in answer); key += 1) {
+    answer = await etcd.operate('kv/put', { key: base64(String(key)), value });
   }
   expect(await lineOf(openProject(), etcd.engine)).toMatch(/is full: compact and defragment it, then disarm its alarm/);
 });

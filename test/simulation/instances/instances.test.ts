@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { SEED } from '../../seed.ts';
 import { type SimulationReport, simulate } from '../simulation.ts';
 
-/** Each test run uses other seeds; `SIM_START` repeats those of an earlier one. */
-const START = Number(process.env.SIM_START ?? Date.now() % 1_000_000_000);
 const SEEDS = 40;
 /** Separate tests, so that none comes near the timeout on a busy machine. */
 const PARTS = 8;
@@ -21,10 +20,9 @@ const REQUIRED_EVENTS = [
 
 describe('whole instances under random faults', () => {
   const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: START + (part * SEEDS) / PARTS }));
+  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
 
-  test.each(parts)(`keep every promise from seed $from on (SIM_START=${START} repeats it)`, async ({ from }) => {
-    console.log(`simulation: instances from seed ${from} on; SIM_START=${START} repeats them`);
+  test.each(parts)('keep every promise from seed $from on', async ({ from }) => {
     for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
       const report = await simulate({ seed, instances: true });
       expect(report.failure, describeFailure(report)).toBeUndefined();
