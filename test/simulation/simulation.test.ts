@@ -81,4 +81,9 @@ describe('seeds that found a bug', () => {
     });
     expect(report.failure, describeFailure(report)).toBeUndefined();
   });
+
+  test('224568913: the simulator removed a voter that an overwritten change on a disk still needed', async () => {
+    const report = await simulate({ seed: 224_568_913 });
+    expect(report.failure, describeFailure(report)).toBeUndefined();
+  });
 });

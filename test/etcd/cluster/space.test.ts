@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { eventually, json, ok, openProject, type Project } from '../../process/harness.ts';
@@ -75,7 +74,8 @@ test('a user who is not root is warned before the quota is reached, and of the a
   await etcd.operate('auth/role/grant', { name: 'me', perm });
   await etcd.operate('auth/enable', {});
   const { token } = await etcd.operate('auth/authenticate', { name: 'root', password: 'root' });
-  const fill = () => etcd.operate('kv/put', { key: OTHER, value: randomBytes(500_000).toString('base64') }, token);
+  const fill = () =>
+    etcd.operate('kv/put', { key: OTHER, value: Buffer.alloc(500_000, 'x').toString('base64') }, token);
   const project = openProject({ ETCDCTL_USER: 'me:me' });
   await ok(project, ['up', '--agents', '1', '--engine', etcd.engine]);
   const space = { quotaBytes: QUOTA_BYTES, isQuotaAssumed: false, noSpace: false };
