@@ -15,7 +15,7 @@ export const strings = z
   .transform((items) => items.filter((item) => typeof item === 'string'));
 
 /** A table in a settings file; empty when it is missing. */
-export const table = z.record(z.string(), z.unknown()).catch({});
+export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
 
 /** The home folder of a client with this environment. */
 export function homeOf(environment: Environment): string {

@@ -218,6 +218,14 @@ describe('OpenCode', () => {
     expect(actions.map(([pattern, action]) => `${action === 'allow' ? '+' : '-'}${pattern}`)).toEqual(is);
   });
 
+  test('the rules for one task do not reach the next', async () => {
+    const resolved = { agent: { build: { permission: { read: 'allow' } } } };
+    await commandOf(openCode, { lines: ['disallowedTools: Grep'], resolved });
+    const { environment } = await commandOf(openCode, { lines: ['disallowedTools: Glob'], resolved });
+    expect(environment?.OPENCODE_CONFIG_CONTENT).toContain('glob');
+    expect(environment?.OPENCODE_CONFIG_CONTENT).not.toContain('grep');
+  });
+
   test("our rules follow the user's, also those of an agent, and replace none", async () => {
     const permission = { 'edit*': 'allow' };
     const { environment = {} } = await commandOf(openCode, {
