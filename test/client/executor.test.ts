@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +6,7 @@ import type { Execution, ExecutionResult } from '../../src/executors/port.ts';
 import { NO_USAGE } from '../../src/tasks/usage.ts';
 import { fails, says, use, wants } from '../claude-api/script.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../claude-api/server.ts';
-import { writeFiles } from '../executors/clients/files.ts';
+import { addWorktree, writeFiles } from '../executors/clients/files.ts';
 import { agentWith, executionOf, MemoryCheckpoint } from '../executors/execution.ts';
 import { ownFolder } from '../shell/playground.ts';
 import { MCP_SERVER } from './scripted-clients.ts';
@@ -143,17 +142,20 @@ test.each([
   expect(readdirSync(folder).filter((name) => name.startsWith('by-'))).toEqual(made);
 });
 
-test('untracked deny rules of the main checkout apply in a worktree', async () => {
-  const { execute, folder } = await setUpClient([wants(TOUCH, WRITE), says('over')]);
-  const git = (...args: string[]) =>
-    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example.com', ...args], { cwd: folder });
-  git('init', '--quiet');
-  git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--message=base');
-  git('worktree', 'add', '--quiet', '../tree');
-  writeFiles(folder, { '.claude/settings.local.json': { permissions: { deny: ['Bash(touch *)'] } } });
-  const cwd = join(folder, '../tree');
+test.each([
+  { name: 'settings.local.json', tracked: {} },
+  { name: 'settings.json', tracked: {} },
+  { name: 'settings.json', tracked: { '.claude/settings.json': { permissions: { deny: ['WebFetch'] } } } },
+])('uncommitted rules in $name of the main checkout apply in a worktree: $tracked', async ({ name, tracked }) => {
+  const writes = ['by-anchored', 'by-relative'].map((file_path) => use('Write', { file_path, content: 'x' }));
+  const { execute, folder } = await setUpClient([wants(TOUCH, WRITE, ...writes), says('over')]);
+  const cwd = join(folder, '../tree (1) [a]');
+  writeFiles(folder, tracked);
+  addWorktree({ checkout: folder, tree: cwd });
+  const permissions = { ask: ['Bash(touch *)'], deny: ['Edit(/by-anchored)', 'Edit(./by-relative)'] };
+  writeFiles(folder, { [`.claude/${name}`]: { permissions } });
   await execute({ agent: agentWith('tools: Write, Bash'), cwd, worktree: { verify: undefined } });
-  expect(readdirSync(cwd).filter((name) => name.startsWith('by-'))).toEqual(['by-edit']);
+  expect(readdirSync(cwd).filter((file) => file.startsWith('by-'))).toEqual(['by-edit']);
 });
 
 test.each([

@@ -1,9 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createClientExecutor } from '../../src/executors/clients/executor.ts';
-import { type Files, writeFiles } from '../executors/clients/files.ts';
+import { addWorktree, type Files, writeFiles } from '../executors/clients/files.ts';
 import { agentWith, executionOf } from '../executors/execution.ts';
 import { ownFolder } from '../shell/playground.ts';
 import { startModelApi, type Turn, toolsIn } from './model-api.ts';
@@ -16,7 +15,10 @@ interface Case {
   /** Files in the user's home. `tree` is the task's folder. */
   home?(tree: string): Files;
   readonly project?: Files;
+  /** Untracked files of the main checkout, which is `main` beside `tree`. */
+  readonly checkout?: Files;
   readonly variables?: Readonly<Record<string, string>>;
+  readonly verify?: string;
   /** Of the files `edit`, `one` and `two`, which the model tries to create with an edit and two commands. */
   readonly made: readonly string[];
 }
@@ -26,9 +28,10 @@ type Client = typeof OPENCODE;
 /** Runs a task in a worktree until the model has tried everything. */
 async function run(one: Client, given: Omit<Case, 'made' | 'why'>, turns: (tree: string) => readonly Turn[]) {
   const top = ownFolder();
-  const [home, tree] = [join(top, 'home'), join(top, 'tree')];
-  for (const path of [home, tree]) mkdirSync(path);
-  execFileSync('git', ['init', '--quiet', tree]);
+  const [home, checkout, tree] = [join(top, 'home'), join(top, 'main'), join(top, 'tree')];
+  mkdirSync(home);
+  addWorktree({ checkout, tree });
+  writeFiles(checkout, given.checkout ?? {});
   const script = [...turns(tree)];
   // A tool that is not offered is skipped: asking for it would end the session.
   const api = await startModelApi(one.format, async (body) => {
@@ -41,7 +44,7 @@ async function run(one: Client, given: Omit<Case, 'made' | 'why'>, turns: (tree:
   writeFiles(home, given.home?.(tree) ?? {});
   writeFiles(tree, given.project ?? {});
   const environment = { PATH: process.env.PATH ?? '', HOME: home, MY_LOGIN: 'made-up' };
-  const task = { prompt: 'prune', cwd: tree, worktree: { verify: undefined }, environment };
+  const task = { prompt: 'prune', cwd: tree, worktree: { verify: given.verify }, environment };
   const executor = createClientExecutor(one.client, { environment: ours });
   const result = await executor.execute(executionOf({ ...task, agent: agentWith(...(given.lines ?? [])) }));
   expect(result).toMatchObject({ outcome: 'completed', output: 'over' });
@@ -104,6 +107,15 @@ test.each<Case>([
     home: () => ({ '.gemini/policies/mine.toml': policy('allow', 999, { toolName: '*' }) }),
     made: [],
   },
+  {
+    why: 'untracked settings and policies of the main checkout',
+    lines: ALL,
+    checkout: {
+      '.gemini/settings.json': { tools: { exclude: ['write_file'] } },
+      '.gemini/policies/mine.toml': policy('deny', 0, TOUCH_ONE),
+    },
+    made: ['two'],
+  },
   { why: 'a whole command is no prefix', lines: ['tools: Bash(touch), Bash(touch two)'], made: ['two'] },
 ])('Gemini CLI: $why', async (given) => {
   expect(await filesMade(GEMINI, given)).toEqual(given.made);
@@ -126,6 +138,13 @@ describe('Codex', () => {
       made: [],
     },
     { why: 'denied edits', lines: NO_EDITS, home: config({ sandbox_mode: 'danger-full-access' }), made: [] },
+    {
+      why: 'a shell that the main checkout switches off',
+      lines: ALL,
+      home: (tree) => ({ 'config.toml': { projects: { [join(tree, '../main')]: { trust_level: 'trusted' } } } }),
+      checkout: { '.codex/config.toml': { features: { shell_tool: false } } },
+      made: [],
+    },
     { why: 'a denied shell', lines: ['disallowedTools: Bash'], made: [] },
     {
       why: 'a server of a project that is not loaded',
@@ -174,9 +193,28 @@ test.each<Case>([
     }),
     made: ['two'],
   },
+  {
+    why: 'untracked rules of the main checkout',
+    lines: ['tools: Read, Edit, Bash(touch *)'],
+    checkout: {
+      'opencode.json': { permission: { bash: { 'touch one': 'ask' } } },
+      '.opencode/opencode.json': { tools: { write: false } },
+    },
+    made: ['two'],
+  },
   { why: 'denied edits', lines: NO_EDITS, made: [] },
 ])('OpenCode: $why', async (given) => {
   expect(await filesMade(OPENCODE, given)).toEqual(given.made);
+});
+
+test.each([CODEX, GEMINI, OPENCODE])('$client.title: the agent coder edits and runs the check', async (one) => {
+  const lines = readFileSync(join(import.meta.dirname, '../../agents/coder.md'), 'utf8').match(/^tools:.*/m) ?? [];
+  const { api, tree } = await run(one, { lines, verify: 'touch checked' }, (folder) => [
+    one.write(join(folder, 'edit'), 'x'),
+    ...['git status', 'touch checked'].map((line) => one.run(line)),
+  ]);
+  expect(readdirSync(tree)).toEqual(['.git', 'checked', 'edit']);
+  expect(api.requests.at(-1)).toContain('On branch tree');
 });
 
 const { args, command } = MCP_SERVER;

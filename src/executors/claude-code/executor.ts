@@ -22,6 +22,7 @@ import { failureIn, failureOfStatus } from '../clients/outcome.ts';
 import { FAILED, SPEND_LIMIT, TOO_LONG } from '../failures.ts';
 import type { Execution, Executor } from '../port.ts';
 import { allowsServer, editsOf, objectionToMode, ownModeOf, serverOf, splitDenied } from '../restrictions.ts';
+import { checkoutSettings } from './checkout-settings.ts';
 import { type EndedEvent, readEvent, Transcript } from './events.ts';
 import { type ClaudeSettings, isRestrictive, readClaudeSettings } from './settings.ts';
 
@@ -161,7 +162,12 @@ export const claudeCode: AgentClient = {
     });
     const notice = `the mode "${settings.defaultMode}" of your settings applies; RAFT_MANAGER_CLAUDE_PERMISSION_MODE chooses another`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
-    return { args, notices, input: promptOf(execution, session) };
+    const carried = await checkoutSettings(cwd);
+    return {
+      args: [...args, ...(carried === undefined ? [] : [`--settings=${carried}`])],
+      notices,
+      input: promptOf(execution, session),
+    };
   },
   listen: (call, command) => new ClaudeReport(call, command),
 };

@@ -20,6 +20,7 @@ export function codexPermissions(
   const overrides = [
     // `never` would run what an untrusted project asks for. Without it the client rejects such requests.
     ...(settings.isUntrusted ? [] : ['approval_policy="never"']),
+    ...settings.switches,
     ...hiddenVariables(settings, zone),
     ...disabledTools(grants),
     ...disabledServers(grants, settings),

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from './client.ts';
+import { checkoutSwitches } from './codex-checkout.ts';
 import { homeOf, projectFolders, readSettingsFile, realPathOf, strings, table } from './settings-files.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
@@ -17,6 +18,8 @@ export interface CodexSettings {
   readonly inheritsAll: boolean;
   /** MCP servers, with the key that says how each is reached. */
   readonly servers: readonly { readonly name: string; readonly transport: (typeof TRANSPORTS)[number] }[];
+  /** Values for `--config`: what the main checkout switches off and the worktree does not. */
+  readonly switches: readonly string[];
 }
 
 const TRANSPORTS = ['command', 'url'] as const;
@@ -44,7 +47,7 @@ async function readLayer(path: string): Promise<Layer> {
  * Reads the configuration of the system, the user and the project. The client applies managed configuration and
  * requirements after our flags. Source: https://developers.openai.com/codex/config-basic
  *
- * @throws SwarmError BAD_INPUT when a file exists and cannot be read.
+ * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutSwitches`.
  */
 export async function readCodexSettings(cwd: string, environment: Environment): Promise<CodexSettings> {
   const home = environment.CODEX_HOME ?? join(homeOf(environment), '.codex');
@@ -75,6 +78,8 @@ export async function readCodexSettings(cwd: string, environment: Environment): 
       .flatMap(([name, server]) =>
         TRANSPORTS.filter((key) => key in table.parse(server)).map((transport) => ({ name, transport })),
       ),
+    // The client loads the files of a trusted project only.
+    switches: trust === 'trusted' ? await checkoutSwitches(cwd) : [],
   };
 }
 

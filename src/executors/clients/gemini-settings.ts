@@ -3,7 +3,17 @@ import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isWithin } from '../../shell/files.ts';
 import type { Environment } from './client.ts';
-import { filesIn, homeOf, projectFolders, readSettingsFile, realPathOf, strings, table } from './settings-files.ts';
+import { requireInWorktree } from './main-checkout.ts';
+import {
+  checkoutOf,
+  filesIn,
+  homeOf,
+  projectFolders,
+  readSettingsFile,
+  realPathOf,
+  strings,
+  table,
+} from './settings-files.ts';
 
 /** A `[[rule]]` of a policy file. */
 export type PolicyRule = Readonly<Record<string, unknown>>;
@@ -27,6 +37,7 @@ export const MAX_PRIORITY = 999;
 
 const settingsSchema = z.object({
   policyPaths: strings,
+  context: table.pipe(z.object({ fileFiltering: table.pipe(z.object({ customIgnoreFilePaths: strings })) })),
   general: table,
   mcp: table.pipe(z.object({ allowed: strings.optional(), excluded: strings })),
   mcpServers: table,
@@ -45,13 +56,17 @@ type Layer = z.output<typeof settingsSchema>;
 
 const readLayer = async (path: string): Promise<Layer> => settingsSchema.parse(await readSettingsFile(path));
 
+/** A line of an ignore file that is neither a comment nor an exception. */
+const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
+
 const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
 
 /**
  * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's, `ours` that
  * of this process. Source: https://geminicli.com/docs/reference/configuration
  *
- * @throws SwarmError BAD_INPUT when the user distrusts the folder, or a file or path cannot be read.
+ * @throws SwarmError BAD_INPUT when the user distrusts the folder, the worktree lacks a pattern of `.geminiignore`, or a
+ *   file or path cannot be read.
  */
 export async function readGeminiSettings(
   cwd: string,
@@ -65,17 +80,23 @@ export async function readGeminiSettings(
   const folders = await projectFolders(cwd);
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
   await checkTrust(folders, { ours, own, trustFile });
+  // No flag names an ignore file.
+  for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
+    await requireInWorktree(cwd, name, IGNORE_PATTERN);
+  }
   const projects = folders.filter((folder) => folder !== realPathOf(home)).map((folder) => join(folder, '.gemini'));
   const project = await Promise.all(projects.map((folder) => readLayer(join(folder, 'settings.json'))));
   const extensions = await filesIn(join(home, '.gemini/extensions'));
   const manifests = await Promise.all(extensions.map((folder) => readLayer(join(folder, 'gemini-extension.json'))));
-  const pathsIn = (layers: readonly Layer[]): readonly string[] =>
+  const pathsIn = (layers: readonly Layer[], base = cwd): readonly string[] =>
     layers
       .flatMap(({ policyPaths }) => policyPaths)
-      .map((path) => resolve(cwd, expanded(path, { ...environment, HOME: home })));
+      .map((path) => resolve(base, expanded(path, { ...environment, HOME: home })));
   const servers = [...new Set([...own, ...project, ...manifests].flatMap(({ mcpServers }) => Object.keys(mcpServers)))];
   const named = pathsIn(own.toReversed());
-  const lower = [...pathsIn(project), ...[...projects, ...extensions].map((folder) => join(folder, 'policies'))];
+  const inCheckout = pathsIn([...own, ...project], await checkoutOf(cwd)).filter((path) => !named.includes(path));
+  const usual = [...projects, ...extensions].map((folder) => join(folder, 'policies'));
+  const lower = [...new Set([...pathsIn(project), ...inCheckout, ...usual])];
   return {
     policyPaths: named.length > 0 ? named : [join(home, '.gemini/policies')],
     restrictions: [

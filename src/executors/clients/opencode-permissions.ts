@@ -4,6 +4,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { allowsServer, matchesWildcard, restrictsServers } from '../restrictions.ts';
 import type { ClientCall } from './client.ts';
 import type { Grants, OfferedTool } from './grants.ts';
+import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './opencode-settings.ts';
 import { table } from './settings-files.ts';
 
 const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
@@ -15,11 +16,6 @@ const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
   skills: ['skill'],
 };
 
-/** An action for all uses of a tool, or one for each pattern. */
-const actionsSchema = z.union([z.string().transform((action) => ({ '*': action })), z.record(z.string(), z.string())]);
-const permissionSchema = z
-  .union([z.string().transform((action) => ({ '*': { '*': action } })), z.record(z.string(), actionsSchema)])
-  .default({});
 const configSchema = z.object({
   permission: permissionSchema,
   agent: z.record(z.string(), z.object({ permission: permissionSchema })).default({}),
@@ -29,20 +25,21 @@ const configSchema = z.object({
 type Permission = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /**
- * The variables that add the restrictions of the agent file to the user's permissions. OpenCode allows edits and commands
- * by default, so nothing needs to be granted.
+ * The variables that add the restrictions of the agent file and of the main checkout to the user's permissions. OpenCode
+ * allows edits and commands by default, so nothing needs to be granted.
  *
  * The last matching rule wins, and the rules of an agent follow the global ones. Source: https://opencode.ai/docs/permissions
  *
- * @throws SwarmError BAD_INPUT when the client's configuration cannot be read; TIMEOUT as `query`.
+ * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or as `checkoutRules`; TIMEOUT as `query`.
  */
 export async function openCodePermissions(
   grants: Grants,
-  { environment, query }: Pick<ClientCall, 'environment' | 'query'>,
+  { environment, execution, query }: Pick<ClientCall, 'environment' | 'execution' | 'query'>,
 ): Promise<Readonly<Record<string, string>>> {
   const { commands, edits, rules, web, withheld } = grants;
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
-  if (isDefault && withheld.length === 0 && !restrictsServers(rules)) return {};
+  const carried = await checkoutRules(execution.cwd);
+  if (isDefault && withheld.length === 0 && carried.length === 0 && !restrictsServers(rules)) return {};
   const { data: config } = configSchema.safeParse(
     objectIn('the output of "opencode debug config"', await query(['debug', 'config'])),
   );
@@ -59,9 +56,10 @@ export async function openCodePermissions(
     ...withheld.flatMap((tool) => TOOLS[tool]),
     ...Object.keys(config.mcp)
       .filter((server) => !allowsServer(rules, server))
-      .map((server) => `${server.replaceAll(/[^\w-]/g, '_')}_`),
+      .map(toolPrefixOf),
   ];
-  const after = (...theirs: readonly Permission[]): Permission => restrictionsAfter(theirs, { tools, commands });
+  const after = (...theirs: readonly Permission[]): Permission =>
+    carried.reduce((ours, rule) => denying(rule, ours, theirs), restrictionsAfter(theirs, { tools, commands }));
   const global = objectIn('OPENCODE_PERMISSION', environment.OPENCODE_PERMISSION || '{}');
   const agents = Object.entries(config.agent)
     .filter(([, { permission }]) => Object.keys(permission).length > 0)
@@ -75,21 +73,30 @@ export async function openCodePermissions(
 }
 
 /**
- * Rules that apply after `theirs`. A merge leaves an existing key in its position, where a later rule of the user could
- * override it. So each key is new: the tool's name with as many `*` as that takes.
+ * A merge leaves an existing key in its position, where a later rule of the user could override it. So each of our keys is
+ * new: the tool's name with as many `*` as that takes.
  */
+function newKey(tool: string, taken: readonly Permission[]): string {
+  return taken.some((one) => `${tool}*` in one) ? newKey(`${tool}*`, taken) : `${tool}*`;
+}
+
+/** `ours` with a last rule that denies what `rule` matches. */
+function denying({ pattern, tool }: PermissionRule, ours: Permission, theirs: readonly Permission[]): Permission {
+  return { ...ours, [newKey(tool, [...theirs, ours])]: { [pattern]: 'deny' } };
+}
+
+/** Rules that apply after `theirs`. */
 function restrictionsAfter(
   theirs: readonly Permission[],
   { commands, tools }: { readonly commands: Grants['commands']; readonly tools: readonly string[] },
 ): Permission {
-  const newKey = (tool: string): string => (theirs.some((one) => `${tool}*` in one) ? newKey(`${tool}*`) : `${tool}*`);
   const shellRules = theirs
     .flatMap((one) => Object.entries(one))
     .filter(([tool]) => matchesWildcard(tool, 'bash'))
     .flatMap(([, actions]) => Object.entries(actions));
   return {
-    ...Object.fromEntries(tools.map((tool) => [newKey(tool), { '*': 'deny' }])),
-    ...(typeof commands === 'string' ? {} : { [newKey('bash')]: onlyThese(commands, shellRules) }),
+    ...Object.fromEntries(tools.map((tool) => [newKey(tool, theirs), { '*': 'deny' }])),
+    ...(typeof commands === 'string' ? {} : { [newKey('bash', theirs)]: onlyThese(commands, shellRules) }),
   };
 }
 

@@ -35,7 +35,7 @@ export const openCode: AgentClient = {
   objectionTo: (execution) => objectionToRules(execution, 'OpenCode'),
   command: async ({ environment, execution, query, session }) => {
     const model = modelOf(execution);
-    const permissions = await openCodePermissions(grantsOf(execution), { environment, query });
+    const permissions = await openCodePermissions(grantsOf(execution), { environment, execution, query });
     return {
       args: [
         ...['run', '--format=json'],

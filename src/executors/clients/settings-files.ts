@@ -28,11 +28,20 @@ export function homeOf(environment: Environment): string {
  * @throws SwarmError BAD_INPUT when it cannot be read: its restrictions are unknown then.
  */
 export async function readSettingsFile(path: string): Promise<Readonly<Record<string, unknown>>> {
+  const text = await readSettingsText(path);
   try {
-    const text = (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
     return table.parse(path.endsWith('.toml') ? parseToml(text, { integersAsBigInt: 'asNeeded' }) : parseJsonc(text));
   } catch (error) {
-    if (isCode(error, 'ENOENT', 'ENOTDIR')) return {};
+    throw unreadable(path, error);
+  }
+}
+
+/** As `readSettingsFile`, for a file of any format. */
+export async function readSettingsText(path: string): Promise<string> {
+  try {
+    return (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
+  } catch (error) {
+    if (isCode(error, 'ENOENT', 'ENOTDIR')) return '';
     throw unreadable(path, error);
   }
 }
@@ -69,17 +78,27 @@ export function realPathOf(path: string): string {
  * linked worktree also the main checkout, which has the untracked settings and is the folder that the user trusts or not.
  */
 export async function projectFolders(cwd: string): Promise<readonly string[]> {
+  const { checkout, own } = await foldersOf(cwd);
+  return [...own, ...checkout];
+}
+
+/** The folder of the main checkout that corresponds to `cwd`; undefined unless `cwd` is in a linked worktree. */
+export async function checkoutOf(cwd: string): Promise<string | undefined> {
+  return (await foldersOf(cwd)).checkout[0];
+}
+
+async function foldersOf(cwd: string): Promise<Readonly<Record<'checkout' | 'own', readonly string[]>>> {
   const start = realPathOf(cwd);
   const folders = [start];
   let top = start;
   while (!existsSync(join(top, '.git'))) {
-    if (top === dirname(top)) return [start];
+    if (top === dirname(top)) return { own: [start], checkout: [] };
     top = dirname(top);
     folders.push(top);
   }
   const link = await readFile(join(top, '.git'), 'utf8').catch(ifCode('EISDIR'));
   const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link?.trim() ?? '')?.[1];
-  if (common === undefined || basename(common) !== '.git') return folders;
+  if (common === undefined || basename(common) !== '.git') return { own: folders, checkout: [] };
   const main = realPathOf(dirname(resolve(top, common)));
-  return [...folders, ...folders.map((folder) => join(main, folder.slice(top.length)))];
+  return { own: folders, checkout: folders.map((folder) => join(main, folder.slice(top.length))) };
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
@@ -13,4 +14,15 @@ export function writeFiles(folder: string, files: Files): void {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, typeof content === 'string' ? content : format.stringify({ ...before, ...content }));
   }
+}
+
+/** Makes `checkout` a repository that tracks the files in it, with the linked worktree `tree`. */
+export function addWorktree({ checkout, tree }: { readonly checkout: string; readonly tree: string }): void {
+  mkdirSync(checkout, { recursive: true });
+  const git = (...args: string[]) =>
+    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example.com', ...args], { cwd: checkout });
+  git('init', '--quiet');
+  git('add', '.');
+  git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--message=base');
+  git('worktree', 'add', '--quiet', '-b', 'tree', tree);
 }

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
@@ -11,7 +10,7 @@ import { openCode } from '../../../src/executors/clients/opencode.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { ownFolder } from '../../shell/playground.ts';
 import { agentWith, executionOf } from '../execution.ts';
-import { type Files, writeFiles } from './files.ts';
+import { addWorktree, type Files, writeFiles } from './files.ts';
 
 interface Given {
   /** Lines of the agent file. */
@@ -80,12 +79,8 @@ describe('Codex', () => {
 
   test('the main checkout is found from a worktree that git made', async () => {
     const home = ownFolder();
-    const git = (...args: string[]) =>
-      execFileSync('git', ['-C', join(home, 'main'), '-c', 'user.name=t', '-c', 'user.email=t@example.com', ...args]);
+    addWorktree({ checkout: join(home, 'main'), tree: join(home, 'linked') });
     writeFiles(home, { 'main/.codex/config.toml': { sandbox_mode: 'read-only' } });
-    git('init', '--quiet');
-    git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--message=base');
-    git('worktree', 'add', '--quiet', '../linked');
     expect(await readCodexSettings(join(home, 'linked'), { HOME: home })).toMatchObject({ sandbox: 'read-only' });
   });
 
@@ -178,6 +173,20 @@ describe('Gemini CLI', () => {
     );
   });
 
+  test('finds relative policyPaths and ignore files in the main checkout', async () => {
+    const files = (more: Files) => () => ({
+      '.gemini/settings.json': {
+        policyPaths: ['p.toml'],
+        context: { fileFiltering: { customIgnoreFilePaths: ['hidden'] } },
+      },
+      ...more,
+    });
+    expect(await policies({ files: files({ 'main/p.toml': { rule: [denied('glob')] } }) })).toContainEqual([
+      denied('glob'),
+    ]);
+    await expect(policies({ files: files({ 'main/hidden': '*.pem' }) })).rejects.toThrow(/^hidden in your checkout/);
+  });
+
   const trust = (levels: (home: string) => object) => (home: string) => ({
     '.gemini/trustedFolders.json': levels(home),
   });
@@ -254,4 +263,129 @@ test.each([
     files: () => ({ [where]: { permissions: { defaultMode: 'plan' } } }),
   });
   expect(args.filter((arg) => arg.startsWith('--permission-mode'))).toEqual(flags);
+});
+
+describe('restrictions of the main checkout', () => {
+  const FORBIDDEN = 'prefix_rule(\n  pattern = ["git", "push"],\n  decision = "forbidden",\n)\n';
+  const ALLOWED = 'prefix_rule(pattern=["ls"], decision="allow")\n# prefix_rule(pattern=["rm"], decision="prompt")\n';
+  const trusted = (files: Files) => (home: string) => ({
+    '.codex/config.toml': { projects: { [join(home, 'main')]: { trust_level: 'trusted' } } },
+    ...files,
+  });
+
+  describe.each([
+    { client: gemini, name: '.geminiignore', content: '# keys\n*.pem\n', harmless: '# none\n\n!a\n' },
+    { client: codex, name: '.codex/rules/a.rules', content: ALLOWED + FORBIDDEN, harmless: ALLOWED },
+    {
+      ...{ client: codex, name: '.codex/config.toml' },
+      ...{ content: { default_permissions: 'mine' }, harmless: { model: 'm', mcp_servers: { a: { command: 'a' } } } },
+    },
+    {
+      ...{ client: codex, name: '.codex/config.toml' },
+      ...{ content: { mcp_servers: { a: { disabled_tools: ['b'] } } }, harmless: { features: { a: true } } },
+    },
+    {
+      ...{ client: openCode, name: 'opencode.jsonc' },
+      ...{ content: { permission: { '*': 'ask', edit: 'allow' } }, harmless: { permission: 'allow' } },
+    },
+    {
+      ...{ client: openCode, name: '.opencode/opencode.json' },
+      content: { agent: { build: { permission: { edit: 'deny' } } } },
+      harmless: { agent: { review: { permission: { edit: 'deny' } } } },
+    },
+    {
+      ...{ client: openCode, name: '.opencode/agents/build.md' },
+      ...{ content: '---\npermission:\n  edit: deny\n---\n', harmless: '---\nmodel: a/b\n---\nNote: ask\n---\n' },
+    },
+  ])('$client.title and $name', ({ client, content, harmless, name }) => {
+    const command = (main: Files[string], tree?: Files[string]) =>
+      commandOf(client, {
+        files: trusted({ [`main/${name}`]: main, ...(tree === undefined ? {} : { [`tree/${name}`]: tree }) }),
+      });
+
+    test.each([undefined, harmless])('park the task if the worktree has %j', async (tree) => {
+      await expect(command(content, tree)).rejects.toMatchObject({
+        code: 'BAD_INPUT',
+        message: expect.stringMatching(`^${name} in your checkout .* copy it to .*/tree/${name} `),
+      });
+    });
+
+    test('do not park it if the worktree has them, or there are none', async () => {
+      await expect(Promise.all([command(content, content), command(harmless)])).resolves.toHaveLength(2);
+    });
+  });
+
+  test('Codex ignores the rules of a project that is not trusted, also in the checkout', async () => {
+    const { args } = await commandOf(codex, { files: () => ({ 'main/.codex/rules/a.rules': FORBIDDEN }) });
+    expect(args).toContain('--sandbox=workspace-write');
+  });
+
+  test('Codex gets only what is switched off', async () => {
+    const config = { web_search: 'disabled', notify: ['run'], features: { off: false, on: true } };
+    const usual = await commandOf(codex, {});
+    const { args } = await commandOf(codex, { files: trusted({ 'main/.codex/config.toml': config }) });
+    expect(args.filter((arg) => !usual.args.includes(arg))).toEqual([
+      '--config=web_search="disabled"',
+      '--config=features.off=false',
+    ]);
+  });
+
+  test('OpenCode gets only deny rules, after the commands that the agent may run', async () => {
+    const config = {
+      ...{ tools: { write: false, glob: true }, mcp: { 'a.b': { enabled: false } }, plugin: ['run'] },
+      permission: { bash: { '*': 'allow', 'git push *': 'ask' } },
+    };
+    const lines = ['tools: Read, Bash(git *)'];
+    const { environment } = await commandOf(openCode, { lines, files: () => ({ 'main/opencode.json': config }) });
+    expect(Object.entries(JSON.parse(environment?.OPENCODE_PERMISSION ?? '')).slice(-4)).toEqual([
+      ['bash*', { '*': 'deny', git: 'allow', 'git *': 'allow' }],
+      ['edit**', { '*': 'deny' }],
+      ['a_b_*', { '*': 'deny' }],
+      ['bash**', { 'git push *': 'deny' }],
+    ]);
+  });
+
+  describe('Claude Code', () => {
+    const settings = {
+      permissions: { allow: ['Bash'], deny: ['Read(./.env)', 'Edit(/a)', 'Edit(//b)'], ask: ['Bash(git push *)'] },
+      sandbox: { enabled: true, excludedCommands: ['docker'], filesystem: { denyRead: ['~/.ssh', './keys'] } },
+      hooks: { Stop: [] },
+    };
+    async function carried(files: Files): Promise<unknown> {
+      const home = ownFolder();
+      const { args } = await commandOf(claudeCode, { files: () => files }, home);
+      const flag = args.find((arg) => arg.startsWith('--settings='));
+      return flag && JSON.parse(flag.slice('--settings='.length).replaceAll(home, ''));
+    }
+
+    test('gets only restrictions', async () => {
+      expect(await carried({ 'main/.claude/settings.json': settings })).toEqual({
+        permissions: {
+          deny: ['Read(./.env)', 'Edit(//tree/a)', 'Edit(//main/a)', 'Edit(//b)'],
+          ask: ['Bash(git push *)'],
+        },
+        sandbox: {
+          ...{ enabled: true, autoAllowBashIfSandboxed: false, network: { deniedDomains: [] } },
+          filesystem: { denyRead: ['~/.ssh', '/tree/keys', '/main/keys'], denyWrite: [] },
+        },
+      });
+    });
+
+    test.each<{ why: string; files: Files }>([
+      {
+        why: 'the worktree has them',
+        files: { 'main/.claude/settings.json': settings, 'tree/.claude/settings.json': settings },
+      },
+      { why: 'there are none', files: { 'main/.claude/settings.json': { permissions: { allow: ['Bash'] } } } },
+      {
+        why: 'the local file switches the sandbox off',
+        files: {
+          'main/.claude/settings.json': { sandbox: { enabled: true } },
+          'main/.claude/settings.local.json': { sandbox: { enabled: false } },
+        },
+      },
+    ])('gets nothing if $why', async ({ files }) => {
+      expect(await carried(files)).toBeUndefined();
+    });
+  });
 });

@@ -1,0 +1,39 @@
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { SwarmError } from '../../protocol/errors.ts';
+import { checkoutOf, readSettingsText } from './settings-files.ts';
+
+/**
+ * What `read` finds in the file `name` of the main checkout and not in that of the worktree `cwd`, which lacks untracked
+ * files and uncommitted edits. Empty outside a linked worktree.
+ */
+export async function onlyInCheckout<Item>(
+  cwd: string,
+  name: string,
+  read: (path: string) => Promise<readonly Item[]>,
+): Promise<readonly Item[]> {
+  const checkout = await checkoutOf(cwd);
+  const wanted = checkout === undefined ? [] : await read(join(checkout, name));
+  const present = wanted.length === 0 ? [] : await read(join(cwd, name));
+  return wanted.filter((item) => !present.some((one) => isDeepStrictEqual(one, item)));
+}
+
+/**
+ * For a text file whose restrictions a client cannot be given. `restriction` is a global pattern that matches each one.
+ *
+ * @throws SwarmError BAD_INPUT when the worktree lacks one, or a file cannot be read.
+ */
+export async function requireInWorktree(cwd: string, name: string, restriction: RegExp): Promise<void> {
+  const missing = await onlyInCheckout(cwd, name, async (path) =>
+    ((await readSettingsText(path)).match(restriction) ?? []).map((text) => text.replaceAll(/\s+/g, ' ').trim()),
+  );
+  if (missing.length > 0) throw notInWorktree(cwd, name);
+}
+
+/** A retry reuses the worktree, so a commit or `.worktreeinclude` helps only later tasks. */
+export function notInWorktree(cwd: string, name: string): SwarmError {
+  return new SwarmError(
+    'BAD_INPUT',
+    `${name} in your checkout has restrictions that the task's worktree lacks; copy it to ${join(cwd, name)} and retry the task. For new runs, commit it, or ignore it in git and list it in .worktreeinclude`,
+  );
+}
