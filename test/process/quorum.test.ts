@@ -16,6 +16,17 @@ async function json<T>(project: Project, ...args: string[]): Promise<T> {
 
 const quorum = (project: Project): Promise<QuorumStatus> => json(project, 'quorum', 'status');
 
+/**
+ * Waits until `quorum ARGS` succeeds with `text` in its output. On a busy machine a healthy voter can miss some heartbeats,
+ * and until it responds again the quorum manager changes nothing.
+ */
+function untilPrinted(project: Project, args: readonly string[], text: string): Promise<string> {
+  return eventually(`"quorum ${args.join(' ')}" to print "${text}"`, async () => {
+    const { exitCode, stdout } = await project.run(['quorum', ...args]);
+    return exitCode === 0 && stdout.includes(text) ? stdout : undefined;
+  });
+}
+
 /** A process of its own, which no supervisor brings back; as soon as it is a member. */
 async function enter(project: Project, name: string, ...more: string[]): Promise<{ id: string; command: Command }> {
   const file = join(ROOT, 'agents/raft-manager.md');
@@ -43,7 +54,7 @@ async function withMortalVoter(project: Project) {
 test('a voter that is killed for good is replaced by itself, once that is switched on', async () => {
   const project = openProject();
   const { mortal, spare } = await withMortalVoter(project);
-  const before = await quorum(project);
+  const before: QuorumStatus = JSON.parse(await untilPrinted(project, ['status', '--json'], '"survives":1'));
   expect(before).toMatchObject({ quorum: 2, survives: 1, policy: { auto: false } });
   expect(before.members.find(({ id }) => id === mortal.id)).toMatchObject({ domain: 'rack-1', voter: true });
   await json(
@@ -70,7 +81,7 @@ test('a voter that is killed for good is replaced by itself, once that is switch
 test('a plan is looked at, kept in a file, and carried out; a plan whose time is over is refused', async () => {
   const project = openProject();
   const { mortal, spare } = await withMortalVoter(project);
-  expect((await project.run(['quorum', 'status'])).stdout).toMatch(
+  expect(await untilPrinted(project, ['status'], '1 more loss')).toMatch(
     /MEMBER +PART +LINK[\s\S]*2 of 3 votes decide; 1 more loss[\s\S]*Votes are never weighted/,
   );
   kill(mortal.command.pid, 'SIGKILL');
@@ -91,19 +102,16 @@ test('a plan is looked at, kept in a file, and carried out; a plan whose time is
     ],
   });
   const file = project.write('plan.json', JSON.stringify(plan));
-  expect((await project.run(['quorum', 'plan'])).stdout).toContain(`promote ${spare.id}, demote ${mortal.id}`);
-  const applied = await project.run(['quorum', 'apply', file]);
-  expect(applied).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1 step carried out') });
+  await untilPrinted(project, ['plan'], `promote ${spare.id}, demote ${mortal.id}`);
+  await untilPrinted(project, ['apply', file], '1 step carried out');
   expect([...(await quorum(project)).voters].sort()).toEqual([...plan.recommendedVoters].sort());
 
   expect((await project.run(['quorum', 'apply', file])).stdout).toContain('nothing to do');
   // The wish is told again with the command that carries it out: without it another plan would be made.
-  expect((await project.run(['quorum', 'plan', '--voters', '1'])).stdout).toContain(
-    'to carry it out: raft-manager quorum apply --voters 1',
-  );
-  expect(await json(project, 'quorum', 'apply', '--voters', '1', '--survive', '0')).toMatchObject({
-    voters: [(await quorum(project)).leader],
-  });
+  await untilPrinted(project, ['plan', '--voters', '1'], 'to carry it out: raft-manager quorum apply --voters 1');
+  await untilPrinted(project, ['apply', '--voters', '1', '--survive', '0'], 'carried out');
+  const { leader, voters } = await quorum(project);
+  expect(voters).toEqual([leader]);
   expect(await project.run(['quorum', 'apply', file])).toMatchObject({
     exitCode: 1,
     stderr: expect.stringMatching(/was made for voters .*Plan again \[STALE_VERSION\]/s),

@@ -102,9 +102,12 @@ describe.runIf(process.platform === 'linux')('the parent shell', () => {
   });
 
   test('passes on no second descriptor of a pipe', async () => {
-    const { stdout } = await start('sh', ['-c', 'ls /proc/$$/fd; true'], { input: '' });
-    // Higher ones may come from the process that runs the tests.
-    expect(stdout.split('\n').filter((descriptor) => /^\d\d?$/.test(descriptor))).toEqual(['0', '1', '2']);
+    const { stdout } = await start('sh', ['-c', 'readlink /proc/$$/fd/[0-2] /proc/$$/fd/*; true'], { input: '' });
+    // Other descriptors may come from the process that runs the tests.
+    const targets = stdout.trim().split('\n');
+    const [standard, all] = [targets.slice(0, 3), targets.slice(3)];
+    expect(standard).toEqual(Array(3).fill(expect.stringMatching(/^pipe:/)));
+    expect(all.filter((target) => standard.includes(target))).toEqual(standard);
   });
 
   test('never starts a program that is cancelled while the shell starts', async () => {
