@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../src/swarm/cluster/status.ts';
+import { loadRetention } from '../../src/swarm/data-dir/etcd-retention.ts';
 import { MemoryEtcd } from '../etcd/memory-etcd.ts';
 import { eventually, json, ok, openProject } from './harness.ts';
+import { standingFolder } from './swarm-view.ts';
 
 const MIB = 2 ** 20;
 
@@ -33,6 +35,9 @@ test('status and doctor warn of a failing compaction and a full etcd, and the se
   await ok(project, ['down']);
   etcd.isFull = true;
   expect(await doctor()).toMatchObject({ exitCode: 1, findings: [{ what: expect.stringContaining('NOSPACE') }] });
+  const failed = await project.run(['up', '--compact-etcd', '1s']);
+  expect(failed.stderr).toContain('DISK_FULL');
+  expect(loadRetention(standingFolder(project), {})).toBe(2 * 3_600_000);
 
   etcd.isFull = false;
   etcd.space.size = 2 * MIB;

@@ -16,7 +16,7 @@ import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { replaceRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { createSwarm, executorOf, loadRoster } from '../../swarm/data-dir/roster.ts';
@@ -150,15 +150,16 @@ async function found(
 ): Promise<void> {
   const folder = standingSwarm(project);
   const isNew = !existsSync(folder.roster);
+  let restoreRetention: () => void;
   if (!isNew) {
     await checkStanding(folder, isGiven);
-    saveRetention(folder, chooseRetention(options, { ...loadRoster(folder), isNew }));
+    restoreRetention = replaceRetention(folder, chooseRetention(options, { ...loadRoster(folder), isNew }));
   } else {
     const secured = hasSecurity(project.state, folder);
     const roster = await planFromOptions(options, { project, name: 'swarm', secured });
     const retentionMs = chooseRetention(options, { ...roster, isNew });
     prepareStateFolder(project.state);
-    saveRetention(createSwarm(folder.root, roster), retentionMs);
+    restoreRetention = replaceRetention(createSwarm(folder.root, roster), retentionMs);
     if (project.shared !== undefined) {
       process.stderr.write(
         `raft-manager: this repository has a swarm of its own. The one in ${project.shared}, which the first release shared between neighbouring repositories, stays: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,
@@ -169,6 +170,8 @@ async function found(
   try {
     await start();
   } catch (error) {
+    // A command that has failed must not turn on compaction, which deletes the history of other programs.
+    restoreRetention();
     // The swarm never started: the next "up" must not be bound to options that cannot be met. Unless another process started it.
     const isUnfit = exitCodeOf(error) === EXIT.usage || hasNoLog(folder);
     if (isNew && !hasCode(error, 'ALREADY_RUNNING') && isUnfit) {

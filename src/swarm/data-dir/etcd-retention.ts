@@ -1,5 +1,6 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
+import { rmSync } from '../../shell/files.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import { type SwarmFolder, swarmFolder } from './layout.ts';
 import type { Roster } from './roster.ts';
@@ -9,6 +10,15 @@ import type { Roster } from './roster.ts';
 /** Stores the setting; 0 means off. Undefined leaves it as it is. */
 export function saveRetention(folder: SwarmFolder, retentionMs: Millis | undefined): void {
   if (retentionMs !== undefined) writeWhole(folder.etcdRetention, `${retentionMs}\n`, 0o600);
+}
+
+/** As `saveRetention`. Returns a function that restores the previous setting. */
+export function replaceRetention(folder: SwarmFolder, retentionMs: Millis | undefined): () => void {
+  if (retentionMs === undefined) return () => undefined;
+  const path = folder.etcdRetention;
+  const previous = readIfThere(path);
+  saveRetention(folder, retentionMs);
+  return () => (previous === undefined ? rmSync(path, { force: true }) : writeWhole(path, previous, 0o600));
 }
 
 /**
