@@ -103,9 +103,9 @@ export function objectionToRestrictions({ agent }: Pick<Execution, 'agent'>, tit
   const [rule] = denied;
   const isReadOnly = allowed !== undefined && !covers(allowed, ...EDIT_TOOLS, 'Bash');
   const what = [
-    ...(rule === undefined ? [] : [`the rule "${rule}"`]),
+    ...(rule === undefined ? [] : [`"${rule}" in disallowedTools`]),
     ...(ownModeOf(agent) === 'plan' ? ['the permission mode "plan"'] : []),
-    ...(isReadOnly ? ['a list of tools without Edit, Write or Bash'] : []),
+    ...(isReadOnly ? ['a list of tools without Edit, Write or unrestricted Bash'] : []),
   ].at(0);
   return what === undefined ? objectionToMode(agent) : cannotEnforce({ agent }, { title, what });
 }
