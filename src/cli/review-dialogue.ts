@@ -121,7 +121,7 @@ const SHOW_ALL = 'raft-manager review --json';
 
 /** What was asked and why it waits: above the changes. */
 export function askedLines(task: TaskDetail, others: number, paint: Paint = noColours): readonly string[] {
-  const { code, commit, id, prompt, run, source, title } = task;
+  const { code, commit, id, notes, prompt, run, source, title } = task;
   const more = others === 0 ? '' : ` (${others} more ${others === 1 ? 'waits' : 'wait'})`;
   const name = title === id ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const asked = plainLines(prompt ?? run ?? '');
@@ -132,6 +132,7 @@ export function askedLines(task: TaskDetail, others: number, paint: Paint = noCo
     `${paint('bold', name)}${more}`,
     ...section('asked', [...shown, ...(source === null ? [] : [`(from ${plain(source)})`])]),
     ...section(code === null ? 'waits' : `waits: ${plain(code)}`, [reasonOf(task)]),
+    ...section('last note', plainLines(notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '')),
     ...(commit === null ? [] : ['', `changes, commit ${commit.slice(0, 12)}`]),
   ];
 }

@@ -88,7 +88,7 @@ export async function closeWorktree(
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
 
 const REASONS = {
-  uncommitted: 'it has changes that are not committed',
+  uncommitted: 'it has changes that are not committed; "git status --ignored" there lists them',
   unmerged: 'it has commits that are not merged',
 } as const;
 

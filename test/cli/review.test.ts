@@ -109,6 +109,16 @@ test('a task is shown with what was asked, and why it waits', () => {
   ]);
 });
 
+test('a task is shown with its last note that is not an answer', () => {
+  const note = { agent: 'coder-1', at: 0, index: 1 };
+  const notes = [
+    { ...note, text: 'started' },
+    { ...note, text: 'Ignored by git: lib/a.js' },
+    { ...note, text: 'try again', isAnswer: true as const },
+  ];
+  expect(askedLines({ ...WAITING, notes }, 0).join('\n')).toContain('last note\n  Ignored by git: lib/a.js\n');
+});
+
 test('who drops a task learns what stays, what does not run, and how to delete the work', () => {
   const later = { ...TASK, id: 'later', state: 'queued', dependsOn: ['pack'] } as const;
   const last = { ...TASK, id: 'last', state: 'queued', dependsOn: ['later'] } as const;

@@ -73,7 +73,10 @@ describe('work that needs a file which git ignores', () => {
   test('keeps its worktree when it has nothing else', async () => {
     const swarm = new WorktreeSwarm(PLAN);
     const { fix } = await swarm.work({ fix: writes({ 'lib/util.sh': 'true\n' }) });
-    expect(fix).toMatchObject({ code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/$/) });
+    const parked = { code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/$/) };
+    expect(fix).toMatchObject(parked);
+    await swarm.execute({ kind: 'retry', taskId: 'fix' });
+    expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
     await swarm.stop('agent-1');
     await end(swarm);
     expect(read(worktreeOf(swarm, 'fix'), 'lib/util.sh')).toBe('true\n');

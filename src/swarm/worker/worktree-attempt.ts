@@ -255,7 +255,9 @@ export class WorktreeAttempt {
   async #withoutChange({ output }: ExecutionResult): Promise<Verdict> {
     const { record, worktree } = this.#options;
     if (!isPrompt(record.spec) || /^\W*NO CHANGES\W*:\W*\w/m.test(output)) return { kind: 'done' };
-    const ignored = (await untrackedIn(worktree)).filter((path) => !this.#untrackedBefore.has(path));
+    const kept = await keptPaths(worktree);
+    const isAgents = (path: string): boolean => !this.#untrackedBefore.has(path) || kept.includes(path);
+    const ignored = (await untrackedIn(worktree)).filter(isAgents);
     await this.#keep(ignored);
     return { kind: 'again', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
   }

@@ -58,14 +58,16 @@ function ignoredLines(ignored: readonly string[]): readonly string[] {
   if (ignored.length === 0) return [];
   return [
     `Git ignores these paths in your worktree, so they were not committed: ${listed(ignored, MAX_PATHS.message)}`,
-    'If the work needs one of them, move it to a path that is not ignored, or add an exception to .gitignore.',
-    'Never commit secrets, installed packages or build output: if those are missing, say so in your answer.',
+    'If the work needs a source file among them, move it to a path that is not ignored, or add an exception to .gitignore.',
+    'If it needs a package that you installed, declare it in the manifest and the lock file.',
+    'Never commit secrets, installed packages or build output: if those are still missing, say so in your answer.',
   ];
 }
 
 /** A note for the user. `folder`: the task's worktree. */
 export function ignoredNote(ignored: readonly string[], folder: string): string {
-  const remedy = 'Source files need an exception in .gitignore; packages and build output must come from setup.';
+  const remedy =
+    'Source files need an exception in the .gitignore of that folder; packages must be declared, and installed by setup. Then retry the task, or ask the agent to do it.';
   return `Ignored by git, so only in ${folder}: ${listed(ignored, MAX_PATHS.message)}. ${remedy}`;
 }
 
