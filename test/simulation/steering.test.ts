@@ -50,6 +50,18 @@ describe('the quorum manager while machines fail, join, flap and are cut off', (
   });
 });
 
+describe('seeds that found a bug', () => {
+  test.each([
+    {
+      seed: 1_798_227_871,
+      why: 'beside a missing voter, a healthy one was swapped for a learner that had just failed',
+    },
+  ])('$seed: $why', async ({ seed }) => {
+    const report = await simulate({ seed, steered: true });
+    expect(report.failure, describeFailure(report)).toBeUndefined();
+  });
+});
+
 /** The real autopilot with a false status of the other nodes. */
 function withFalseStatus(falsify: (status: NodeStatus) => NodeStatus): CreateAutopilot {
   return (observer) => {

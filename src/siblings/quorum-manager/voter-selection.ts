@@ -98,7 +98,12 @@ function chooseVoters(
   const size = most - ((most + 1) % 2);
   const missed = missing.map(({ id }) => id);
   if (held <= size) {
-    const order = rank([...healthy, ...newcomers], [leader, ...missing], strategy);
+    const seated = [leader, ...missing];
+    // While a voter is missing, swapping a healthy one may need both it and its successor, and tolerates no more losses.
+    const order =
+      missing.length > 0
+        ? [...healthy.map(({ id }) => id), ...rank(newcomers, [...seated, ...healthy], strategy)]
+        : rank([...healthy, ...newcomers], seated, strategy);
     return [leader.id, ...missed, ...order].slice(0, size);
   }
   // Some voters are demoted: the missing ones first. No learner is promoted.

@@ -37,6 +37,13 @@ const rows: readonly Row[] = [
     steps: [],
   },
   {
+    why: 'beside a voter that may be restarting, a slow voter is not swapped for a better learner',
+    members: [leader('a'), voter('b', { writeMs: 900 }), voter('c', silent(60_000)), learner('d', { writeMs: 1 })],
+    policy: { strategy: 'performance' },
+    voters: 'a b c',
+    steps: [],
+  },
+  {
     why: 'a dead voter without a replacement stays: two voters tolerate no more than three with one dead',
     members: [leader('a'), voter('b'), voter('c', silent(HOUR))],
     voters: 'a b c',
