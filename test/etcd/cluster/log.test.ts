@@ -22,11 +22,19 @@ test('nothing is lost or doubled while the leader of etcd is killed, and snapsho
   const swarm = open({ snapshotEveryEntries: 50, requestTimeoutMs: 60_000 });
   const members = await Promise.all(['a', 'b', 'c'].map((id) => TestMember.start(swarm, id)));
   await leaderAmong(members);
-  const sent: string[] = [];
+  const acknowledged: string[] = [];
+  // A member that reconnects may have to load a snapshot, which does not say whether it contains a pending command.
+  const unknown: string[] = [];
   const write = async (member: TestMember): Promise<void> => {
     for (let number = 0; number < 150; number++) {
-      sent.push(`${member.id}${number}`);
-      await member.propose(`${member.id}${number}`);
+      const command = `${member.id}${number}`;
+      try {
+        await member.propose(command);
+        acknowledged.push(command);
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+        unknown.push(command);
+      }
     }
   };
   const writing = Promise.all(members.map(write));
@@ -36,7 +44,12 @@ test('nothing is lost or doubled while the leader of etcd is killed, and snapsho
   await writing;
   etcd.run(killed);
   const states = await Promise.all(members.map((member) => member.read()));
-  for (const state of states) expect([...state].sort()).toEqual([...sent].sort());
+  // Every unknown outcome needs a snapshot, and there is one for 50 commands.
+  expect(unknown.length).toBeLessThan(members.length * 10);
+  for (const state of states) {
+    const applied = [...acknowledged, ...unknown.filter((command) => state.includes(command))];
+    expect([...state].sort()).toEqual(applied.sort());
+  }
   expect(states[1]).toEqual(states[0]);
   await Promise.all(members.map(({ log }) => log.stop('at-once')));
 });
