@@ -181,7 +181,8 @@ export function logContract(name: string, create: () => Promise<LogUnderTest>): 
       const transfer = (from: TestMember, to: NodeId): Promise<NodeId> =>
         settled((done) => from.log.transfer(to, done));
       await expect(transfer(next, first.id)).rejects.toMatchObject({ code: 'NOT_LEADER' });
-      expect(await transfer(first, next.id)).toBe(next.id);
+      // Rejected, without an effect, until the target has announced itself to the leader.
+      await expect.poll(() => transfer(first, next.id), { timeout: 60_000 }).toBe(next.id);
       await next.until(() => next.isLeading);
       await first.until(() => !first.isLeading);
       await first.propose('from the former leader');

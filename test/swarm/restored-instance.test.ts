@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Node } from '../../src/node/node.ts';
 import { logIndex, nodeId } from '../../src/protocol/ids.ts';
 import { configuration } from '../../src/protocol/state.ts';
@@ -25,10 +25,12 @@ function instanceOn(log: Log): Instance {
   };
   const node: Partial<Node<ApplyResult>> = {
     propose: (command, done) => done({ ok: true, value: { index: logIndex(1), result: log.append(command) } }),
+    stop: async () => undefined,
     status: () => ({ configuration: configuration([ID]) }) as ReturnType<Node<ApplyResult>['status']>,
   };
   const instance = new Instance(options as InstanceOptions);
   instance.start(node as Node<ApplyResult>, URL);
+  onTestFinished(() => instance.stop('at-once'));
   return instance;
 }
 

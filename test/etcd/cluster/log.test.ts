@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { hasCode } from '../../../src/protocol/errors.ts';
 import { leaderAmong, logContract, TestMember } from '../../node/log-contract.ts';
 import { EtcdSwarm } from '../members-of-etcd.ts';
 import { EtcdMembers } from './members.ts';
@@ -32,7 +33,7 @@ test('nothing is lost or doubled while the leader of etcd is killed, and snapsho
         await member.propose(command);
         acknowledged.push(command);
       } catch (error) {
-        expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+        if (!hasCode(error, 'OUTCOME_UNKNOWN')) throw error;
         unknown.push(command);
       }
     }
