@@ -161,7 +161,7 @@ export class EtcdStore {
     return Number(head?.mod_revision ?? 0);
   }
 
-  /** The present revision of etcd, whoever has written it. */
+  /** The present revision of etcd, including writes of other programs. */
   async revision(): Promise<Revision> {
     return Number((await this.#gateway.ask<RangeAnswer>('kv/range', { key: this.key('head') })).header.revision);
   }

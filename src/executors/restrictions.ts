@@ -10,7 +10,7 @@ export function ownModeOf({ extra }: AgentDefinition): (typeof MODES)[number] | 
 }
 
 /** Returns an error message for an invalid `permissionMode`, which may be a misspelt restriction. */
-export function objectionToMode(agent: AgentDefinition): string | undefined {
+export function invalidModeError(agent: AgentDefinition): string | undefined {
   const { permissionMode } = agent.extra;
   if (permissionMode == null || ownModeOf(agent) !== undefined) return undefined;
   return `${agent.source.path} has the unknown permissionMode ${JSON.stringify(permissionMode)}; use one of ${MODES.join(', ')}`;

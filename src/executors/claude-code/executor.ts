@@ -21,7 +21,7 @@ import { type ClientOptions, createClientExecutor } from '../clients/executor.ts
 import { failureIn, failureOfStatus } from '../clients/outcome.ts';
 import { FAILED, SPEND_LIMIT, TOO_LONG } from '../failures.ts';
 import type { Execution, Executor } from '../port.ts';
-import { allowsServer, editsOf, objectionToMode, ownModeOf, serverOf, splitDenied } from '../restrictions.ts';
+import { allowsServer, editsOf, invalidModeError, ownModeOf, serverOf, splitDenied } from '../restrictions.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { type EndedEvent, readEvent, Transcript } from './events.ts';
 import { type ClaudeSettings, isRestrictive, readClaudeSettings } from './settings.ts';
@@ -135,7 +135,7 @@ export function objectionTo(agent: AgentDefinition, ours: Environment): string |
     return `${agent.source.path} asks for the permission mode "${mode}", which only you may give: set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} if you mean it`;
   }
   const bytes = Buffer.byteLength(agent.body);
-  if (bytes <= MAX_INSTRUCTION_BYTES) return objectionToMode(agent);
+  if (bytes <= MAX_INSTRUCTION_BYTES) return invalidModeError(agent);
   return `the instructions in ${agent.source.path} have ${bytes} bytes, and Claude Code can be given ${MAX_INSTRUCTION_BYTES}; move material into files that the agent reads`;
 }
 

@@ -3,7 +3,7 @@ import { afterAwake, OutputTail } from '../../shell/program.ts';
 import { isBound } from '../../tasks/usage.ts';
 import { AccountPauses } from '../failures.ts';
 import { type Execution, type ExecutionResult, type Executor, followUpLine, notesLine, taskLine } from '../port.ts';
-import { objectionToMode } from '../restrictions.ts';
+import { invalidModeError } from '../restrictions.ts';
 import {
   type Conversation,
   decodeConversation,
@@ -73,8 +73,8 @@ class Attempt {
     const lack = missingKey(this.#options.environment);
     // Another machine may have the key.
     if (lack !== undefined) return this.#failed({ code: 'API_KEY', next: 'retry', reason: lack });
-    const objection = objectionToMode(this.#execution.agent);
-    if (objection !== undefined) return { ...this.#end(), outcome: 'failed', reason: objection, next: 'park' };
+    const modeError = invalidModeError(this.#execution.agent);
+    if (modeError !== undefined) return { ...this.#end(), outcome: 'failed', reason: modeError, next: 'park' };
     if (!hasPrice(this.#model)) {
       if (isBound(budget.maxCostMicros)) return this.#failed(withoutPrice(this.#model, 'task'));
       if (isBound(swarmBudget.maxCostMicros)) return this.#failed(withoutPrice(this.#model, 'swarm'));

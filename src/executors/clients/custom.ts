@@ -10,7 +10,7 @@ import {
   promptWithRules,
   type Transcript,
 } from './client.ts';
-import { objectionToRestrictions } from './grants.ts';
+import { unenforcedRestriction } from './grants.ts';
 
 const PROMPT_FILE = 'prompt.txt';
 
@@ -47,7 +47,7 @@ export function customClient(name: ExecutorName): AgentClient {
     objectionTo: (execution) => {
       const model = modelOf(execution);
       if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
-        return objectionToRestrictions(execution, program);
+        return unenforcedRestriction(execution, program);
       }
       return `"${name}" needs the name of a model; give one with --model, or as model: of the task`;
     },

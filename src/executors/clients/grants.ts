@@ -7,7 +7,7 @@ import {
   deniedRulesOf,
   EDIT_TOOLS,
   editsOf,
-  objectionToMode,
+  invalidModeError,
   ownModeOf,
   patternOf,
   serverOf,
@@ -94,11 +94,11 @@ export function objectionToRules({ agent }: Pick<Execution, 'agent'>, title: str
   const hasWildcard = (rule: string): boolean =>
     rule !== '*' && serverOf(rule) === undefined && toolOf(rule).includes('*');
   const lost = denied.find((rule) => patternOf(rule) !== undefined || hasWildcard(rule)) ?? allowed.find(isPartial);
-  return lost === undefined ? objectionToMode(agent) : cannotEnforce({ agent }, { title, what: `the rule "${lost}"` });
+  return lost === undefined ? invalidModeError(agent) : cannotEnforce({ agent }, { title, what: `the rule "${lost}"` });
 }
 
 /** For a program whose tools are unknown: returns the restriction that would be lost, for people. */
-export function objectionToRestrictions({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
+export function unenforcedRestriction({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
   const { allowed, denied } = agent.tools;
   const [rule] = denied;
   const isReadOnly = allowed !== undefined && !covers(allowed, ...EDIT_TOOLS, 'Bash');
@@ -107,7 +107,7 @@ export function objectionToRestrictions({ agent }: Pick<Execution, 'agent'>, tit
     ...(ownModeOf(agent) === 'plan' ? ['the permission mode "plan"'] : []),
     ...(isReadOnly ? ['a list of tools without Edit, Write or unrestricted Bash'] : []),
   ].at(0);
-  return what === undefined ? objectionToMode(agent) : cannotEnforce({ agent }, { title, what });
+  return what === undefined ? invalidModeError(agent) : cannotEnforce({ agent }, { title, what });
 }
 
 function cannotEnforce(

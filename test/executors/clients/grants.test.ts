@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { grantsOf, objectionToRestrictions, objectionToRules } from '../../../src/executors/clients/grants.ts';
+import { grantsOf, objectionToRules, unenforcedRestriction } from '../../../src/executors/clients/grants.ts';
 import { agentWith } from '../execution.ts';
 
 const worktree = { verify: 'npm test' };
@@ -66,5 +66,5 @@ test.each([
   { lines: ['tools: Read, Edit'], told: 'none' },
   { lines: [], told: 'none' },
 ])('a program with unknown tools is not started with a restriction: $lines', ({ lines, told }) => {
-  expect(objectionToRestrictions({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
+  expect(unenforcedRestriction({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
 });
