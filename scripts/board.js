@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import { licences, root } from './bundle.js';
 
-const source = join(root, 'src/web/page');
+const source = join(root, 'src/board/page');
 const TYPES = {
   html: 'text/html; charset=utf-8',
   css: 'text/css; charset=utf-8',

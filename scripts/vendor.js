@@ -1,6 +1,6 @@
 // Makes what plugins need that Claude Code installs from git, where nothing is built and src/ runs from source
 // (vendor/from-source.js): vendor/packages has each package that src/ imports, bundled into a file, and vendor/board the page
-// of the board. With --check it writes nothing, and fails when they differ from the installed packages and from src/web/page.
+// of the board. With --check it writes nothing, and fails when they differ from the installed packages and from src/board/page.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { build } from 'esbuild';

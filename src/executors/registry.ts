@@ -1,23 +1,23 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf } from '../shell/program.ts';
-import type { AgentClient } from './clients/client.ts';
+import type { AgentClient } from './agent-cli/client.ts';
 import type { EXECUTOR_NAMES, Executor, ExecutorName } from './port.ts';
 
 /** Imported on demand, because loading an SDK would slow down every command. */
 const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<Executor>>> = {
   command: async () => commandExecutor,
   claude: async () => {
-    const { createClaudeExecutor } = await import('./claude/executor.ts');
+    const { createClaudeExecutor } = await import('./anthropic-api/executor.ts');
     return createClaudeExecutor({ environment: process.env });
   },
   'claude-code': async () => {
-    const { createClaudeCodeExecutor } = await import('./claude-code/executor.ts');
+    const { createClaudeCodeExecutor } = await import('./agent-cli/claude-code/executor.ts');
     return createClaudeCodeExecutor({ environment: process.env });
   },
-  codex: async () => clientExecutor((await import('./clients/codex.ts')).codex),
-  gemini: async () => clientExecutor((await import('./clients/gemini.ts')).gemini),
-  opencode: async () => clientExecutor((await import('./clients/opencode.ts')).openCode),
+  codex: async () => clientExecutor((await import('./agent-cli/codex/client.ts')).codex),
+  gemini: async () => clientExecutor((await import('./agent-cli/gemini/client.ts')).gemini),
+  opencode: async () => clientExecutor((await import('./agent-cli/opencode/client.ts')).openCode),
 };
 
 function isCommandLine(name: ExecutorName): name is `exec:${string}` {
@@ -25,7 +25,7 @@ function isCommandLine(name: ExecutorName): name is `exec:${string}` {
 }
 
 async function clientExecutor(client: AgentClient): Promise<Executor> {
-  const { createClientExecutor } = await import('./clients/executor.ts');
+  const { createClientExecutor } = await import('./agent-cli/executor.ts');
   return createClientExecutor(client, { environment: process.env });
 }
 
@@ -36,7 +36,7 @@ async function clientExecutor(client: AgentClient): Promise<Executor> {
  */
 export async function createExecutor(name: ExecutorName): Promise<Executor> {
   const executor = isCommandLine(name)
-    ? await clientExecutor((await import('./clients/custom.ts')).customClient(name))
+    ? await clientExecutor((await import('./agent-cli/custom/client.ts')).customClient(name))
     : await FACTORIES[name]();
   return executor === commandExecutor ? executor : withShell(executor);
 }

@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Changes, OutputLine } from '../../src/web/wire.ts';
+import type { Changes, OutputLine } from '../../src/board/wire.ts';
 import { useBrowser } from './browser.ts';
 import { card, FOOT, type Rest, startScriptedServer } from './scripted-server.ts';
 

@@ -13,7 +13,7 @@ import type {
   OpenedTask,
   OutputLine,
   PageManifest,
-} from '../../src/web/wire.ts';
+} from '../../src/board/wire.ts';
 
 const PAGE = fileURLToPath(new URL('../../dist/board/', import.meta.url));
 const TOKEN = 'scripted-token';
@@ -65,7 +65,7 @@ export function card(id: string, changed: Partial<Card> = {}): Card {
 export type Rest = Partial<OpenedTask> & { readonly changed?: Changes; readonly output?: readonly OutputLine[] };
 
 /**
- * Speaks the contract of `src/web/wire.ts` from memory, for tests of what a real swarm seldom does: thousands of tasks, odd
+ * Speaks the contract of `src/board/wire.ts` from memory, for tests of what a real swarm seldom does: thousands of tasks, odd
  * texts, refusals, lost connections.
  */
 export async function startScriptedServer(cards: readonly Card[], rests: Readonly<Record<string, Rest>> = {}) {

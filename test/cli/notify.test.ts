@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Message, Notifier, openNotifier, senderTo } from '../../src/cli/notify.ts';
+import { type Message, Notifier, openNotifier, senderTo } from '../../src/integrations/notifications/notify.ts';
 import { TASK } from './ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Tool } from '../../src/cli/import/tool.ts';
-import { bodyOf, openPullRequest, planPullRequest, titleOf } from '../../src/cli/pull-request.ts';
+import { bodyOf, openPullRequest, planPullRequest, titleOf } from '../../src/integrations/github/pull-request.ts';
+import type { Tool } from '../../src/integrations/import/tool.ts';
 import { finish, startedRun, type TestRepository } from '../workspace/repository.ts';
 import { TASK } from './ended-task.ts';
 

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { RunSession } from '../../src/cli/run-session.ts';
 import type { RunDisplay } from '../../src/cli/view/run-display.ts';
+import { RunSession } from '../../src/runs/follow.ts';
 import type { SwarmClient } from '../../src/swarm/client/client.ts';
 import type { Notice } from '../../src/swarm/port.ts';
 import type { TaskJson, TaskState } from '../../src/tasks/task.ts';

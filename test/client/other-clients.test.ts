@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClientExecutor } from '../../src/executors/clients/executor.ts';
+import { createClientExecutor } from '../../src/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult } from '../../src/executors/port.ts';
 import { executionOf, MemoryCheckpoint } from '../executors/execution.ts';
 import { ownFolder } from '../shell/playground.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClientExecutor } from '../../src/executors/clients/executor.ts';
+import { createClientExecutor } from '../../src/executors/agent-cli/executor.ts';
 import { addWorktree, type Files, writeFiles } from '../executors/clients/files.ts';
 import { agentWith, executionOf } from '../executors/execution.ts';
 import { ownFolder } from '../shell/playground.ts';

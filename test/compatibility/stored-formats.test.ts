@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseManifest } from '../../src/cli/init/plan.ts';
 import { TrustStore } from '../../src/hooks/trust.ts';
+import { parseManifest } from '../../src/integrations/init/plan.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
 import { abandonedBy } from '../../src/storage/folder-lock.ts';
 import { openWal } from '../../src/storage/wal.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { applyImport, endGone } from '../../src/cli/import/apply.ts';
-import { itemsOfChecklist } from '../../src/cli/import/checklist-items.ts';
+import { applyImport, endGone } from '../../src/integrations/import/apply.ts';
+import { itemsOfChecklist } from '../../src/integrations/import/checklist-items.ts';
 import { submitLarge } from '../../src/swarm/client/large-submission.ts';
 import { ABANDONED } from '../../src/tasks/submission.ts';
 import { finish, machineClient } from './machine-client.ts';
@@ -87,7 +87,7 @@ test('an import that was broken off in the middle of a large submission is compl
       return execute(command as never);
     }) as typeof execute,
   };
-  const tasks = (await import('../../src/cli/import/plan.ts')).planImport(list, [], new Map()).added;
+  const tasks = (await import('../../src/integrations/import/plan.ts')).planImport(list, [], new Map()).added;
   await expect(submitLarge(dying, { kind: 'submit', key: 'k', tasks })).rejects.toThrow('killed');
   expect(swarm.log.task('T001').phase.state).toBe('parked');
   await applyImport(swarm.client, list);

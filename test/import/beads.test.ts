@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { itemsOfBeads } from '../../src/cli/import/beads.ts';
+import { itemsOfBeads } from '../../src/integrations/import/beads.ts';
 
 const NOW = Date.parse('2026-06-01T00:00:00Z');
 

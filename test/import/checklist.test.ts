@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { itemsOfChecklist } from '../../src/cli/import/checklist-items.ts';
+import { itemsOfChecklist } from '../../src/integrations/import/checklist-items.ts';
 
 /** `key <- what it waits for`, in the order of the file. */
 function orderIn(text: string): readonly string[] {

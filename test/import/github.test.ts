@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readGithub } from '../../src/cli/import/github.ts';
-import type { Tool, ToolEnd } from '../../src/cli/import/tool.ts';
+import { readGithub } from '../../src/integrations/import/github.ts';
+import type { Tool, ToolEnd } from '../../src/integrations/import/tool.ts';
 import { failed, ghWith, type RecordedIssue, succeeded } from './github-answers.ts';
 
 const ALL = { numbers: [] };

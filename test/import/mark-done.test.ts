@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Tool } from '../../src/cli/import/tool.ts';
-import { beadCloser, issueCloser, ticker } from '../../src/cli/import/write-back.ts';
+import type { Tool } from '../../src/integrations/import/tool.ts';
+import { beadCloser, issueCloser, ticker } from '../../src/integrations/import/write-back.ts';
 import { TASK } from '../cli/ended-task.ts';
 import { failed, succeeded } from './github-answers.ts';
 

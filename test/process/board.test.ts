@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { BoardMessage, Card, Foot, OpenedTask } from '../../src/web/wire.ts';
+import type { BoardMessage, Card, Foot, OpenedTask } from '../../src/board/wire.ts';
 import { jsonLines } from '../web/json-lines.ts';
 import { eventually, kill, openProject, type Project } from './harness.ts';
 import { coordinatorOf, runFolder } from './swarm-view.ts';

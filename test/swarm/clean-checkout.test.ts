@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { endWorktrees } from '../../src/cli/run-worktrees.ts';
+import { endWorktrees } from '../../src/runs/landing.ts';
 import { toJson } from '../../src/tasks/task.ts';
 import { cleanWorktrees } from '../../src/workspace/clean-up.ts';
 import { read, write } from '../workspace/repository.ts';

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { changeRepository, type InitOptions, wishForClaudeCode } from '../../src/cli/commands/init.ts';
-import { ABOUT, fingerprintOf, MANIFEST_PATH, type Writing } from '../../src/cli/init/plan.ts';
+import { ABOUT, fingerprintOf, MANIFEST_PATH, type Writing } from '../../src/integrations/init/plan.ts';
 
 const SETTINGS = '.claude/settings.json';
 const SERVERS = '.mcp.json';

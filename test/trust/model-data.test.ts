@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { resumedMessage, taskMessage } from '../../src/executors/claude/executor.ts';
-import { promptOf } from '../../src/executors/clients/client.ts';
+import { promptOf } from '../../src/executors/agent-cli/client.ts';
+import { resumedMessage, taskMessage } from '../../src/executors/anthropic-api/executor.ts';
 import { asData } from '../../src/tasks/text.ts';
 import { openPlayground, type Playground, recorded, type SmallSwarm, startSwarm } from '../claude-code/playground.ts';
 import { openBench } from '../executors/claude/tools-of.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { cardOf, choicesFor, columnOf, costOf, type KeptTask } from '../../src/web/cards.ts';
-import type { Choice, Column } from '../../src/web/wire.ts';
+import { cardOf, choicesFor, columnOf, costOf, type KeptTask } from '../../src/board/cards.ts';
+import type { Choice, Column } from '../../src/board/wire.ts';
 import { TASK } from '../cli/ended-task.ts';
 
 const PROMPT: KeptTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { changesIn, readTaskChanges } from '../../src/web/changes.ts';
+import { changesIn, readTaskChanges } from '../../src/board/changes.ts';
 import { checkRepository, ensureResult } from '../../src/workspace/check.ts';
 import { commitAll } from '../../src/workspace/commit.ts';
 import { openWorktree } from '../../src/workspace/worktree.ts';

@@ -4,8 +4,8 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, test } from 'vitest';
+import { type ServeOptions, serveBoard } from '../../src/board/main.ts';
 import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
-import { type ServeOptions, serveBoard } from '../../src/web/main.ts';
 import { idle, stand } from '../swarm/instances.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

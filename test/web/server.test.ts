@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { BoardMessage, Card, Foot, OpenedTask, OutputPage } from '../../src/web/wire.ts';
+import type { BoardMessage, Card, Foot, OpenedTask, OutputPage } from '../../src/board/wire.ts';
 import { LogSwarm, nextOf } from './log-swarm.ts';
 
 const JSON_BODY = { 'content-type': 'application/json', authorization: 'Bearer secret' };

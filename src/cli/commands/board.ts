@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import { type BoardPlace, serveBoard } from '../../board/main.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { loadSpawn } from '../../shell/spawn.ts';
 import { listRuns } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { type BoardPlace, serveBoard } from '../../web/main.ts';
 import { findRepository } from '../../workspace/check.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
 import { type PlaceOptions, parseInteger, readGiven, withPlace } from '../options.ts';

@@ -1,5 +1,6 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { topOf } from '../../integrations/init/repository.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { stagedPaths } from '../../shell/git.ts';
 import { listSubagents, readHost, sessionFolder, sessionHolder } from '../../swarm/data-dir/claude-session.ts';
@@ -9,7 +10,6 @@ import type { ReservationNotice } from '../../swarm/worker/brief.ts';
 import { askForReservations, reservationsIn } from '../../swarm/worker/reservations.ts';
 import { mayMean } from '../../tasks/glob.ts';
 import { EXIT, exitCodeOf } from '../exit.ts';
-import { topOf } from '../init/repository.ts';
 import { parseTime, type ReachOptions, withPlace } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { OPERATOR, printJson, withSwarm } from '../reach.ts';

@@ -6,9 +6,7 @@ import type { Command } from 'commander';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import * as z from 'zod';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../agents/places.ts';
-import { orElse } from '../../protocol/errors.ts';
-import { absolutePath, runProgram } from '../../shell/program.ts';
-import { type Entry, type Json, JsonDocument, matcherOf } from '../init/entries.ts';
+import { type Entry, type Json, JsonDocument, matcherOf } from '../../integrations/init/entries.ts';
 import {
   type Change,
   draftOf,
@@ -18,7 +16,7 @@ import {
   planInit,
   planUndo,
   type Wish,
-} from '../init/plan.ts';
+} from '../../integrations/init/plan.ts';
 import {
   applyAll,
   type FileChange,
@@ -32,7 +30,9 @@ import {
   wasReplacedHere,
   withGuard,
   withoutGuard,
-} from '../init/repository.ts';
+} from '../../integrations/init/repository.ts';
+import { orElse } from '../../protocol/errors.ts';
+import { absolutePath, runProgram } from '../../shell/program.ts';
 import { jsonOption } from '../options.ts';
 import { ownCommand, packageVersion } from '../own-package.ts';
 import { printJson, printLine } from '../reach.ts';

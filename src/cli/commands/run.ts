@@ -4,8 +4,20 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { PACKAGE_AGENTS } from '../../agents/places.ts';
 import { checkExecutor, createWorkforce } from '../../executors/registry.ts';
+import { type Notifier, notifyOption, openNotifier } from '../../integrations/notifications/notify.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { RunSession } from '../../runs/follow.ts';
+import {
+  endWorktrees,
+  findPullRequestTarget,
+  isOver,
+  planWorktrees,
+  readPatches,
+  taskDefaults,
+  type WorktreeOptions,
+  withWorktrees,
+} from '../../runs/landing.ts';
 import { SwarmClient } from '../../swarm/client/client.ts';
 import { type LaunchedSwarm, launchSwarm, type SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
@@ -47,21 +59,9 @@ import {
   stepsIn,
   workforceFrom,
 } from '../founding-options.ts';
-import { type Notifier, notifyOption, openNotifier } from '../notify.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions, retriesOption, withPlace } from '../options.ts';
 import { NODE_COMMAND, ownCommand, packageVersion } from '../own-package.ts';
 import { clusterStatusOf, printLine, printResult, tableOptions } from '../reach.ts';
-import { RunSession } from '../run-session.ts';
-import {
-  endWorktrees,
-  findPullRequestTarget,
-  isOver,
-  planWorktrees,
-  readPatches,
-  taskDefaults,
-  type WorktreeOptions,
-  withWorktrees,
-} from '../run-worktrees.ts';
 import { claimantName } from '../task-requests.ts';
 import { openRunDisplay, type RunDisplay } from '../view/run-display.ts';
 import { endWords, type RunReport, reportJson, reportLines } from '../view/run-report.ts';

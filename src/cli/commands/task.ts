@@ -5,6 +5,14 @@ import { mayBeSet } from '../../hooks/environment.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import {
+  checkNoWorktrees,
+  planWorktrees,
+  type SharedOptions,
+  shareResult,
+  taskDefaults,
+  withSteps,
+} from '../../runs/landing.ts';
 import { SwarmClient } from '../../swarm/client/client.ts';
 import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
 import {
@@ -33,14 +41,6 @@ import {
 } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { printJson, printLine, printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
-import {
-  checkNoWorktrees,
-  planWorktrees,
-  type SharedOptions,
-  shareResult,
-  taskDefaults,
-  withSteps,
-} from '../run-worktrees.ts';
 import { claimantName, execute, type FenceOptions, fenceOption, recordOf, textOf } from '../task-requests.ts';
 import { runLine } from '../view/run-display.ts';
 import { endEvents, type RunEvent, RunProgress } from '../view/run-progress.ts';

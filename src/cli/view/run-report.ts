@@ -1,7 +1,7 @@
+import type { RunResult } from '../../runs/landing.ts';
 import type { Spending } from '../../tasks/spending.ts';
 import { countsText, isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../../tasks/usage.ts';
-import type { RunResult } from '../run-worktrees.ts';
 import { countStates, sumUsage } from './run-progress.ts';
 import { usageWords } from './status.ts';
 import {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
-import { sessionIn } from '../../executors/clients/saved-session.ts';
+import { sessionIn } from '../../executors/agent-cli/saved-session.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { ReplicatedLog } from '../../node/replicated-log.ts';

@@ -6,7 +6,7 @@ import {
   clientArguments,
   objectionTo,
   permissionModeOf,
-} from '../../../src/executors/claude-code/executor.ts';
+} from '../../../src/executors/agent-cli/claude-code/executor.ts';
 import { agentWith } from '../execution.ts';
 import { agent } from './stand-in.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../src/executors/claude-code/executor.ts';
-import type { ClientCall } from '../../../src/executors/clients/client.ts';
-import { verdictOf } from '../../../src/executors/clients/outcome.ts';
+import { claudeCode } from '../../../src/executors/agent-cli/claude-code/executor.ts';
+import type { ClientCall } from '../../../src/executors/agent-cli/client.ts';
+import { verdictOf } from '../../../src/executors/agent-cli/outcome.ts';
 import type { ProgramResult } from '../../../src/shell/program.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { executionOf } from '../execution.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { type ClaudeOptions, createClaudeExecutor } from '../../../src/executors/claude/executor.ts';
+import { type ClaudeOptions, createClaudeExecutor } from '../../../src/executors/anthropic-api/executor.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../claude-api/server.ts';
 import { ownFolder, PATH } from '../../shell/playground.ts';

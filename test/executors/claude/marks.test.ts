@@ -1,6 +1,6 @@
 import type { MessageParam } from '@anthropic-ai/sdk/resources/messages';
 import { expect, test } from 'vitest';
-import { withMarks } from '../../../src/executors/claude/model-client.ts';
+import { withMarks } from '../../../src/executors/anthropic-api/model-client.ts';
 
 /** One turn with `calls` parallel tool calls after a thought. */
 function turn(calls: number): MessageParam[] {

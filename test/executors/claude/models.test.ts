@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { costOf, hasPrice, modelOf, thinksAdaptively } from '../../../src/executors/claude/models.ts';
+import { costOf, hasPrice, modelOf, thinksAdaptively } from '../../../src/executors/anthropic-api/models.ts';
 import type { Execution } from '../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { fails, says, stops, use, wants } from '../../claude-api/script.ts';

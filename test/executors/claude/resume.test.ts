@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClaudeExecutor } from '../../../src/executors/claude/executor.ts';
+import { createClaudeExecutor } from '../../../src/executors/anthropic-api/executor.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { blocksOf } from '../../claude-api/request.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { resumedMessage, taskMessage } from '../../../src/executors/claude/executor.ts';
+import { resumedMessage, taskMessage } from '../../../src/executors/anthropic-api/executor.ts';
 import { says } from '../../claude-api/script.ts';
 import { executionOf } from '../execution.ts';
 import { openGarden, TASK } from './garden.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { grantsOf, objectionToRules, unenforcedRestriction } from '../../../src/executors/clients/grants.ts';
+import { grantsOf, objectionToRules, unenforcedRestriction } from '../../../src/executors/agent-cli/grants.ts';
 import { agentWith } from '../execution.ts';
 
 const worktree = { verify: 'npm test' };

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../src/executors/claude-code/executor.ts';
-import type { AgentClient, ClientCommand, Environment } from '../../../src/executors/clients/client.ts';
-import { codex } from '../../../src/executors/clients/codex.ts';
-import { readCodexSettings } from '../../../src/executors/clients/codex-settings.ts';
-import { gemini } from '../../../src/executors/clients/gemini.ts';
-import { openCode } from '../../../src/executors/clients/opencode.ts';
+import { claudeCode } from '../../../src/executors/agent-cli/claude-code/executor.ts';
+import type { AgentClient, ClientCommand, Environment } from '../../../src/executors/agent-cli/client.ts';
+import { codex } from '../../../src/executors/agent-cli/codex/client.ts';
+import { readCodexSettings } from '../../../src/executors/agent-cli/codex/settings.ts';
+import { gemini } from '../../../src/executors/agent-cli/gemini/client.ts';
+import { openCode } from '../../../src/executors/agent-cli/opencode/client.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { ownFolder } from '../../shell/playground.ts';
 import { agentWith, executionOf } from '../execution.ts';

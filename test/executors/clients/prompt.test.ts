@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { promptOf, rulesFor } from '../../../src/executors/clients/client.ts';
+import { promptOf, rulesFor } from '../../../src/executors/agent-cli/client.ts';
 import { ownFolder } from '../../shell/playground.ts';
 import { executionOf } from '../execution.ts';
 

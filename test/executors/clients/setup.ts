@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentClient } from '../../../src/executors/clients/client.ts';
-import { createClientExecutor } from '../../../src/executors/clients/executor.ts';
+import type { AgentClient } from '../../../src/executors/agent-cli/client.ts';
+import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
 import { ownFolder, PATH } from '../../shell/playground.ts';
 import { executionOf, MemoryCheckpoint } from '../execution.ts';

@@ -6,8 +6,8 @@ import {
   NO_OUTPUT,
   prependOutput,
   unfoldedFirst,
-} from '../../../src/web/page/arrange.ts';
-import type { Card, ChangedFile, OutputLine } from '../../../src/web/wire.ts';
+} from '../../../src/board/page/arrange.ts';
+import type { Card, ChangedFile, OutputLine } from '../../../src/board/wire.ts';
 import { card } from '../../board/scripted-server.ts';
 
 const ids = (cards: readonly Card[]) => cards.map(({ id }) => id).join(' ');

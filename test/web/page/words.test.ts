@@ -8,7 +8,7 @@ import {
   shortBranch,
   visible,
   whyOf,
-} from '../../../src/web/page/words.ts';
+} from '../../../src/board/page/words.ts';
 import { card } from '../../board/scripted-server.ts';
 
 const NOW = new Date(2026, 11, 23, 16, 5).getTime();

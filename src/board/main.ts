@@ -1,0 +1,238 @@
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { type AddressInfo, isIP } from 'node:net';
+import { basename } from 'node:path';
+import { sessionIn } from '../executors/agent-cli/saved-session.ts';
+import { isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
+import { SwarmClient } from '../swarm/client/client.ts';
+import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
+import { isUp } from '../swarm/data-dir/discovery.ts';
+import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import { loadRoster, loadToken } from '../swarm/data-dir/roster.ts';
+import { readRunOrder } from '../swarm/data-dir/run-folder.ts';
+import type { ExecuteOptions, Notice, Query, Swarm } from '../swarm/port.ts';
+import type { TaskSpec } from '../tasks/command.ts';
+import { isFinished, type TaskDetail, type TaskJson, toDetail } from '../tasks/task.ts';
+import { Board } from './board.ts';
+import type { SwarmKind } from './cards.ts';
+import { OneTimeCode } from './guard.ts';
+import { BoardMetrics } from './metrics.ts';
+import { loadPage } from './page-files.ts';
+import { createWebServer } from './server.ts';
+
+export interface BoardPlace {
+  readonly folder: SwarmFolder;
+  readonly kind: SwarmKind;
+  /** In which its tasks have their worktrees, if they do. */
+  readonly repository: string | undefined;
+}
+
+export interface ServeOptions extends BoardPlace {
+  /** Name of the person who uses the board, for the log. */
+  readonly by: string;
+  readonly version: string;
+  readonly host: string;
+  /** 0: any that is free. */
+  readonly port: number;
+  /** PEM. Needed for every host but loopback ones. */
+  readonly tls?: { readonly cert: Buffer; readonly key: Buffer } | undefined;
+  onTrouble(error: unknown): void;
+}
+
+export interface RunningBoard {
+  /** For people. */
+  readonly link: string;
+  /** For the arguments of a browser: works once. */
+  readonly openingLink: string;
+  close(): Promise<void>;
+}
+
+const STATUS_TIMEOUT_MS = 1_500;
+
+/**
+ * Serves the board until `close`.
+ *
+ * @throws SwarmError BAD_INPUT for a host that needs a certificate, or a certificate that does not fit; PORT_IN_USE;
+ *   NOT_RUNNING when no node answers.
+ */
+export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
+  const { by, folder, host, kind, onTrouble, port, repository, tls, version } = options;
+  const names = namesOf(host, tls);
+  const files = loadPage();
+  const client: SwarmClient = new SwarmClient({
+    ...{ folder, version, name: `board-${process.pid}` },
+    onNotice(notice) {
+      run?.onNotice(notice);
+      board.onNotice(notice);
+      metrics.onNotice(notice);
+    },
+    onRelinked: () => board.onRelinked(),
+  });
+  const run = kind === 'run' ? new RunSwarm(client, folder) : undefined;
+  const swarm = run ?? client;
+  const status = () => fetchClusterStatus(folder, version, STATUS_TIMEOUT_MS);
+  const { clusterId, workspace } = loadRoster(folder);
+  const metrics = new BoardMetrics({ clusterId, localToken: loadToken(folder), swarm, version, status });
+  const board = new Board({
+    ...{ kind, onTrouble, swarm, name: basename(repository ?? workspace) },
+    status,
+    ...(run === undefined ? {} : { findEnd: () => run.findEnd() }),
+  });
+  const code = new OneTimeCode();
+  const hosts = new Set<string>();
+  const scheme = tls === undefined ? 'http' : 'https';
+  const access = { scheme, hosts, token: randomBytes(24).toString('base64url') } as const;
+  const server = createWebServer({
+    access,
+    code,
+    files,
+    board,
+    metrics,
+    repository,
+    tls,
+    onTrouble,
+    asker: { by, swarm },
+  });
+  try {
+    await client.watch();
+    server.listen(port, host);
+    await once(server, 'listening');
+  } catch (error) {
+    board.close();
+    await client.close();
+    throw isCode(error, 'EADDRINUSE')
+      ? new SwarmError('PORT_IN_USE', `port ${port} is in use; choose another one with --port`)
+      : error;
+  }
+  const { port: bound } = server.address() as AddressInfo;
+  for (const name of names) hosts.add(`${name}:${bound}`);
+  const origin = `${scheme}://${names[0]}:${bound}`;
+  return {
+    link: `${origin}/#${access.token}`,
+    openingLink: `${origin}/open#${code.text}`,
+    async close() {
+      board.close();
+      server.close();
+      server.closeAllConnections();
+      await client.close();
+    },
+  };
+}
+
+const LOOPBACK: Readonly<Record<string, readonly string[]>> = {
+  '127.0.0.1': ['127.0.0.1', 'localhost'],
+  localhost: ['localhost', '127.0.0.1'],
+  '::1': ['[::1]', 'localhost'],
+};
+
+/** How browsers may call the board, the first in its link. */
+function namesOf(host: string, tls: ServeOptions['tls']): readonly string[] {
+  const local = Object.hasOwn(LOOPBACK, host) ? LOOPBACK[host] : undefined;
+  if (tls === undefined && local !== undefined) return local;
+  if (tls === undefined) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      `${host} can be reached from other machines, so the board needs a certificate there: --tls-cert FILE --tls-key FILE. Without one, leave --host out and forward the port: ssh -L PORT:127.0.0.1:PORT`,
+    );
+  }
+  const name = (local?.[0] ?? (host.includes(':') ? `[${host}]` : host)).toLowerCase();
+  const certificate = certificateIn(tls);
+  const isCovered = isIP(host) === 0 ? certificate.checkHost(name) : certificate.checkIP(host);
+  if (isCovered !== undefined) return [name];
+  const others = certificate.subjectAltName?.replaceAll(/(DNS|IP Address):/g, '') ?? certificate.subject;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `the certificate is for ${others}, and not for ${host}; name one of these with --host`,
+  );
+}
+
+function certificateIn({ cert, key }: NonNullable<ServeOptions['tls']>): X509Certificate {
+  const refuse = (message: string): never => {
+    throw new SwarmError('BAD_INPUT', message);
+  };
+  const certificate = orElse(
+    () => new X509Certificate(cert),
+    (error) => refuse(`--tls-cert: not a certificate in PEM: ${messageOf(error)}`),
+  );
+  const privateKey = orElse(
+    () => createPrivateKey(key),
+    (error) => refuse(`--tls-key: not a private key in PEM without a passphrase: ${messageOf(error)}`),
+  );
+  return certificate.checkPrivateKey(privateKey) ? certificate : refuse('--tls-key: not the key of the certificate');
+}
+
+/**
+ * The swarm of a run. Its nodes stop when the run ends, and its folder is removed when all tasks are done. After that, queries
+ * are answered from what is known of the tasks.
+ */
+class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
+  readonly #client: SwarmClient;
+  readonly #folder: SwarmFolder;
+  readonly #specs: ReadonlyMap<string, TaskSpec>;
+  /** As they were last heard of. */
+  readonly #heard = new Map<string, TaskJson>();
+  #ended: ReadonlyMap<string, TaskDetail> | undefined;
+
+  constructor(client: SwarmClient, folder: SwarmFolder) {
+    this.#client = client;
+    this.#folder = folder;
+    this.#specs = new Map(readRunOrder(folder)?.tasks.map((spec) => [spec.id, spec]));
+  }
+
+  onNotice(notice: Notice): void {
+    if (notice.type === 'applied') for (const task of notice.tasks) this.#heard.set(task.id, task);
+  }
+
+  execute: Swarm['execute'] = async (command, options) => {
+    if (this.#ended === undefined) return this.#client.execute(command, options);
+    throw new SwarmError(
+      'STOPPED',
+      'the run has ended; "raft-manager review" decides on what waits, and goes on with it',
+    );
+  };
+
+  query = (async (query: Query, options?: ExecuteOptions) => {
+    if (this.#ended === undefined) {
+      const answer = await this.#client.query(query, options);
+      if (query.kind === 'tasks') for (const task of answer as readonly TaskJson[]) this.#heard.set(task.id, task);
+      return answer;
+    }
+    if (query.kind === 'task') return this.#ended.get(query.id) ?? null;
+    if (query.kind === 'log') return { lines: [], commitIndex: 0, next: query.from + query.limit + 1 };
+    throw new SwarmError('STOPPED', 'the run has ended');
+  }) as Swarm['query'];
+
+  /** Its tasks, once it has ended. */
+  async findEnd(): Promise<readonly TaskJson[] | undefined> {
+    if (this.#ended !== undefined) return [...this.#ended.values()];
+    const isThere = existsSync(this.#folder.roster);
+    if (isThere && isUp(this.#folder)) return undefined;
+    // It would look for nodes in a folder that may be gone.
+    await this.#client.close();
+    const tasks = isThere ? await this.#readTasks() : [...this.#heard.values()].map((task) => this.#completed(task));
+    this.#ended = new Map(tasks.map((task) => [task.id, task]));
+    return tasks;
+  }
+
+  async #readTasks(): Promise<readonly TaskDetail[]> {
+    const { findSurvivingData, initialStateFrom } = await import('../swarm/cluster/surviving-data.ts');
+    const { root } = this.#folder;
+    const { machine } = await initialStateFrom(await findSurvivingData({ state: root, standing: root, joined: '' }));
+    return [...machine.tasks.values()].map((record) => ({ ...toDetail(record), session: sessionIn(record.saved) }));
+  }
+
+  /** The last notices may not have arrived. */
+  #completed(task: TaskJson): TaskDetail {
+    const {
+      maxTurns = null,
+      model = null,
+      prompt = null,
+      run = null,
+      timeoutMs = null,
+      worktree = null,
+    } = this.#specs.get(task.id) ?? {};
+    const state = isFinished(task.state) ? task.state : 'completed';
+    return { ...task, state, maxTurns, model, prompt, run, timeoutMs, worktree, maxTokens: null, maxCostUsd: null };
+  }
+}

@@ -1,0 +1,72 @@
+import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import * as z from 'zod';
+import { checkoutOf, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+
+/** Keeps a setting only with its restrictive value. */
+const only = (value: boolean | string) => z.literal(value).optional().catch(undefined);
+
+const restrictionsSchema = z.object({
+  permissions: table.pipe(
+    z.object({
+      deny: strings,
+      ask: strings,
+      disableBypassPermissionsMode: only('disable'),
+      disableAutoMode: only('disable'),
+    }),
+  ),
+  sandbox: table.pipe(
+    z.object({
+      enabled: only(true),
+      failIfUnavailable: only(true),
+      allowUnsandboxedCommands: only(false),
+      autoAllowBashIfSandboxed: only(false),
+      filesystem: table.pipe(z.object({ denyRead: strings, denyWrite: strings })),
+      network: table.pipe(z.object({ deniedDomains: strings })),
+    }),
+  ),
+});
+
+/**
+ * JSON for `--settings` with the restrictions in `.claude/settings.json` of the main checkout; undefined unless they differ
+ * from those of the worktree `cwd`. The client reads the checkout's `settings.local.json` by itself.
+ *
+ * @throws SwarmError BAD_INPUT when a file exists and cannot be read.
+ */
+export async function checkoutSettings(cwd: string): Promise<string | undefined> {
+  const checkout = await checkoutOf(cwd);
+  if (checkout === undefined) return undefined;
+  const local = table.parse((await readSettingsFile(join(checkout, '.claude/settings.local.json'))).sandbox);
+  // The flag outranks the local file, so that file's switches are applied first.
+  const switches = Object.fromEntries(Object.entries(local).filter(([, value]) => typeof value === 'boolean'));
+  const restrictionsIn = async (folder: string): Promise<z.output<typeof restrictionsSchema>> => {
+    const { permissions, sandbox } = await readSettingsFile(join(folder, '.claude/settings.json'));
+    return restrictionsSchema.parse({ permissions, sandbox: { ...table.parse(sandbox), ...switches } });
+  };
+  const [wanted, present] = [await restrictionsIn(checkout), await restrictionsIn(cwd)];
+  if (isDeepStrictEqual(wanted, present)) return undefined;
+  const { permissions, sandbox } = wanted;
+  // In the flag, paths do not start from the project.
+  const roots = [realPathOf(cwd), checkout];
+  const absolute = (paths: readonly string[]): readonly string[] =>
+    paths.flatMap((path) => (/^[/~]/.test(path) ? [path] : roots.map((root) => resolve(root, path))));
+  const { denyRead, denyWrite } = sandbox.filesystem;
+  return JSON.stringify({
+    permissions: { ...permissions, deny: anchored(permissions.deny, roots), ask: anchored(permissions.ask, roots) },
+    sandbox: {
+      ...sandbox,
+      // By default a sandbox allows every command that runs inside it.
+      ...(sandbox.enabled === present.sandbox.enabled ? {} : { autoAllowBashIfSandboxed: false }),
+      filesystem: { denyRead: absolute(denyRead), denyWrite: absolute(denyWrite) },
+    },
+  });
+}
+
+/** `Edit(/src)` names a path in the project, and `Edit(//src)` an absolute one. Both are gitignore patterns. */
+function anchored(rules: readonly string[], roots: readonly string[]): readonly string[] {
+  return rules.flatMap((rule) => {
+    const [, tool, path] = /^(Read|Edit|Write)\((\/[^/].*)\)$/s.exec(rule) ?? [];
+    if (tool === undefined) return [rule];
+    return roots.map((root) => `${tool}(/${root.replaceAll(/[*?[\]()\\]/g, '?')}${path})`);
+  });
+}

@@ -1,0 +1,306 @@
+import * as z from 'zod';
+import { parseJson } from '../../../protocol/stored-format.ts';
+import { furthest, microsOf, tokensOf, type Usage } from '../../../tasks/usage.ts';
+import { callLine } from '../../port.ts';
+
+/** The events of the client's stream that matter here. */
+export type ClaudeEvent =
+  | { readonly type: 'started'; readonly model: string }
+  | SaidEvent
+  | AnsweredEvent
+  | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined }
+  /** Wall clock in ms. */
+  | { readonly type: 'limited'; readonly resetsAt: number }
+  | EndedEvent;
+
+/** Usage of one request to the model. */
+export type TokenCount = Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'>;
+
+const NOTHING: TokenCount = { inputTokens: 0, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0 };
+
+// Releases of the client extend the stream. Missing and unexpected values are treated as absent.
+const textSchema = z.string().catch('');
+const maybeText = z.string().optional().catch(undefined);
+const count = z.number().int().nonnegative().catch(0);
+const maybeCount = z.number().int().nonnegative().optional().catch(undefined);
+
+const tokensSchema = z
+  .object({
+    input_tokens: count,
+    output_tokens: count,
+    cache_read_input_tokens: count,
+    cache_creation_input_tokens: count,
+  })
+  .transform(
+    (usage): TokenCount => ({
+      inputTokens: usage.input_tokens,
+      outputTokens: usage.output_tokens,
+      cacheReadTokens: usage.cache_read_input_tokens,
+      cacheWriteTokens: usage.cache_creation_input_tokens,
+    }),
+  )
+  .catch(NOTHING);
+
+const block = z.object({
+  type: textSchema,
+  text: textSchema,
+  name: textSchema,
+  input: z.record(z.string(), z.unknown()).catch({}),
+});
+
+const system = z.object({
+  subtype: textSchema,
+  model: textSchema,
+  attempt: count,
+  error_status: maybeCount,
+});
+
+/** The state of a plan's limits. `resetsAt` is in seconds. */
+const limits = z.object({ rate_limit_info: z.object({ status: textSchema, resetsAt: z.number().positive() }) });
+
+/** A message of the model. A long one arrives as several events with the same `messageId`. */
+const assistant = z
+  .object({
+    message: z.object({
+      id: textSchema,
+      content: z.array(block).catch([]),
+      usage: tokensSchema,
+      stop_reason: maybeText,
+    }),
+    parent_tool_use_id: maybeText,
+    /** The client's error name, such as `rate_limit`. */
+    error: maybeText,
+  })
+  .transform(({ message, parent_tool_use_id, error }) => ({
+    type: 'said' as const,
+    messageId: message.id,
+    /** Sent by a subagent of the session. */
+    isSubagent: parent_tool_use_id !== undefined,
+    texts: message.content.filter(({ type }) => type === 'text').map(({ text }) => text),
+    calls: message.content.filter(({ type }) => type === 'tool_use'),
+    tokens: message.usage,
+    stopReason: message.stop_reason,
+    error,
+  }));
+
+export type SaidEvent = Readonly<z.output<typeof assistant>>;
+
+/** The tools have answered. The turn is complete and saved on disk. */
+const user = z
+  .object({
+    parent_tool_use_id: maybeText,
+    /** `refused_by` is `hook` or `rule` if one of the user's denied the call. */
+    tool_result_meta: z.array(z.object({ id: textSchema, refused_by: maybeText })).catch([]),
+  })
+  .transform(({ parent_tool_use_id, tool_result_meta }) => ({
+    type: 'answered' as const,
+    isSubagent: parent_tool_use_id !== undefined,
+    /** Calls that were denied by a decision of the user. */
+    refused: tool_result_meta.filter(({ refused_by }) => refused_by !== undefined).map(({ id }) => id),
+  }));
+
+type AnsweredEvent = Readonly<z.output<typeof user>>;
+
+const amount = z.number().nonnegative().catch(0);
+
+/** Usage of the models without a list price. The client estimates their cost by the price of another model. */
+const unpriced = z
+  .record(
+    z.string(),
+    z.object({
+      costBasis: textSchema,
+      costUSD: amount,
+      inputTokens: count,
+      outputTokens: count,
+      cacheReadInputTokens: count,
+      cacheCreationInputTokens: count,
+    }),
+  )
+  .catch({})
+  .transform((models) => {
+    let [costUsd, tokens] = [0, 0];
+    for (const { costBasis, costUSD, ...counts } of Object.values(models)) {
+      if (costBasis !== 'unknown') continue;
+      costUsd += costUSD;
+      for (const each of Object.values(counts)) tokens += each;
+    }
+    return { costUsd, tokens };
+  });
+
+/** The client's result of the session. */
+const result = z
+  .object({
+    /** `success`, `error_max_turns`, `error_during_execution`, … */
+    subtype: textSchema,
+    /** Also true with `success` if the last request failed; `result` has the error then. */
+    is_error: z.boolean().catch(false),
+    result: textSchema,
+    errors: z.array(textSchema).catch([]),
+    num_turns: count,
+    total_cost_usd: amount,
+    modelUsage: unpriced,
+    usage: tokensSchema,
+    stop_reason: maybeText,
+    /** HTTP status of the failed request. */
+    api_error_status: maybeCount,
+    /** Calls that the session was not allowed to make. */
+    permission_denials: z
+      .array(
+        z.object({
+          tool_name: textSchema,
+          tool_use_id: textSchema,
+          tool_input: z.object({ file_path: maybeText, notebook_path: maybeText }).catch({}),
+        }),
+      )
+      .catch([]),
+  })
+  .transform(({ subtype, errors, ...data }) => ({
+    type: 'ended' as const,
+    subtype,
+    isError: data.is_error,
+    text: data.result,
+    errors,
+    turns: data.num_turns,
+    costUsd: Math.max(0, data.total_cost_usd - data.modelUsage.costUsd),
+    unpricedTokens: data.modelUsage.tokens,
+    tokens: data.usage,
+    stopReason: data.stop_reason,
+    status: data.api_error_status,
+    denied: data.permission_denials.map(({ tool_name, tool_use_id, tool_input }) => ({
+      id: tool_use_id,
+      tool: tool_name,
+      /** For tools that edit files. */
+      file: tool_input.file_path ?? tool_input.notebook_path,
+    })),
+  }));
+
+export type EndedEvent = Readonly<z.output<typeof result>>;
+
+/** Parses one line of the stream; undefined for invalid and irrelevant lines. */
+export function readEvent(line: string): ClaudeEvent | undefined {
+  const value = parseJson(line);
+  if (typeof value !== 'object' || value === null || !('type' in value)) return undefined;
+  switch (value.type) {
+    case 'system':
+      return readSystem(value);
+    case 'assistant':
+      return assistant.safeParse(value).data;
+    case 'user':
+      return user.safeParse(value).data;
+    case 'result':
+      return result.safeParse(value).data;
+    case 'rate_limit_event':
+      return readLimits(value);
+    default:
+      return undefined;
+  }
+}
+
+function readLimits(value: object): ClaudeEvent | undefined {
+  const info = limits.safeParse(value).data?.rate_limit_info;
+  return info?.status === 'rejected' ? { type: 'limited', resetsAt: info.resetsAt * 1_000 } : undefined;
+}
+
+function readSystem(value: object): ClaudeEvent | undefined {
+  const { data } = system.safeParse(value);
+  if (data?.subtype === 'init') return { type: 'started', model: data.model };
+  if (data?.subtype !== 'api_retry') return undefined;
+  return { type: 'retrying', attempt: data.attempt, status: data.error_status };
+}
+
+/** Requests whose usage may still be updated: messages in several parts, and those of parallel subagents. */
+const MAX_OPEN_REQUESTS = 64;
+
+/** Collects the events of one process of the client in bounded memory. */
+export class Transcript {
+  /** Cost of the session's earlier processes, which the client includes in its total. */
+  readonly #earlierCostMicros: number;
+  readonly #requests = new Map<string, TokenCount>();
+  #tokens = NOTHING;
+  #messageId: string | undefined;
+  #turns = 0;
+  /** The last text of the session's model. */
+  lastText = '';
+  /** The last message of the session itself, which may have the cause of an error. */
+  last: Pick<SaidEvent, 'error' | 'stopReason'> | undefined;
+  end: EndedEvent | undefined;
+  /** Of the session; its subagents may use others. */
+  model: string | undefined;
+  /** When the limit that was reached ends: wall clock in ms. */
+  resetsAt: number | undefined;
+  /** Ids of calls that a hook or a rule of the user denied. */
+  readonly refused = new Set<string>();
+
+  constructor(earlierCostMicros = 0) {
+    this.#earlierCostMicros = earlierCostMicros;
+  }
+
+  get turns(): number {
+    return this.#turns;
+  }
+
+  /** Usage of this process. The cost is known only at the end. */
+  get usage(): Usage {
+    const { end } = this;
+    const counted = { turns: this.#turns, ...this.#tokens, costMicros: 0 };
+    if (end === undefined) return counted;
+    // The client's total may leave out its subagents.
+    const costMicros = Math.max(0, microsOf(end.costUsd) - this.#earlierCostMicros);
+    const used = furthest(counted, { turns: end.turns, ...end.tokens, costMicros });
+    // The client's count includes earlier processes of the session.
+    const unpricedTokens = Math.min(end.unpricedTokens, tokensOf(used));
+    return unpricedTokens === 0 ? used : { ...used, unpricedTokens };
+  }
+
+  /** Adds `event` and describes it for people who watch; empty when there is nothing to show. */
+  add(event: ClaudeEvent): string {
+    switch (event.type) {
+      case 'started':
+        this.model = event.model;
+        return event.model === '' ? '' : `model ${event.model}\n`;
+      case 'said':
+        return this.#addSaid(event);
+      case 'retrying':
+        return `the request failed${event.status === undefined ? '' : ` with status ${event.status}`}; trying again (${event.attempt})\n`;
+      case 'answered':
+        for (const id of event.refused) this.refused.add(id);
+        return '';
+      case 'limited':
+        this.resetsAt = event.resetsAt;
+        return '';
+      case 'ended':
+        this.end = event;
+        return '';
+    }
+  }
+
+  #addSaid(event: SaidEvent): string {
+    this.#count(event);
+    if (event.isSubagent) return '';
+    if (event.messageId !== this.#messageId) this.#turns += 1;
+    this.#messageId = event.messageId;
+    this.last = { error: event.error, stopReason: event.stopReason };
+    const texts = event.texts.filter((text) => text.trim() !== '');
+    if (texts.length > 0) this.lastText = texts.join('\n').trim();
+    return [...texts.map((text) => text.trim()), ...event.calls.map(callLine)].map((line) => `${line}\n`).join('');
+  }
+
+  /** Every part of a message reports the usage of the whole message so far. */
+  #count({ messageId, tokens }: SaidEvent): void {
+    const earlier = this.#requests.get(messageId) ?? NOTHING;
+    this.#tokens = sum(this.#tokens, tokens, earlier);
+    this.#requests.delete(messageId);
+    this.#requests.set(messageId, tokens);
+    const [oldest] = this.#requests.keys();
+    if (this.#requests.size > MAX_OPEN_REQUESTS && oldest !== undefined) this.#requests.delete(oldest);
+  }
+}
+
+function sum(before: TokenCount, more: TokenCount, less: TokenCount): TokenCount {
+  return {
+    inputTokens: before.inputTokens + more.inputTokens - less.inputTokens,
+    outputTokens: before.outputTokens + more.outputTokens - less.outputTokens,
+    cacheReadTokens: before.cacheReadTokens + more.cacheReadTokens - less.cacheReadTokens,
+    cacheWriteTokens: before.cacheWriteTokens + more.cacheWriteTokens - less.cacheWriteTokens,
+  };
+}

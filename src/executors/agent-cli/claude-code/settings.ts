@@ -1,0 +1,50 @@
+import { dirname, join } from 'node:path';
+import * as z from 'zod';
+import type { Environment } from '../client.ts';
+import { filesIn, homeOf, projectFolders, readSettingsFile, strings } from '../settings-files.ts';
+
+/** The parts of Claude Code's settings that our flags could override. */
+export interface ClaudeSettings {
+  readonly defaultMode: string | undefined;
+  /** Rules for tools that need no permission. */
+  readonly allow: readonly string[];
+}
+
+/** Whether the default mode denies what `default` would ask for. */
+export function isRestrictive({ defaultMode }: { readonly defaultMode?: string | undefined }): boolean {
+  return defaultMode === 'plan' || defaultMode === 'dontAsk';
+}
+
+const fileSchema = z.object({
+  permissions: z.object({ defaultMode: z.string().optional().catch(undefined), allow: strings }),
+});
+
+const MANAGED = process.platform === 'darwin' ? '/Library/Application Support/ClaudeCode' : '/etc/claude-code';
+
+/**
+ * Reads the settings of the administrator, the project and the user. Source: https://code.claude.com/docs/en/settings
+ *
+ * @throws SwarmError BAD_INPUT when a file exists and cannot be read.
+ */
+export async function readClaudeSettings(cwd: string, environment: Environment): Promise<ClaudeSettings> {
+  const managed = environment.CLAUDE_CODE_MANAGED_SETTINGS_PATH ?? MANAGED;
+  const projects = await projectFolders(cwd);
+  // The highest precedence first.
+  const paths = [
+    ...(await filesIn(join(managed, 'managed-settings.d'), '.json')).toReversed(),
+    join(managed, 'managed-settings.json'),
+    ...['settings.local.json', 'settings.json'].flatMap((name) => projects.map((one) => join(one, '.claude', name))),
+    join(environment.CLAUDE_CONFIG_DIR ?? join(homeOf(environment), '.claude'), 'settings.json'),
+  ];
+  const files = await Promise.all(paths.map(readSettingsFile));
+  const layers = files.map(
+    (file) => fileSchema.safeParse(file).data?.permissions ?? { defaultMode: undefined, allow: [] },
+  );
+  // The client may not load the settings of other project folders, so they can restrict and cannot lift a restriction.
+  const others = projects.slice(1).map((folder) => join(folder, '.claude'));
+  const modes = layers.filter((layer, at) => isRestrictive(layer) || !others.includes(dirname(paths[at] ?? '')));
+  return {
+    defaultMode: modes.find(({ defaultMode }) => defaultMode !== undefined)?.defaultMode,
+    allow: [...new Set(layers.flatMap(({ allow }) => allow))],
+  };
+}

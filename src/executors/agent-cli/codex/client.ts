@@ -1,0 +1,194 @@
+import * as z from 'zod';
+import { parseJson } from '../../../protocol/stored-format.ts';
+import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
+import { callLine } from '../../port.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientEnd,
+  type ClientFailure,
+  type Heard,
+  modelOf,
+  NOTHING_HEARD,
+  promptWithRules,
+  type Transcript,
+} from '../client.ts';
+import { grantsOf, objectionToRules } from '../grants.ts';
+import { failureIn } from '../outcome.ts';
+import { codexPermissions } from './permissions.ts';
+import { readCodexSettings } from './settings.ts';
+
+/**
+ * OpenAI's Codex, with `codex exec`. Its own sandbox confines commands; in a linked worktree `.git` is read-only there.
+ *
+ * Source: https://developers.openai.com/codex/noninteractive, codex-rs/exec/src/exec_events.rs; tried with 0.177.3.
+ */
+export const codex: AgentClient = {
+  name: 'codex',
+  title: 'Codex',
+  program: 'codex',
+  variable: 'RAFT_MANAGER_CODEX',
+  variables:
+    /^(CODEX_(HOME|API_KEY|ACCESS_TOKEN|CA_CERTIFICATE)|OPENAI_(API_KEY|BASE_URL|ORGANIZATION|PROJECT)|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  folderVariable: 'CODEX_HOME',
+  login: 'run "codex login", or set CODEX_API_KEY and start the swarm again',
+  reports: 'tokens',
+  objectionTo: (execution) => objectionToRules(execution, 'Codex'),
+  command: async ({ environment, execution, session }) => {
+    const model = modelOf(execution);
+    const settings = await readCodexSettings(execution.cwd, environment);
+    const { args, notices } = codexPermissions(grantsOf(execution), settings, environment.TZ);
+    return {
+      notices,
+      args: [
+        ...['exec', '--json', '--skip-git-repo-check', ...args],
+        ...(model === undefined ? [] : [`--model=${model}`]),
+        // The flags before `resume` would not hold if they stood after it.
+        ...(session.kind === 'new' ? [] : ['resume', session.id]),
+        '-',
+      ],
+      input: promptWithRules(execution, session),
+      // It tells the end of a usage limit in local time.
+      environment: { TZ: 'UTC' },
+    };
+  },
+  listen: (call) => new CodexTranscript(call),
+};
+
+const text = z.string().catch('');
+const count = z.number().nonnegative().catch(0);
+
+const itemSchema = z.object({
+  type: text,
+  text: text,
+  message: text,
+  command: text,
+  query: text,
+  server: text,
+  tool: text,
+  changes: z.array(z.object({ path: text })).catch([]),
+});
+
+const eventSchema = z.object({
+  type: z.string(),
+  thread_id: text,
+  message: text,
+  error: z.object({ message: text }).optional().catch(undefined),
+  item: itemSchema.optional().catch(undefined),
+  usage: z
+    .object({
+      input_tokens: count,
+      cached_input_tokens: count,
+      cache_write_input_tokens: count,
+      output_tokens: count,
+    })
+    .optional()
+    .catch(undefined),
+});
+
+type CodexEvent = Readonly<z.output<typeof eventSchema>>;
+
+class CodexTranscript implements Transcript {
+  readonly #earlier: Usage;
+  #answer = '';
+  #threadId: string | undefined;
+  #tokens = NO_USAGE;
+  sessionId: string | undefined;
+  turns = 0;
+  end: ClientEnd | undefined;
+
+  constructor({ earlier }: Pick<ClientCall, 'earlier'>) {
+    this.#earlier = earlier;
+  }
+
+  /** The tokens are known only at the end. */
+  get usage(): Usage {
+    return withUnpriced({ ...this.#tokens, turns: this.turns });
+  }
+
+  hear(line: string): Heard {
+    const { data: event } = eventSchema.safeParse(parseJson(line));
+    switch (event?.type) {
+      case 'thread.started':
+        this.#threadId = event.thread_id;
+        return NOTHING_HEARD;
+      case 'item.started':
+        return { text: callOf(event.item), isTurn: false };
+      case 'item.completed':
+        return this.#hearItem(event.item);
+      case 'error':
+        // Also a request that is tried again: only `turn.failed` ends the work.
+        return { text: `${event.message}\n`, isTurn: false };
+      case 'turn.completed':
+        this.#count(event);
+        this.end = { kind: 'done', answer: this.#answer };
+        return NOTHING_HEARD;
+      case 'turn.failed': {
+        const reason = event.error?.message ?? 'the turn failed';
+        this.end = { kind: 'failed', reason, ...codexFailure(reason, Date.now()) };
+        return NOTHING_HEARD;
+      }
+      default:
+        return NOTHING_HEARD;
+    }
+  }
+
+  #hearItem(item: CodexEvent['item']): Heard {
+    if (item === undefined || item.type === 'reasoning') return NOTHING_HEARD;
+    if (item.type === 'error') return { text: `${item.message}\n`, isTurn: false };
+    this.turns += 1;
+    const isFirst = this.sessionId === undefined;
+    this.sessionId = this.#threadId;
+    if (item.type !== 'agent_message')
+      return { text: item.type === 'file_change' ? callOf(item) : '', isTurn: isFirst };
+    this.#answer = item.text;
+    return { text: `${item.text.trim()}\n`, isTurn: isFirst };
+  }
+
+  /** The client adds up the whole thread, and counts cached tokens twice. */
+  #count({ usage }: CodexEvent): void {
+    if (usage === undefined) return;
+    const { cache_write_input_tokens: cacheWriteTokens, cached_input_tokens: cacheReadTokens } = usage;
+    const inputTokens = Math.max(0, usage.input_tokens - cacheReadTokens - cacheWriteTokens);
+    const thread = { ...NO_USAGE, inputTokens, outputTokens: usage.output_tokens, cacheReadTokens, cacheWriteTokens };
+    this.#tokens = usageSince(this.#earlier, thread);
+  }
+}
+
+/** A tool call for people who watch; empty for what is none. */
+function callOf(item: CodexEvent['item']): string {
+  switch (item?.type) {
+    case 'command_execution':
+      return `${callLine({ name: 'shell', input: { command: item.command.replace(/^\S*sh -l?c (['"]?)(.*)\1$/s, '$2') } })}\n`;
+    case 'file_change':
+      return `${callLine({ name: 'edit', input: { path: item.changes.map(({ path }) => path).join(', ') } })}\n`;
+    case 'mcp_tool_call':
+      return `${callLine({ name: `${item.server}.${item.tool}`, input: {} })}\n`;
+    case 'web_search':
+      return `${callLine({ name: 'web search', input: { query: item.query } })}\n`;
+    default:
+      return '';
+  }
+}
+
+/** What ended the turn. `now`: wall clock in ms. */
+export function codexFailure(message: string, now: number): ClientFailure {
+  const failure = failureIn(message);
+  const resetsAt = failure.code === 'USAGE_LIMIT' ? resetIn(message, now) : undefined;
+  return resetsAt === undefined ? failure : { ...failure, resetsAt };
+}
+
+const RESET =
+  /try again at (?:(?<month>[a-z]{3}) (?<day>\d{1,2})(?:st|nd|rd|th), (?<year>\d{4}) )?(?<hour>\d{1,2}):(?<minute>\d{2}) (?<half>am|pm)/i;
+const MINUTE = 60_000;
+const DAY = 24 * 60 * MINUTE;
+
+/** `4:33 AM` if that is today, otherwise `Dec 24th, 2026 4:33 AM`. Seconds are cut off, so the limit ends a minute later. */
+function resetIn(message: string, now: number): number | undefined {
+  const { day, half = '', hour, minute, month, year } = RESET.exec(message)?.groups ?? {};
+  if (hour === undefined) return undefined;
+  const minutes = ((Number(hour) % 12) + (half.toLowerCase() === 'pm' ? 12 : 0)) * 60 + Number(minute);
+  const midnight = month === undefined ? Math.floor(now / DAY) * DAY : Date.parse(`${day} ${month} ${year} UTC`);
+  const at = midnight + (minutes + 1) * MINUTE;
+  return Number.isNaN(at) ? undefined : at;
+}

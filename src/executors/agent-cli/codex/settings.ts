@@ -1,0 +1,92 @@
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { Environment } from '../client.ts';
+import { homeOf, projectFolders, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import { checkoutSwitches } from './checkout.ts';
+
+/** The parts of Codex's configuration that our flags could override. */
+export interface CodexSettings {
+  /** `profile`: a custom permission profile. `--sandbox` would replace it, with its denied paths. */
+  readonly sandbox: 'read-only' | 'profile' | 'unrestricted';
+  /** Every command needs approval: the project or the approval policy is `untrusted`. */
+  readonly isUntrusted: boolean;
+  /** Patterns of variables that commands do not get. */
+  readonly excluded: readonly string[];
+  /** The patterns are in the table `filters`, which a list in a higher layer would replace. */
+  readonly hasFilters: boolean;
+  /** Commands inherit all other variables. */
+  readonly inheritsAll: boolean;
+  /** MCP servers, with the key that says how each is reached. */
+  readonly servers: readonly { readonly name: string; readonly transport: (typeof TRANSPORTS)[number] }[];
+  /** Values for `--config`: what the main checkout switches off and the worktree does not. */
+  readonly switches: readonly string[];
+}
+
+const TRANSPORTS = ['command', 'url'] as const;
+
+const word = z.string().optional().catch(undefined);
+const profileSchema = z.object({ sandbox_mode: word, default_permissions: word, approval_policy: word });
+const layerSchema = profileSchema.extend({
+  profile: word,
+  profiles: table,
+  projects: table,
+  mcp_servers: table,
+  shell_environment_policy: table.pipe(z.object({ inherit: word, exclude: strings, filters: table })),
+});
+const trustSchema = z.object({ trust_level: z.string() });
+
+type Layer = z.output<typeof layerSchema>;
+
+/** Older releases select a profile in the file itself. */
+async function readLayer(path: string): Promise<Layer> {
+  const layer = layerSchema.parse(await readSettingsFile(path));
+  return { ...layer, ...profileSchema.safeParse(layer.profiles[layer.profile ?? '']).data };
+}
+
+/**
+ * Reads the configuration of the system, the user and the project. The client applies managed configuration and
+ * requirements after our flags. Source: https://developers.openai.com/codex/config-basic
+ *
+ * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutSwitches`.
+ */
+export async function readCodexSettings(cwd: string, environment: Environment): Promise<CodexSettings> {
+  const home = environment.CODEX_HOME ?? join(homeOf(environment), '.codex');
+  const folders = await projectFolders(cwd);
+  // The highest precedence first.
+  const own = await Promise.all([home, '/etc/codex'].map((folder) => readLayer(join(folder, 'config.toml'))));
+  const project = await Promise.all(folders.map((folder) => readLayer(join(folder, '.codex/config.toml'))));
+  const projects = own.flatMap((layer) => Object.entries(layer.projects));
+  const [trust] = folders
+    .flatMap((folder) => projects.filter(([path]) => realPathOf(path) === folder))
+    .flatMap(([, entry]) => trustSchema.safeParse(entry).data?.trust_level ?? []);
+  const layers = [...project, ...own];
+  // A project that is not trusted can restrict, and cannot lift a restriction.
+  const sandboxes = (trust === 'trusted' ? [layers] : [project, own]).map(sandboxOf);
+  const policies = layers.map((layer) => layer.shell_environment_policy);
+  const filters = policies.flatMap((policy) => Object.entries(policy.filters));
+  return {
+    sandbox: sandboxes.findLast((one) => one !== 'unrestricted') ?? 'unrestricted',
+    isUntrusted: trust === 'untrusted' || layers.some((layer) => layer.approval_policy === 'untrusted'),
+    excluded: [
+      ...policies.flatMap(({ exclude }) => exclude),
+      ...filters.filter(([, action]) => action === 'exclude').map(([pattern]) => pattern),
+    ],
+    hasFilters: filters.length > 0,
+    inheritsAll: policies.every(({ inherit = 'all' }) => inherit === 'all'),
+    servers: layers
+      .flatMap((layer) => Object.entries(layer.mcp_servers))
+      .flatMap(([name, server]) =>
+        TRANSPORTS.filter((key) => key in table.parse(server)).map((transport) => ({ name, transport })),
+      ),
+    // The client loads the files of a trusted project only.
+    switches: trust === 'trusted' ? await checkoutSwitches(cwd) : [],
+  };
+}
+
+function sandboxOf(layers: readonly Layer[]): CodexSettings['sandbox'] {
+  const layer = layers.find((one) => (one.default_permissions ?? one.sandbox_mode) !== undefined);
+  const { default_permissions: profile, sandbox_mode: mode } = layer ?? {};
+  // The names of built-in profiles begin with a colon.
+  if (profile !== undefined && !profile.startsWith(':')) return 'profile';
+  return profile === ':read-only' || mode === 'read-only' ? 'read-only' : 'unrestricted';
+}

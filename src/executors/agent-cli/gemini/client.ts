@@ -1,0 +1,137 @@
+import * as z from 'zod';
+import { parseJson } from '../../../protocol/stored-format.ts';
+import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
+import { callLine } from '../../port.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientEnd,
+  type Heard,
+  modelOf,
+  NOTHING_HEARD,
+  promptWithRules,
+  type Transcript,
+} from '../client.ts';
+import { grantsOf, objectionToRules } from '../grants.ts';
+import { failureIn } from '../outcome.ts';
+import { geminiPermissions } from './permissions.ts';
+import { readGeminiSettings } from './settings.ts';
+
+/**
+ * Google's Gemini CLI. Without a person it does not offer tools that would need a question.
+ *
+ * Source: https://geminicli.com/docs/cli/headless, https://geminicli.com/docs/core/policy-engine; tried with 0.72.0.
+ */
+export const gemini: AgentClient = {
+  name: 'gemini',
+  title: 'Gemini CLI',
+  program: 'gemini',
+  variable: 'RAFT_MANAGER_GEMINI',
+  variables:
+    /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  folderVariable: 'GEMINI_CLI_HOME',
+  login: 'run "gemini" and log in there, or set GEMINI_API_KEY and start the swarm again',
+  reports: 'tokens',
+  objectionTo: (execution) => objectionToRules(execution, 'Gemini CLI'),
+  command: async ({ environment, execution, folder, ours, session }) => {
+    const model = modelOf(execution);
+    const settings = await readGeminiSettings(execution.cwd, { environment, ours });
+    const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, folder);
+    return {
+      ...{ files, notices },
+      environment: settings.sandbox === undefined ? {} : { GEMINI_SANDBOX: settings.sandbox },
+      args: [
+        // Trusts the folder's files for this call, and does not start the MCP servers that they name.
+        ...['--output-format=stream-json', '--skip-trust', ...args],
+        ...(model === undefined ? [] : [`--model=${model}`]),
+        session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
+      ],
+      input: promptWithRules(execution, session),
+    };
+  },
+  listen: (call) => new GeminiTranscript(call),
+};
+
+const text = z.string().catch('');
+const count = z.number().nonnegative().catch(0);
+
+const eventSchema = z.object({
+  type: z.string(),
+  model: text,
+  role: text,
+  content: text,
+  message: text,
+  tool_name: text,
+  parameters: z.unknown().optional(),
+  status: text,
+  error: z.object({ message: text }).optional().catch(undefined),
+  stats: z.object({ input_tokens: count, output_tokens: count, cached: count }).optional().catch(undefined),
+});
+
+class GeminiTranscript implements Transcript {
+  readonly #id: string;
+  #answer = '';
+  #tokens = NO_USAGE;
+  sessionId: string | undefined;
+  model: string | undefined;
+  turns = 0;
+  end: ClientEnd | undefined;
+
+  constructor({ session }: Pick<ClientCall, 'session'>) {
+    this.#id = session.id;
+  }
+
+  /** The tokens are known only at the end. */
+  get usage(): Usage {
+    return withUnpriced({ ...this.#tokens, turns: this.turns });
+  }
+
+  hear(line: string): Heard {
+    const { data: event } = eventSchema.safeParse(parseJson(line));
+    switch (event?.type) {
+      case 'init':
+        this.model = event.model;
+        return NOTHING_HEARD;
+      case 'message':
+        if (event.role !== 'assistant') return NOTHING_HEARD;
+        // Comes in pieces.
+        this.#answer += event.content;
+        return { text: event.content, isTurn: false };
+      case 'tool_use': {
+        const said = this.#answer === '' ? '' : '\n';
+        this.#answer = '';
+        return { text: `${said}${callLine({ name: event.tool_name, input: event.parameters })}\n`, isTurn: false };
+      }
+      case 'tool_result':
+        return this.#endTurn(event.error === undefined ? '' : `  ${event.error.message}\n`);
+      case 'error':
+        return { text: `${event.message}\n`, isTurn: false };
+      case 'result':
+        this.#endWork(event);
+        return { text: '\n', isTurn: false };
+      default:
+        return NOTHING_HEARD;
+    }
+  }
+
+  #endTurn(said: string): Heard {
+    this.turns += 1;
+    const isFirst = this.sessionId === undefined;
+    this.sessionId = this.#id;
+    return { text: said, isTurn: isFirst };
+  }
+
+  #endWork({ error, stats, status }: z.output<typeof eventSchema>): void {
+    this.#endTurn('');
+    if (stats !== undefined) {
+      const { cached: cacheReadTokens, input_tokens: input, output_tokens: outputTokens } = stats;
+      this.#tokens = { ...NO_USAGE, inputTokens: Math.max(0, input - cacheReadTokens), outputTokens, cacheReadTokens };
+    }
+    if (status === 'success') {
+      this.end = { kind: 'done', answer: this.#answer.trim() };
+      return;
+    }
+    const reason = error?.message ?? 'the turn failed';
+    this.end = { kind: 'failed', reason, ...failureIn(reason) };
+  }
+}

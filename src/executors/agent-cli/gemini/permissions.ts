@@ -1,0 +1,116 @@
+import { join } from 'node:path';
+import { stringify } from 'smol-toml';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { allowsServer, serverOf } from '../../restrictions.ts';
+import type { ClientCommand } from '../client.ts';
+import type { Grants, OfferedTool } from '../grants.ts';
+import { type GeminiSettings, MAX_PRIORITY, type PolicyRule } from './settings.ts';
+
+const APPROVAL = { allowed: ['--approval-mode=auto_edit'], denied: ['--approval-mode=default'], settings: [] } as const;
+
+const SHELL = 'run_shell_command';
+
+const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
+  read: ['read_file', 'read_many_files'],
+  grep: ['grep_search'],
+  glob: ['glob', 'list_directory'],
+  search: ['google_web_search'],
+  subagents: ['invoke_agent'],
+  skills: ['activate_skill'],
+};
+
+/**
+ * The flags and policy files that allow only what both the agent file and the user's settings allow. The files belong
+ * into `folder`.
+ *
+ * All `--policy` paths share the user's tier, where the highest priority wins, and the earlier path at a tie. So deny rules
+ * come first with the highest priority, the user's policies next, and allow rules last with the lowest.
+ *
+ * @throws SwarmError BAD_INPUT for a path that the flag cannot name.
+ */
+export function geminiPermissions(
+  wanted: Grants,
+  settings: GeminiSettings,
+  folder: string,
+): Required<Pick<ClientCommand, 'args' | 'files' | 'notices'>> {
+  const { isPlanning, policyPaths, restrictions } = settings;
+  const grants: Grants = isPlanning ? { ...wanted, edits: 'denied', commands: [] } : wanted;
+  const denied = denyRules(grants, settings);
+  const allowed = isPlanning ? [] : allowRules(grants);
+  // The client rejects a whole file for one invalid rule, so each rule of others has a separate one.
+  const first = policyFiles('deny', [denied, ...restrictions.map((rule) => [rule])]);
+  const last = policyFiles('allow', [allowed]);
+  const files = { ...first, ...last };
+  const pathsOf = (some: typeof files): readonly string[] => Object.keys(some).map((name) => join(folder, name));
+  const paths = Object.keys(files).length === 0 ? [] : [...pathsOf(first), ...policyPaths, ...pathsOf(last)];
+  return {
+    args: [...(isPlanning ? ['--approval-mode=plan'] : APPROVAL[grants.edits]), ...paths.map(policyFlag)],
+    files,
+    notices:
+      isPlanning && wanted.edits === 'allowed'
+        ? ['the approval mode "plan" in your settings of Gemini CLI allows no edits']
+        : [],
+  };
+}
+
+/** One file for each group that has rules, by name. */
+function policyFiles(stem: string, groups: readonly (readonly PolicyRule[])[]): Readonly<Record<string, string>> {
+  const texts = groups.filter((rules) => rules.length > 0).map((rule) => stringify({ rule }));
+  return Object.fromEntries(texts.map((text, at) => [`${stem}-${at}.toml`, text]));
+}
+
+function policyFlag(path: string): string {
+  if (!path.includes(',')) return `--policy=${path}`;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `Gemini CLI would split the policy path ${path} at the comma and ignore it; rename it`,
+  );
+}
+
+function denyRules(grants: Grants, settings: GeminiSettings): readonly PolicyRule[] {
+  const { commands, edits, web, withheld } = grants;
+  const tools = [
+    ...(edits === 'denied' ? ['write_file', 'replace'] : []),
+    ...(commands.length === 0 ? [SHELL] : []),
+    ...(web === 'denied' ? ['web_fetch'] : []),
+    ...withheld.flatMap((tool) => TOOLS[tool]),
+  ];
+  // Without a person the client approves its own plan, and then allows every tool.
+  const planning = tools.length > 0 || typeof commands !== 'string' ? ['enter_plan_mode', 'exit_plan_mode'] : [];
+  const rules = [
+    ...[...tools, ...planning].map((toolName) => ({ toolName })),
+    ...deniedServers(grants, settings).map((mcpName) => ({ toolName: '*', mcpName })),
+  ];
+  return rules.map((rule) => ({ ...rule, decision: 'deny', priority: MAX_PRIORITY }));
+}
+
+function deniedServers({ rules }: Grants, { servers }: GeminiSettings): readonly string[] {
+  const listsNone = rules.allowed?.every((rule) => serverOf(rule) === undefined) ?? false;
+  if (listsNone || rules.denied.some((rule) => rule === '*' || serverOf(rule) === '*')) return ['*'];
+  return servers.filter((server) => !allowsServer(rules, server));
+}
+
+function allowRules({ commands, web }: Grants): readonly PolicyRule[] {
+  const rules = [
+    ...(commands === 'all' ? [{ toolName: SHELL }] : []),
+    ...(typeof commands === 'string' ? [] : commandRules(commands)),
+    ...(web === 'allowed' ? [{ toolName: 'web_fetch' }] : []),
+  ];
+  return rules.map((rule) => ({ ...rule, decision: 'allow', priority: 0 }));
+}
+
+/** `commandRegex` is matched against the command as JSON text, so the closing quote marks its end. */
+function commandRules(commands: readonly string[]): readonly PolicyRule[] {
+  return commands
+    .filter((command) => !commands.includes(`${command} *`))
+    .map((command) =>
+      command.endsWith(' *')
+        ? { toolName: SHELL, commandPrefix: command.slice(0, -' *'.length) }
+        : {
+            toolName: SHELL,
+            commandRegex: JSON.stringify(command)
+              .slice(1)
+              .replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'),
+          },
+    );
+}

@@ -1,0 +1,201 @@
+import { dirname, join, resolve } from 'node:path';
+import * as z from 'zod';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { isWithin } from '../../../shell/files.ts';
+import type { Environment } from '../client.ts';
+import { requireInWorktree } from '../main-checkout.ts';
+import {
+  checkoutOf,
+  filesIn,
+  homeOf,
+  projectFolders,
+  readSettingsFile,
+  realPathOf,
+  strings,
+  table,
+} from '../settings-files.ts';
+
+/** A `[[rule]]` of a policy file. */
+export type PolicyRule = Readonly<Record<string, unknown>>;
+
+/** The parts of Gemini CLI's settings that our flags could override. */
+export interface GeminiSettings {
+  /** Files and folders of the user's policies, which `--policy` replaces. */
+  readonly policyPaths: readonly string[];
+  /** Deny and ask rules that the client would rank below those of `--policy`, or would not load. */
+  readonly restrictions: readonly PolicyRule[];
+  /** The default approval mode is `plan`, which is read-only. */
+  readonly isPlanning: boolean;
+  /** Value of `GEMINI_SANDBOX` for the sandbox that the project asks for, unless the user's variable decides. */
+  readonly sandbox: string | undefined;
+  /** Names of MCP servers. */
+  readonly servers: readonly string[];
+}
+
+/** The highest priority that a rule may have. */
+export const MAX_PRIORITY = 999;
+
+const settingsSchema = z.object({
+  policyPaths: strings,
+  context: table.pipe(z.object({ fileFiltering: table.pipe(z.object({ customIgnoreFilePaths: strings })) })),
+  general: table,
+  mcp: table.pipe(z.object({ allowed: strings.optional(), excluded: strings })),
+  mcpServers: table,
+  security: table.pipe(z.object({ folderTrust: table })),
+  tools: table.pipe(
+    z.object({
+      exclude: strings,
+      confirmationRequired: strings,
+      core: strings.optional(),
+      sandbox: z.unknown().optional(),
+    }),
+  ),
+});
+
+type Layer = z.output<typeof settingsSchema>;
+
+const readLayer = async (path: string): Promise<Layer> => settingsSchema.parse(await readSettingsFile(path));
+
+/** A line of an ignore file that is neither a comment nor an exception. */
+const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
+
+const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
+
+/**
+ * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's, `ours` that
+ * of this process. Source: https://geminicli.com/docs/reference/configuration
+ *
+ * @throws SwarmError BAD_INPUT when the user distrusts the folder, the worktree lacks a pattern of `.geminiignore`, or a
+ *   file or path cannot be read.
+ */
+export async function readGeminiSettings(
+  cwd: string,
+  { environment, ours }: { readonly environment: Environment; readonly ours: Environment },
+): Promise<GeminiSettings> {
+  const home = environment.GEMINI_CLI_HOME || homeOf(environment);
+  const systemPath = environment.GEMINI_CLI_SYSTEM_SETTINGS_PATH || join(SYSTEM, 'settings.json');
+  const defaultsPath = environment.GEMINI_CLI_SYSTEM_DEFAULTS_PATH || join(dirname(systemPath), 'system-defaults.json');
+  // The highest precedence first.
+  const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
+  const folders = await projectFolders(cwd);
+  const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
+  await checkTrust(folders, { ours, own, trustFile });
+  // No flag names an ignore file.
+  for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
+    await requireInWorktree(cwd, name, IGNORE_PATTERN);
+  }
+  const projects = folders.filter((folder) => folder !== realPathOf(home)).map((folder) => join(folder, '.gemini'));
+  const project = await Promise.all(projects.map((folder) => readLayer(join(folder, 'settings.json'))));
+  const extensions = await filesIn(join(home, '.gemini/extensions'));
+  const manifests = await Promise.all(extensions.map((folder) => readLayer(join(folder, 'gemini-extension.json'))));
+  const pathsIn = (layers: readonly Layer[], base = cwd): readonly string[] =>
+    layers
+      .flatMap(({ policyPaths }) => policyPaths)
+      .map((path) => resolve(base, expanded(path, { ...environment, HOME: home })));
+  const servers = [...new Set([...own, ...project, ...manifests].flatMap(({ mcpServers }) => Object.keys(mcpServers)))];
+  const named = pathsIn(own.toReversed());
+  const inCheckout = pathsIn([...own, ...project], await checkoutOf(cwd)).filter((path) => !named.includes(path));
+  const usual = [...projects, ...extensions].map((folder) => join(folder, 'policies'));
+  const lower = [...new Set([...pathsIn(project), ...inCheckout, ...usual])];
+  return {
+    policyPaths: named.length > 0 ? named : [join(home, '.gemini/policies')],
+    restrictions: [
+      ...project.flatMap((layer) => projectRestrictions(layer, servers)),
+      ...(await Promise.all(lower.map(restrictionsAt))).flat(),
+    ],
+    isPlanning: [own, project].some(
+      (layers) => layers.flatMap(({ general }) => general.defaultApprovalMode ?? [])[0] === 'plan',
+    ),
+    sandbox: environment.GEMINI_SANDBOX === undefined ? project.flatMap(sandboxOf)[0] : undefined,
+    servers,
+  };
+}
+
+/** `--skip-trust` would override an explicit decision, too. The longest path that contains a folder decides. */
+async function checkTrust(
+  folders: readonly string[],
+  { ours, own, trustFile }: { readonly ours: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
+): Promise<void> {
+  const untrusted = (cause: string): SwarmError =>
+    new SwarmError(
+      'BAD_INPUT',
+      `Gemini CLI does not work in an untrusted folder, and ${cause}; change that, or choose another executor`,
+    );
+  if (ours.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
+  if (ours.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
+  const [isEnabled] = own.flatMap(({ security }) => security.folderTrust.enabled ?? []);
+  if (ours.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return;
+  const [path, level] =
+    Object.entries(await readSettingsFile(trustFile))
+      .filter(([one, trust]) => {
+        const around = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
+        return folders.some((folder) => isWithin(around, folder));
+      })
+      .sort(([a], [b]) => b.length - a.length)[0] ?? [];
+  if (level === 'DO_NOT_TRUST') throw untrusted(`${trustFile} marks ${path} as DO_NOT_TRUST`);
+}
+
+/** Replaces `~`, `$NAME`, `${NAME}` and `${NAME:-default}`, as the client does in its settings. */
+function expanded(path: string, environment: Environment): string {
+  const variable = /\$(?:(\w+)|\{(\w+)(?::-([^}]*))?\})/g;
+  return path
+    .replace(/^~(?=\/|$)/, '$HOME')
+    .replaceAll(variable, (_text, bare?: string, braced?: string, fallback?: string) => {
+      const name = bare ?? braced ?? '';
+      const value = environment[name] || fallback;
+      if (value !== undefined) return value;
+      throw new SwarmError(
+        'BAD_INPUT',
+        `the policy path "${path}" of Gemini CLI needs ${name}; pass it to the task with envFrom`,
+      );
+    });
+}
+
+const rulesSchema = z.array(table).catch([]);
+
+/** Without the allow rules: a project or an extension must not gain the user's rank for those. */
+async function restrictionsAt(path: string): Promise<readonly PolicyRule[]> {
+  const files = await Promise.all(
+    (path.endsWith('.toml') ? [path] : await filesIn(path, '.toml')).map(readSettingsFile),
+  );
+  return files
+    .flatMap(({ rule }) => rulesSchema.parse(rule))
+    .filter(({ decision }) => decision === 'deny' || decision === 'ask_user');
+}
+
+/** The tools that a list in `tools.core` may leave out. */
+const CORE_TOOLS = [
+  ...['run_shell_command', 'write_file', 'replace', 'web_fetch', 'google_web_search'],
+  ...['read_file', 'read_many_files', 'grep_search', 'glob', 'list_directory'],
+];
+
+/** With `--skip-trust` the client works in a project without loading its settings. */
+function projectRestrictions({ mcp, tools }: Layer, servers: readonly string[]): readonly PolicyRule[] {
+  const { confirmationRequired, core, exclude } = tools;
+  // Deny rules cannot express a tool that is limited to some arguments, so it counts as omitted.
+  const whole = core?.filter((entry) => !entry.includes('(')).map(nameOf) ?? CORE_TOOLS;
+  const omitted = CORE_TOOLS.filter((tool) => !whole.includes(tool));
+  const denied = [...exclude, ...confirmationRequired].map((entry) => {
+    const commandPrefix = /\((.+)\)$/.exec(entry)?.[1];
+    const toolName = nameOf(entry);
+    return toolName === 'run_shell_command' && commandPrefix !== undefined ? { toolName, commandPrefix } : { toolName };
+  });
+  const unlisted = servers.filter((server) => mcp.allowed?.some((one) => one === server || one === '*') === false);
+  const blocked = [...mcp.excluded, ...unlisted].map((mcpName) => ({ toolName: '*', mcpName }));
+  return [...denied, ...omitted.map((toolName) => ({ toolName })), ...blocked].map((rule) => ({
+    ...rule,
+    decision: 'deny',
+    priority: MAX_PRIORITY,
+  }));
+}
+
+/** `tools.sandbox` is a boolean, a command such as `docker`, or a table with both. */
+function sandboxOf({ tools: { sandbox } }: Layer): readonly string[] {
+  const { command = true, enabled } = table.parse(sandbox);
+  const value = enabled === true ? command : sandbox;
+  return value === true || (typeof value === 'string' && !['', '0', 'false'].includes(value)) ? [String(value)] : [];
+}
+
+function nameOf(entry: string): string {
+  return entry.replace(/\(.*$/s, '').replace(/^ShellTool$/, 'run_shell_command');
+}

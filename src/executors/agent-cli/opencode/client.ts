@@ -1,0 +1,150 @@
+import * as z from 'zod';
+import { parseJson } from '../../../protocol/stored-format.ts';
+import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
+import { callLine } from '../../port.ts';
+import {
+  type AgentClient,
+  type ClientEnd,
+  type ClientFailure,
+  type Heard,
+  modelOf,
+  NOTHING_HEARD,
+  promptWithRules,
+  type Transcript,
+} from '../client.ts';
+import { grantsOf, objectionToRules } from '../grants.ts';
+import { failureIn } from '../outcome.ts';
+import { openCodePermissions } from './permissions.ts';
+
+/**
+ * OpenCode, with `opencode run`. It refuses by itself what its settings would ask a person for.
+ *
+ * Source: https://opencode.ai/docs/cli, https://opencode.ai/docs/permissions; tried with 1.19.5.
+ */
+export const openCode: AgentClient = {
+  name: 'opencode',
+  title: 'OpenCode',
+  program: 'opencode',
+  variable: 'RAFT_MANAGER_OPENCODE',
+  // The keys of the providers that it has built in.
+  variables:
+    /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
+  folderVariable: 'XDG_DATA_HOME',
+  login: 'run "opencode auth login", or set the key of your provider and start the swarm again',
+  reports: 'cost',
+  objectionTo: (execution) => objectionToRules(execution, 'OpenCode'),
+  command: async ({ environment, execution, query, session }) => {
+    const model = modelOf(execution);
+    const permissions = await openCodePermissions(grantsOf(execution), { environment, execution, query });
+    return {
+      args: [
+        ...['run', '--format=json'],
+        ...(model === undefined ? [] : [`--model=${model}`]),
+        ...(session.kind === 'new' ? [] : [`--session=${session.id}`]),
+      ],
+      input: promptWithRules(execution, session),
+      environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...permissions },
+    };
+  },
+  listen: () => new OpenCodeTranscript(),
+};
+
+const text = z.string().catch('');
+const count = z.number().nonnegative().catch(0);
+
+const eventSchema = z.object({
+  type: z.string(),
+  sessionID: text,
+  part: z
+    .object({
+      text,
+      tool: text,
+      state: z.object({ input: z.unknown().optional(), error: text }).optional().catch(undefined),
+      reason: text,
+      tokens: z
+        .object({
+          input: count,
+          output: count,
+          cache: z.object({ read: count, write: count }).optional().catch(undefined),
+        })
+        .optional()
+        .catch(undefined),
+      cost: count,
+    })
+    .optional()
+    .catch(undefined),
+  error: z
+    .object({
+      name: text,
+      data: z
+        .object({ message: text, statusCode: z.number().optional().catch(undefined), responseBody: text })
+        .optional()
+        .catch(undefined),
+    })
+    .optional()
+    .catch(undefined),
+});
+
+type OpenCodeEvent = z.output<typeof eventSchema>;
+
+class OpenCodeTranscript implements Transcript {
+  #answer = '';
+  sessionId: string | undefined;
+  usage: Usage = NO_USAGE;
+  end: ClientEnd | undefined;
+
+  get turns(): number {
+    return this.usage.turns;
+  }
+
+  hear(line: string): Heard {
+    const { data: event } = eventSchema.safeParse(parseJson(line));
+    switch (event?.type) {
+      case 'step_start':
+        this.end = undefined;
+        return NOTHING_HEARD;
+      case 'text':
+        this.#answer = event.part?.text.trim() ?? '';
+        return { text: `${this.#answer}\n`, isTurn: false };
+      case 'tool_use': {
+        const { state, tool: name = '' } = event.part ?? {};
+        const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
+        return { text: `${callLine({ name, input: state?.input })}\n${refusal}`, isTurn: false };
+      }
+      case 'step_finish':
+        this.#endStep(event);
+        return { text: '', isTurn: this.end === undefined };
+      case 'error': {
+        const { reason, ...failure } = failureOf(event.error);
+        this.end = { kind: 'failed', reason, ...failure };
+        return NOTHING_HEARD;
+      }
+      default:
+        return NOTHING_HEARD;
+    }
+  }
+
+  /** There is no other closing event than the last step. */
+  #endStep({ part, sessionID }: OpenCodeEvent): void {
+    this.sessionId = sessionID;
+    const { cache, input: inputTokens = 0, output: outputTokens = 0 } = part?.tokens ?? {};
+    const step = {
+      ...{ turns: 1, inputTokens, outputTokens },
+      cacheReadTokens: cache?.read ?? 0,
+      cacheWriteTokens: cache?.write ?? 0,
+      costMicros: microsOf(part?.cost ?? 0),
+    };
+    this.usage = addUsage(this.usage, withUnpriced(step));
+    if (part?.reason !== 'tool-calls') this.end = { kind: 'done', answer: this.#answer };
+  }
+}
+
+function failureOf(error: OpenCodeEvent['error']): ClientFailure & { readonly reason: string } {
+  const { message = '', responseBody = '', statusCode } = error?.data ?? {};
+  const failure = failureIn(`${message} ${responseBody}`, statusCode);
+  const seconds = /"resets_at": ?(\d{10})\b/.exec(responseBody)?.[1];
+  const resetsAt = seconds === undefined ? {} : { resetsAt: Number(seconds) * 1_000 };
+  // It hides the cause of some errors, such as a model that it does not know.
+  const more = error?.name === 'UnknownError' ? '; "opencode run --print-logs" shows the cause' : '';
+  return { ...failure, ...resetsAt, reason: `${message || error?.name || 'an error'}${more}` };
+}

@@ -1,0 +1,152 @@
+import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
+import * as z from 'zod';
+import { SwarmError } from '../../../protocol/errors.ts';
+import { allowsServer, matchesWildcard, restrictsServers } from '../../restrictions.ts';
+import type { ClientCall } from '../client.ts';
+import type { Grants, OfferedTool } from '../grants.ts';
+import { table } from '../settings-files.ts';
+import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
+
+const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
+  read: ['read'],
+  grep: ['grep'],
+  glob: ['glob', 'list'],
+  search: ['websearch'],
+  subagents: ['task'],
+  skills: ['skill'],
+};
+
+const configSchema = z.object({
+  permission: permissionSchema,
+  agent: z.record(z.string(), z.object({ permission: permissionSchema })).default({}),
+  mcp: table,
+});
+
+type Permission = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/**
+ * The variables that add the restrictions of the agent file and of the main checkout to the user's permissions. OpenCode
+ * allows edits and commands by default, so nothing needs to be granted.
+ *
+ * The last matching rule wins, and the rules of an agent follow the global ones. Source: https://opencode.ai/docs/permissions
+ *
+ * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or as `checkoutRules`; TIMEOUT as `query`.
+ */
+export async function openCodePermissions(
+  grants: Grants,
+  { environment, execution, query }: Pick<ClientCall, 'environment' | 'execution' | 'query'>,
+): Promise<Readonly<Record<string, string>>> {
+  const { commands, edits, rules, web, withheld } = grants;
+  const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
+  const carried = await checkoutRules(execution.cwd);
+  if (isDefault && withheld.length === 0 && carried.length === 0 && !restrictsServers(rules)) return {};
+  const { data: config } = configSchema.safeParse(
+    objectIn('the output of "opencode debug config"', await query(['debug', 'config'])),
+  );
+  if (config === undefined) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'the permissions in "opencode debug config" have an unknown format; update raft-manager, or choose another executor',
+    );
+  }
+  const tools = [
+    ...(isDefault ? [] : ['external_directory']),
+    ...(edits === 'denied' ? ['edit'] : []),
+    ...(web === 'denied' ? ['webfetch'] : []),
+    ...withheld.flatMap((tool) => TOOLS[tool]),
+    ...Object.keys(config.mcp)
+      .filter((server) => !allowsServer(rules, server))
+      .map(toolPrefixOf),
+  ];
+  const after = (...theirs: readonly Permission[]): Permission =>
+    carried.reduce((ours, rule) => denying(rule, ours, theirs), restrictionsAfter(theirs, { tools, commands }));
+  const global = objectIn('OPENCODE_PERMISSION', environment.OPENCODE_PERMISSION || '{}');
+  const agents = Object.entries(config.agent)
+    .filter(([, { permission }]) => Object.keys(permission).length > 0)
+    .map(([name, { permission }]) => [name, after(config.permission, permission)] as const);
+  return {
+    OPENCODE_PERMISSION: JSON.stringify({ ...global, ...after(config.permission) }),
+    ...(agents.length === 0
+      ? {}
+      : { OPENCODE_CONFIG_CONTENT: withAgents(environment.OPENCODE_CONFIG_CONTENT || '{}', agents) }),
+  };
+}
+
+/**
+ * A merge leaves an existing key in its position, where a later rule of the user could override it. So each of our keys is
+ * new: the tool's name with as many `*` as that takes.
+ */
+function newKey(tool: string, taken: readonly Permission[]): string {
+  return taken.some((one) => `${tool}*` in one) ? newKey(`${tool}*`, taken) : `${tool}*`;
+}
+
+/** `ours` with a last rule that denies what `rule` matches. */
+function denying({ pattern, tool }: PermissionRule, ours: Permission, theirs: readonly Permission[]): Permission {
+  return { ...ours, [newKey(tool, [...theirs, ours])]: { [pattern]: 'deny' } };
+}
+
+/** Rules that apply after `theirs`. */
+function restrictionsAfter(
+  theirs: readonly Permission[],
+  { commands, tools }: { readonly commands: Grants['commands']; readonly tools: readonly string[] },
+): Permission {
+  const shellRules = theirs
+    .flatMap((one) => Object.entries(one))
+    .filter(([tool]) => matchesWildcard(tool, 'bash'))
+    .flatMap(([, actions]) => Object.entries(actions));
+  return {
+    ...Object.fromEntries(tools.map((tool) => [newKey(tool, theirs), { '*': 'deny' }])),
+    ...(typeof commands === 'string' ? {} : { [newKey('bash', theirs)]: onlyThese(commands, shellRules) }),
+  };
+}
+
+/** Allows the commands that are listed, and that the user's rules allow. What these would ask for is denied. */
+function onlyThese(
+  commands: readonly string[],
+  theirs: readonly (readonly [pattern: string, action: string])[],
+): Readonly<Record<string, string>> {
+  // Not every release takes `make *` for `make`, too.
+  const listed = commands.flatMap((one) => [one.replace(/ \*$/, ''), one]);
+  const actions = new Map([['*', 'deny']]);
+  for (const [pattern, action] of [['*', 'allow'] as const, ...theirs]) {
+    const patterns = action === 'allow' ? listed.flatMap((one) => narrowerOf(one, pattern) ?? []) : [pattern];
+    for (const one of patterns) {
+      // Moves an existing pattern to the end.
+      actions.delete(one);
+      actions.set(one, action === 'allow' ? 'allow' : 'deny');
+    }
+  }
+  return Object.fromEntries(actions);
+}
+
+/** The pattern that the other one includes; undefined when they only overlap, or not at all. */
+function narrowerOf(one: string, other: string): string | undefined {
+  const includes = (wide: string, narrow: string): boolean =>
+    // A `?` matches the character `*`, and not all that it stands for.
+    !(wide.includes('?') && narrow.includes('*')) &&
+    [wide, wide.replace(/ \*$/, '')].some((form) => matchesWildcard(form, narrow));
+  if (includes(other, one)) return one;
+  return includes(one, other) ? other : undefined;
+}
+
+/** Adds permissions to agents in the user's inline configuration. */
+function withAgents(content: string, added: readonly (readonly [name: string, Permission])[]): string {
+  const config = objectIn('OPENCODE_CONFIG_CONTENT', content);
+  const agent = table.parse(config.agent);
+  for (const [name, permission] of added) {
+    const own = table.parse(agent[name]);
+    agent[name] = { ...own, permission: { ...permissionSchema.parse(own.permission), ...permission } };
+  }
+  return JSON.stringify({ ...config, agent });
+}
+
+/** The error does not quote `text`, which may contain keys. */
+function objectIn(source: string, text: string): Readonly<Record<string, unknown>> {
+  const errors: ParseError[] = [];
+  const { data } = z.record(z.string(), z.unknown()).safeParse(parseJsonc(text, errors, { allowTrailingComma: true }));
+  if (data !== undefined && errors.length === 0) return data;
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${source} is not a JSON object, so your permissions of OpenCode are unknown; fix it, and retry the task`,
+  );
+}

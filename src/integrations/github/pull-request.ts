@@ -1,0 +1,189 @@
+import * as z from 'zod';
+import { orElse, SwarmError } from '../../protocol/errors.ts';
+import type { RunOrder } from '../../swarm/data-dir/run-folder.ts';
+import type { TaskJson } from '../../tasks/task.ts';
+import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
+import { findRepository, type Repository, refusalOf } from '../import/github.ts';
+import { keyIn } from '../import/source.ts';
+import type { Tool } from '../import/tool.ts';
+
+/** Where the pull request of a run goes, as found out when the run began. */
+export type PullRequestPlan = NonNullable<NonNullable<RunOrder['worktrees']>['pullRequest']>;
+
+/**
+ * Finds the remote and the base branch. Changes nothing.
+ *
+ * @throws SwarmError BAD_INPUT when there can be no pull request: no remote, no `gh`, no login, no such branch.
+ */
+export async function planPullRequest(gh: Tool, repository: string, into?: string): Promise<PullRequestPlan> {
+  const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
+  const remote = remotes.includes('origin') ? 'origin' : remotes[0];
+  if (remote === undefined) {
+    throw new SwarmError('BAD_INPUT', '--pr needs a remote on GitHub: gh repo create, or git remote add origin URL');
+  }
+  const { path } = await findOn(gh);
+  if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
+  const asked = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
+  if ((await gitAt({ repository }, asked, { exitCodes: [2], environment: login() })).exitCode === 0)
+    return { remote, base: into };
+  throw new SwarmError('BAD_INPUT', `--pr needs the branch ${into} on ${remote}: git push ${remote} ${into}`);
+}
+
+async function findOn(gh: Tool): Promise<Repository> {
+  try {
+    return await findRepository(gh);
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    const message = /no remote on GitHub/.test(error.message)
+      ? 'no remote of this repository is on GitHub'
+      : error.message;
+    throw new SwarmError(error.code, `--pr: ${message}`);
+  }
+}
+
+async function defaultBranch(gh: Tool, path: string): Promise<string> {
+  return run(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
+}
+
+/** Git asks `gh` for the login, which may have it from these variables. */
+function login(): Readonly<Record<string, string>> {
+  const names = ['GH_TOKEN', 'GITHUB_TOKEN', 'GH_ENTERPRISE_TOKEN', 'GH_HOST', 'GH_CONFIG_DIR'];
+  return Object.fromEntries(
+    names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
+  );
+}
+
+async function run(gh: Tool, args: readonly string[], input?: string): Promise<string> {
+  const end = await gh(args, input);
+  if (end.exitCode !== 0) throw refusalOf(end);
+  return end.stdout.trim();
+}
+
+const openSchema = z.array(
+  z.object({ number: z.int(), url: z.string(), body: z.string(), headRefName: z.string(), headRefOid: z.string() }),
+);
+
+export interface PullRequest {
+  readonly url: string;
+  readonly change: 'opened' | 'updated';
+}
+
+/**
+ * Pushes the result and opens a pull request. If an open one has work that is part of this result, for example of the same
+ * run before it was resumed, that one is updated.
+ *
+ * @throws SwarmError when git or `gh` refuse.
+ */
+export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: PullRequestWork): Promise<PullRequest> {
+  const { base, remote } = plan;
+  const repository = await findOn(gh);
+  const { path } = repository;
+  const branch = resultBranch(place.run);
+  const fields = '--json=number,url,body,headRefName,headRefOid';
+  const list = ['pr', 'list', `--repo=${path}`, '--state=open', `--base=${base}`, '--limit=100', fields];
+  const text = await run(gh, list);
+  const found =
+    openSchema.safeParse(
+      orElse(
+        (): unknown => JSON.parse(text),
+        () => undefined,
+      ),
+    ).data ?? [];
+  let open: (typeof found)[number] | undefined;
+  for (const one of found) if (open === undefined && (await isContinued(place, one))) open = one;
+  const head = open?.headRefName ?? branch;
+  const push = ['push', '--quiet', '--no-verify', remote, `refs/heads/${branch}:refs/heads/${head}`];
+  await gitAt(place, push, { environment: login() });
+  const body = bodyOf({ tasks, verify }, path);
+  if (open !== undefined) {
+    await run(gh, ['pr', 'edit', String(open.number), `--repo=${path}`, '--body-file=-'], updated(open.body, body));
+    return { url: open.url, change: 'updated' };
+  }
+  const target = [`--repo=${path}`, `--base=${base}`, `--head=${await headOf(place, { branch, remote, repository })}`];
+  return {
+    url: await run(gh, ['pr', 'create', ...target, `--title=${titleOf(tasks)}`, '--body-file=-'], body),
+    change: 'opened',
+  };
+}
+
+/** True for the branch of a run whose work the result has. */
+async function isContinued(
+  place: RunPlace,
+  { headRefName, headRefOid }: { readonly headRefName: string; readonly headRefOid: string },
+): Promise<boolean> {
+  const result = resultBranch(place.run);
+  if (headRefName === result) return true;
+  if (!/^raft\/.+\/result$/.test(headRefName) || (await commitOf(place, headRefOid)) === undefined) return false;
+  return isMergedInto(place, headRefOid, `refs/heads/${result}`);
+}
+
+/** With its owner if the remote is a fork. */
+async function headOf(
+  place: RunPlace,
+  { branch, remote, repository }: { readonly branch: string; readonly remote: string; readonly repository: Repository },
+): Promise<string> {
+  const url = (await gitAt(place, ['remote', 'get-url', remote])).stdout.trim();
+  const owner = url.includes(repository.host) ? /([^/:]+)\/[^/]+$/.exec(url)?.[1] : undefined;
+  return owner === undefined || owner === repository.owner ? branch : `${owner}:${branch}`;
+}
+
+interface Work {
+  readonly tasks: readonly TaskJson[];
+  /** The commands that had to pass. */
+  readonly verify: readonly string[];
+}
+
+export interface PullRequestWork extends Work {
+  readonly place: RunPlace;
+  readonly plan: PullRequestPlan;
+}
+
+const MAX_TITLE_CHARS = 72;
+
+export function titleOf(tasks: readonly TaskJson[]): string {
+  const [first, ...others] = tasks.filter(({ merged }) => merged);
+  const rest = others.length === 0 ? '' : `, and ${others.length} more ${others.length === 1 ? 'task' : 'tasks'}`;
+  const title = (first?.title ?? 'Work').replace(/\s+/g, ' ');
+  const room = MAX_TITLE_CHARS - rest.length;
+  return `${title.length > room ? `${title.slice(0, room - 1)}…` : title}${rest}`;
+}
+
+/** Around our part of the text, so that an update keeps what people have written. Invisible on the page. */
+const MARK = '<!-- raft-manager -->';
+
+/** `path`: the repository, whose issues are closed by the merge. */
+export function bodyOf({ tasks, verify }: Work, path: string): string {
+  const lineOf = ({ id, source, title }: TaskJson): string => {
+    const issue = keyIn(path, source);
+    const closes = issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
+    return `- ${asText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes}`;
+  };
+  const merged = tasks.filter((task) => task.merged);
+  const open = tasks.filter((task) => !task.merged && task.state !== 'completed');
+  const left = open.map(
+    ({ id, reason, state }) => `- \`${id}\`: ${state}${reason === '' ? '' : `, ${asText(reason)}`}`,
+  );
+  const proof = verify.map((command) => `\`${command.replace(/[`\s]+/g, ' ')}\``).join(', ');
+  return [
+    MARK,
+    '### Tasks',
+    ...merged.map(lineOf),
+    '',
+    proof === '' ? 'No command has verified this work.' : `Passed for each task, and again after its merge: ${proof}`,
+    ...(left.length === 0 ? [] : ['', '### Not included', ...left]),
+    MARK,
+  ].join('\n');
+}
+
+/** Cannot format, mention people, or close other issues. */
+function asText(text: string): string {
+  return text
+    .replace(/\s+/g, ' ')
+    .replace(/[\\`*_[\]<>|~]/g, '\\$&')
+    .replace(/[@#](?=\w)|(?<=:)\/\//g, '$&\u200B');
+}
+
+function updated(before: string, part: string): string {
+  const [head, , ...tail] = before.split(MARK);
+  return tail.length === 0 ? part : `${head}${part}${tail.join(MARK)}`;
+}
