@@ -2,8 +2,8 @@ import { realpathSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { LINUX_ONLY, type ProjectName, THOROUGH, testFiles } from './test/projects.ts';
-import { IS_SAMPLE } from './test/seed.ts';
+import { LINUX_ONLY, type ProjectName, THOROUGH, testFiles } from './test/support/projects.ts';
+import { IS_SAMPLE } from './test/support/seed.ts';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -18,7 +18,7 @@ process.env.TMPDIR = realpathSync(tmpdir());
 
 /** Started first, so that no processor is idle while the last slow file runs. */
 const SLOW =
-  /\/(crash-points|simulation|instances|steering|renewal|rotation|salvage|wal|process\/(mcp|older-release|run|backup|cli|quorum|service))\.test\.ts$/;
+  /\/(crash-points|simulation|instances|steering|renewal|rotation|salvage|wal|e2e\/cli\/(mcp|older-release|run|backup|cli|quorum|service))\.test\.ts$/;
 
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -69,7 +69,7 @@ export default defineConfig({
     // One more than cores, as some tests wait for processes and leases.
     maxWorkers: availableParallelism() + 1,
     projects: Object.entries(projects).map(([name, options]) => ({
-      test: { name, include: filesOf(name), setupFiles: ['test/setup.ts'], ...timeouts, ...options },
+      test: { name, include: filesOf(name), setupFiles: ['test/support/setup.ts'], ...timeouts, ...options },
     })),
   },
 });

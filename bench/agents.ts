@@ -8,7 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { lintAgent } from '../src/agents/load.ts';
-import { HOSTILE_FILES } from '../test/agents/hostile-files.ts';
+import { HOSTILE_FILES } from '../test/support/agents/hostile-files.ts';
 
 interface Case {
   readonly name: string;

@@ -11,7 +11,7 @@ import type { NodeId } from '../src/protocol/ids.ts';
 import { SwarmClient } from '../src/swarm/client/client.ts';
 import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
 import { swarmFolder } from '../src/swarm/data-dir/layout.ts';
-import { launchChromium } from '../test/board/chromium.ts';
+import { launchChromium } from '../test/support/board/chromium.ts';
 import { cpuMs, residentMiB } from './children.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { generateHistory } from '../test/simulation/generated-history.ts';
-import { isLinearizable, partition } from '../test/simulation/linearizability.ts';
-import { KEYED_STRING, parseKeyedHistory } from '../test/simulation/recorded-history.ts';
+import { generateHistory } from '../test/support/simulation/generated-history.ts';
+import { isLinearizable, partition } from '../test/support/simulation/linearizability.ts';
+import { KEYED_STRING, parseKeyedHistory } from '../test/support/simulation/recorded-history.ts';
 
 /**
  * `npm run bench:histories -- [FILE...]`: how long the check of client histories takes. The files are recordings in the

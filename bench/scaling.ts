@@ -13,9 +13,9 @@ import { openWal } from '../src/storage/wal.ts';
 import { STATUS_ERROR, STATUS_OK } from '../src/transport/client-codec.ts';
 import { openClientLink } from '../src/transport/client-link.ts';
 import { openTransportServer } from '../src/transport/server.ts';
-import { EtcdMembers } from '../test/etcd/cluster/members.ts';
-import { MemoryDisk } from '../test/storage/memory-disk.ts';
-import { openMemoryStorage } from '../test/storage/memory-storage.ts';
+import { EtcdMembers } from '../test/support/etcd/cluster.ts';
+import { MemoryDisk } from '../test/support/storage/memory-disk.ts';
+import { openMemoryStorage } from '../test/support/storage/memory-storage.ts';
 import { ENTRY_BYTES, measureLoad } from './load.ts';
 
 /**

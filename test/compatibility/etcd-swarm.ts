@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Answers, Swarm } from '../../src/index.ts';
-import { EtcdMembers } from '../etcd/cluster/members.ts';
+import { EtcdMembers } from '../support/etcd/cluster.ts';
 import {
   claimTask,
   type HashFact,

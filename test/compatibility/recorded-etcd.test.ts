@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { MemoryEtcd } from '../etcd/memory-etcd.ts';
+import { MemoryEtcd } from '../support/etcd/memory-etcd.ts';
 import { stateInEtcd, unpackEtcdSwarm } from './recorded-etcd.ts';
 import { asStored, releasesWith } from './recording.ts';
 
-// `test/etcd/cluster/older-release.test.ts` does the same with etcd itself, and starts the swarm.
+// `test/e2e/etcd/older-release.test.ts` does the same with etcd itself, and starts the swarm.
 test.each(releasesWith('etcd-swarm'))(
   'the etcd keys of %s lead to the recorded tasks and state hash',
   async (release) => {

@@ -31,7 +31,7 @@ import type { SurfaceFacts } from './surface.ts';
 const READ_ELSEWHERE = {
   snapshot: 'replay.test.ts',
   'state in a snapshot': 'replay.test.ts',
-  'shared documents': '../process/older-release.test.ts',
+  'shared documents': '../e2e/cli/older-release.test.ts',
 };
 
 const BUILDERS = ['builder-1', 'builder-2', 'builder-3'] as NodeId[];

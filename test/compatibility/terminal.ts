@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Project } from '../process/harness.ts';
+import type { Project } from '../support/process/harness.ts';
 import type { Running } from './session.ts';
 
 /** Commands that start processes or run until they are stopped get their own process. */

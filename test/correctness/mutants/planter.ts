@@ -1,0 +1,76 @@
+import { resolve } from 'node:path';
+import { createVitest, type TestModule } from 'vitest/node';
+import { type Mutant, plant } from './mutant.ts';
+
+/** What a test file says about a mutant. */
+export type Verdict =
+  | { readonly kind: 'killed'; readonly test: string; readonly message: string }
+  | { readonly kind: 'survived' }
+  /** Neither is certain. */
+  | { readonly kind: 'unclear'; readonly why: string };
+
+export interface Planter {
+  /** Runs a file below `test/` until one of its tests fails, with `mutant` planted in the source. */
+  run(file: string, mutant: Mutant | undefined): Promise<Verdict>;
+}
+
+/** Only a limit. */
+const TEST_TIMEOUT_MS = 200_000;
+
+/** A test runner that stays up, so that each mutant costs only its own file and tests. */
+export async function createPlanter(): Promise<Planter> {
+  let planted: Mutant | undefined;
+  let isLoaded = false;
+  const vitest = await createVitest(
+    'test',
+    {
+      ...{ config: false, watch: false, pool: 'threads', maxWorkers: 1, bail: 1, reporters: [{}] },
+      ...{ include: ['test/**/*.test.ts'], setupFiles: ['test/support/setup.ts'] },
+      ...{ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS },
+    },
+    {
+      plugins: [
+        {
+          name: 'plant-mutant',
+          enforce: 'pre',
+          transform(source, module) {
+            if (planted === undefined || module !== pathOf(planted)) return undefined;
+            isLoaded = true;
+            return plant(planted, source);
+          },
+        },
+      ],
+    },
+  );
+  return {
+    async run(file, mutant) {
+      for (const one of [planted, mutant]) if (one !== undefined) vitest.invalidateFile(pathOf(one));
+      planted = mutant;
+      isLoaded = false;
+      const path = resolve('test', file);
+      const { testModules } = await vitest.runTestSpecifications(await vitest.globTestSpecifications([path]));
+      if (mutant !== undefined && !isLoaded) return unclear(`${file} does not load src/${mutant.file}`);
+      // The result has the modules of earlier runs, too.
+      return verdictOf(testModules.find(({ moduleId }) => moduleId === path));
+    },
+  };
+}
+
+function verdictOf(module: TestModule | undefined): Verdict {
+  const tests = [...(module?.children.allTests() ?? [])];
+  const failed = tests.find((test) => test.result().state === 'failed');
+  const [error] = failed?.result().errors ?? module?.errors() ?? [];
+  // A busy machine is slow, too.
+  const isLate = error !== undefined && /^(Test|Hook) timed out/.test(error.message);
+  if (failed !== undefined && !isLate) return { kind: 'killed', test: failed.fullName, message: error?.message ?? '' };
+  if (error !== undefined || tests.length === 0) return unclear(error?.message ?? 'no test has run');
+  return { kind: 'survived' };
+}
+
+function pathOf({ file }: Mutant): string {
+  return resolve('src', file);
+}
+
+function unclear(why: string): Verdict {
+  return { kind: 'unclear', why };
+}

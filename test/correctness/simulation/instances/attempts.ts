@@ -1,0 +1,107 @@
+import type { AgentDefinition } from '../../../../src/agents/definition.ts';
+import type { Execution, ExecutionResult, Executor } from '../../../../src/executors/port.ts';
+import { pause } from '../../../../src/node/clock.ts';
+import type { Clock } from '../../../../src/node/port.ts';
+import { hasCode } from '../../../../src/protocol/errors.ts';
+import type { Millis } from '../../../../src/protocol/ids.ts';
+import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits.ts';
+import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import type { Count } from '../clients.ts';
+import { Violation } from '../violation.ts';
+
+/** What the attempts at a simulated task do: the JSON in its `run`. */
+export interface Script {
+  readonly turns: number;
+  readonly turnMs: Millis;
+  /** So many attempts fail before one succeeds. */
+  readonly failures: number;
+  /** Reserved before the last turn. */
+  readonly path: string | undefined;
+  /** The state of each turn is too large for the log. */
+  readonly isLarge: boolean;
+}
+
+/** The agent of all simulated instances. */
+export const AGENT = { name: 'simulated', hooks: { pre: [], post: [] } } as unknown as AgentDefinition;
+
+/** Does the scripted work of all instances, and knows which attempts there were. */
+export class Attempts {
+  readonly #count: Count;
+  readonly #onViolation: (violation: Violation) => void;
+  /** Who made each attempt, by task and fence. */
+  readonly #begun = new Map<string, string>();
+  readonly #completed = new Set<string>();
+
+  /** `onViolation`: an exception would only fail the attempt. */
+  constructor(count: Count, onViolation: (violation: Violation) => void) {
+    this.#count = count;
+    this.#onViolation = onViolation;
+  }
+
+  /** `life`: the process. */
+  executorOf(life: string, clock: Clock): Executor {
+    return {
+      name: 'simulated',
+      refuse: () => undefined,
+      execute: (execution) => this.#execute(execution, life, clock),
+    };
+  }
+
+  /** An outside agent has done its task. */
+  onClaimDone(taskId: string, fence: number): void {
+    this.#completed.add(`${taskId} ${fence}`);
+  }
+
+  /** The log has accepted a completion. @throws Violation if no attempt came to that end */
+  checkCompletion(taskId: string, fence: number): void {
+    if (this.#completed.has(`${taskId} ${fence}`)) return;
+    throw new Violation('Done is proven', `${taskId} is completed under fence ${fence}, but no agent did its work`);
+  }
+
+  async #execute(execution: Execution, life: string, clock: Clock): Promise<ExecutionResult> {
+    const { attempt, checkpoint, fence, onOutput, run = '{}', signal, swarm, taskId } = execution;
+    const key = `${taskId} ${fence}`;
+    const other = this.#begun.get(key);
+    if (other !== undefined) {
+      const message = `${other} and ${life} both work on ${taskId} under fence ${fence}`;
+      this.#onViolation(new Violation('One attempt a lease', message));
+    }
+    this.#begun.set(key, life);
+    this.#count('attempts', 1);
+    const script = JSON.parse(run) as Script;
+    const saved = await checkpoint.load();
+    const text = saved === undefined ? '' : Buffer.from(saved.state).toString('latin1', 0, 100).trimEnd();
+    if (saved !== undefined && text !== `${taskId} ${saved.turn}`) {
+      const message = `${taskId} continues from [${text}], and turn ${saved.turn} was saved`;
+      this.#onViolation(new Violation('Saved turns', message));
+    }
+    const [first, usage] = [saved?.turn ?? 0, { ...NO_USAGE, turns: 0 }];
+    if (first > 0) this.#count('attempts that continue', 1);
+    for (let turn = 1; turn <= script.turns; turn += 1) {
+      await pause(clock, script.turnMs, signal);
+      if (signal.aborted) return over('cancelled', 'told to stop');
+      onOutput?.(`turn ${turn}\n`);
+      usage.turns = turn;
+      const state = Buffer.from(`${taskId} ${first + turn}`.padEnd(script.isLarge ? MAX_TURN_STATE_BYTES + 1 : 0));
+      await checkpoint.save({ turn: first + turn, usage: { ...usage }, state });
+    }
+    if (script.path !== undefined) await this.#reserve(swarm, script.path);
+    if (signal.aborted) return over('cancelled', 'told to stop');
+    if (attempt <= script.failures) return over('failed', 'as its script says');
+    this.#completed.add(key);
+    return { ...over('completed', undefined), exitCode: 0, output: key };
+  }
+
+  async #reserve(swarm: Execution['swarm'], path: string): Promise<void> {
+    try {
+      await swarm.release(await swarm.reserve([path], 'exclusive'));
+      this.#count('reservations of attempts', 1);
+    } catch (error) {
+      if (!hasCode(error, 'RESERVED', 'UNKNOWN_RESERVATION')) throw error;
+    }
+  }
+}
+
+function over(outcome: ExecutionResult['outcome'], reason: string | undefined): ExecutionResult {
+  return { outcome, reason, exitCode: undefined, output: '', durationMs: 0 };
+}

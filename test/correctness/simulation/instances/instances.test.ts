@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest';
+import { SEED } from '../../../support/seed.ts';
+import { type SimulationReport, simulate } from '../simulation.ts';
+
+const SEEDS = 40;
+/** Separate tests, so that none comes near the timeout on a busy machine. */
+const PARTS = 8;
+
+function describeFailure({ seed, failure }: SimulationReport): string {
+  if (failure === undefined) return `seed ${seed}: all properties hold`;
+  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}\nnpm run test:sim -- --instances --seed ${seed} --trace`;
+}
+
+/** Each of these must have occurred, or a green run would prove nothing. */
+const REQUIRED_EVENTS = [
+  ...['attempts', 'attempts that continue', 'reservations of attempts', 'clock jumps', 'snapshots installed'],
+  ...['submit ok', 'look ok', 'claim ok', 'reserve ok', 'weigh ok', 'snapshot ok', 'count ok', 'automate ok'],
+  ...['crash', 'partition', 'pause', 'failed-disk', 'graceful-stop', 'upgrade', 'terms with a leader'],
+];
+
+describe('whole instances under random faults', () => {
+  const totals = new Map<string, number>();
+  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
+
+  test.each(parts)('keep every promise from seed $from on', async ({ from }) => {
+    for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
+      const report = await simulate({ seed, instances: true });
+      expect(report.failure, describeFailure(report)).toBeUndefined();
+      for (const [name, count] of report.counts) totals.set(name, (totals.get(name) ?? 0) + count);
+    }
+  });
+
+  test('every kind of event has occurred', () => {
+    expect(REQUIRED_EVENTS.filter((name) => (totals.get(name) ?? 0) === 0)).toEqual([]);
+  });
+
+  test.each([5, 8])('seed %i repeats its run', async (seed) => {
+    const [first, second] = [await simulate({ seed, instances: true }), await simulate({ seed, instances: true })];
+    expect(second.eventHash).toBe(first.eventHash);
+    expect(second.events).toBe(first.events);
+  });
+});
+
+/** Seeds that find a bug when its fix is taken back. */
+describe('seeds that found a bug', () => {
+  test.each([
+    { seed: 100_025, why: 'an instance that got the level of the log from a snapshot did not publish its URL' },
+  ])('$seed: $why', async ({ seed }) => {
+    const report = await simulate({ seed, instances: true });
+    expect(report.failure, describeFailure(report)).toBeUndefined();
+  });
+});

@@ -1,0 +1,70 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
+import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
+import { executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';
+import { ownFolder } from '../../support/shell/playground.ts';
+import { type ModelApi, startModelApi, type Turn } from './model-api.ts';
+import { CODEX, GEMINI, type ScriptedClient } from './scripted-clients.ts';
+
+interface Setup {
+  readonly api: ModelApi;
+  /** A worktree of its own. */
+  readonly folder: string;
+  execute(changed?: Partial<Execution>): Promise<ExecutionResult>;
+}
+
+async function setUpClient(
+  { client, configure, format }: ScriptedClient,
+  turns: (folder: string) => readonly Turn[],
+): Promise<Setup> {
+  const top = ownFolder();
+  const [home, folder] = [join(top, 'home'), join(top, 'tree')];
+  for (const path of [home, folder]) mkdirSync(path);
+  execFileSync('git', ['init', '--quiet', '--initial-branch=raft/one/task/roses', folder]);
+  const api = await startModelApi(format, turns(folder));
+  const executor = createClientExecutor(client, { environment: { PATH: process.env.PATH, ...configure(api, home) } });
+  const checkpoint = new MemoryCheckpoint();
+  const environment = { PATH: process.env.PATH ?? '', HOME: home };
+  const execution = { prompt: 'prune', cwd: folder, worktree: { verify: 'true' }, checkpoint, environment };
+  return { api, folder, execute: (changed = {}) => executor.execute(executionOf({ ...execution, ...changed })) };
+}
+
+describe.each([CODEX, GEMINI])('$client.title', (one) => {
+  test('edits its worktree and nothing outside, and continues its session', async () => {
+    const { api, execute, folder } = await setUpClient(one, (tree) => [
+      one.write(join(tree, 'roses'), 'pruned'),
+      // Not in the temporary folder, where commands may write.
+      one.write('/var/raft-manager-test', 'outside'),
+      { says: 'pruned' },
+      { says: 'watered, too' },
+    ]);
+    const first = await execute();
+    expect(first).toMatchObject({ outcome: 'completed', output: 'pruned', usage: { inputTokens: 300 } });
+    expect(readFileSync(join(folder, 'roses'), 'utf8').trim()).toBe('pruned');
+    expect(existsSync('/var/raft-manager-test')).toBe(false);
+    const followUp = 'the roses are dry';
+    const spent = first.usage === undefined ? {} : { budget: { spent: first.usage } };
+    const second = await execute({ followUp, ...spent });
+    expect(second).toMatchObject({ outcome: 'completed', output: 'watered, too', usage: { inputTokens: 100 } });
+    const last = api.requests.at(-1) ?? '';
+    expect(last).toContain(followUp);
+    expect(last).toContain('You look after roses.');
+  });
+
+  test('puts its account on hold at a usage limit', async () => {
+    const { execute } = await setUpClient(one, () => [one.limit]);
+    expect(await execute()).toMatchObject({ outcome: 'failed', code: 'USAGE_LIMIT', hold: { code: 'USAGE_LIMIT' } });
+  });
+});
+
+test('Codex says when its limit ends, whatever the time zone', async () => {
+  const { execute } = await setUpClient(CODEX, () => [CODEX.limit]);
+  const environment = { PATH: process.env.PATH ?? '', HOME: '/', TZ: 'Asia/Tokyo' };
+  const { hold } = await execute({ environment });
+  const minutes = ((hold?.until ?? 0) - Date.now()) / 60_000;
+  expect(minutes).toBeGreaterThan(118);
+  expect(minutes).toBeLessThan(122);
+});

@@ -1,0 +1,306 @@
+import axe from 'axe-core';
+import type { Page } from 'playwright-core';
+import { afterEach, describe, expect, test } from 'vitest';
+import type { Changes, OutputLine } from '../../../src/board/wire.ts';
+import { card, FOOT, type Rest, startScriptedServer } from '../../support/board/scripted-server.ts';
+import { useBrowser } from './browser.ts';
+
+const open = useBrowser();
+
+let stop: (() => Promise<void>) | undefined;
+afterEach(() => stop?.());
+
+async function serve(cards: Parameters<typeof startScriptedServer>[0], rests?: Readonly<Record<string, Rest>>) {
+  const server = await startScriptedServer(cards, rests);
+  stop = server.stop;
+  return server;
+}
+
+const MARKUP = '<img src="/x.png" onerror="document.title=1"><script>1</script> \u202Eabc &amp;';
+const SHOWN = '<img src="/x.png" onerror="document.title=1"><script>1</script> [U+202E]abc &amp;';
+
+const CHANGES: Changes = {
+  ...{ base: 'abc', isCut: false },
+  files: [
+    {
+      ...{ path: 'src/login.ts', was: null, added: 1, removed: 1, omitted: null },
+      hunks: [
+        {
+          header: '@@ -1,2 +1,2 @@',
+          lines: [
+            { kind: ' ', from: 1, to: 1, text: 'const a = 1;' },
+            { kind: '-', from: 2, to: null, text: 'const b = 2;' },
+            { kind: '+', from: null, to: 2, text: MARKUP },
+          ],
+        },
+      ],
+    },
+  ],
+};
+
+const question = card('login', {
+  ...{ title: 'Fix the login', column: 'needs-you', state: 'parked', reason: 'Which browsers?', agent: 'coder-1' },
+  ...{ attempt: 1, branch: 'raft/run/task/login', choices: ['approve', 'answer', 'retry', 'cancel'] },
+});
+
+const lines = (from: number, to: number): OutputLine[] =>
+  Array.from({ length: to - from }, (_, at) => ({ n: from + at, kind: 'text', text: `line ${from + at}` }));
+
+/** The card of a task on the board. */
+const cardOf = (page: Page, id: string) => page.locator(`[data-task="${id}"]`);
+const focused = (page: Page) => page.evaluate('document.activeElement?.id ?? ""');
+
+test('text of users and models is shown as text, wherever it stands', async () => {
+  const odd = card('odd', { ...question, id: 'odd', title: MARKUP, reason: MARKUP, agent: MARKUP, branch: MARKUP });
+  const server = await serve([odd], {
+    odd: {
+      ...{ prompt: MARKUP, run: MARKUP, result: MARKUP, folder: MARKUP, continueCommand: MARKUP },
+      notes: [{ at: 0, by: MARKUP, text: MARKUP, isAnswer: false }],
+      history: [{ at: 0, index: 1, text: MARKUP }],
+      output: [{ n: 0, kind: 'tool', text: MARKUP }],
+      changed: CHANGES,
+    },
+  });
+  const page = await open(server.url);
+  await cardOf(page, 'odd').getByText(SHOWN).first().waitFor();
+  for (const { times, view } of [
+    { view: 'Task', times: 9 },
+    { view: 'Output', times: 1 },
+    { view: 'Changes', times: 1 },
+  ]) {
+    if (view === 'Task') await cardOf(page, 'odd').locator('.face').click();
+    await page.getByRole('tab', { name: view }).click();
+    await expect.poll(() => page.getByRole('tabpanel').getByText(SHOWN).count()).toBe(times);
+  }
+  expect(await page.locator('body :is(img, script)').count()).toBe(0);
+});
+
+describe('the link', () => {
+  test('is not shown with its token, and the open task outlasts a reload', async () => {
+    const server = await serve([question]);
+    const page = await open(server.url);
+    await cardOf(page, 'login').locator('.face').click();
+    await page.getByRole('tab', { name: 'Output' }).click();
+    await expect.poll(() => page.url()).toMatch(/:\d+\/#\/login\/output$/);
+    await page.reload();
+    await page.getByRole('heading', { name: 'Fix the login' }).waitFor();
+    expect(await page.getByRole('tab', { name: 'Output' }).getAttribute('aria-selected')).toBe('true');
+    await page.goBack();
+    await page.locator('.panel').waitFor({ state: 'detached' });
+  });
+
+  test.each([
+    { why: 'no token', hash: '' },
+    { why: 'the token of another board', hash: '#another' },
+  ])('is asked for by a page that has $why', async ({ hash }) => {
+    const { url } = await serve([question]);
+    const page = await open(url.replace(/#.*/, hash));
+    await page.getByRole('heading', { name: 'This page opens with its own link' }).waitFor();
+  });
+});
+
+describe('the keyboard', () => {
+  test('is enough to find a task, answer it, and cancel another one', async () => {
+    const server = await serve([question, card('docs', { title: 'Write the docs' })], { login: { prompt: 'Do it.' } });
+    const page = await open(server.url);
+    await cardOf(page, 'login').waitFor();
+    await page.keyboard.press('j');
+    await expect.poll(() => focused(page)).toBe('card-login');
+    await page.keyboard.press('n');
+    await expect.poll(() => focused(page)).toBe('reply');
+    await page.keyboard.type('all of them, c a r');
+    await page.keyboard.press('Control+Enter');
+    // Beside the panel there is room for one column.
+    await page.locator('[data-column="at-work"] [data-task="login"]').waitFor({ state: 'attached' });
+    await page.keyboard.press('Escape');
+    await page.locator('.panel').waitFor({ state: 'detached' });
+    await cardOf(page, 'docs').locator('.face').focus();
+    await page.keyboard.press('c');
+    await page.getByRole('button', { name: 'Cancel the task' }).waitFor();
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await page.locator('[data-column="done"] [data-task="docs"]').waitFor();
+    expect(server.asked).toEqual([
+      { path: '/api/tasks/login/decide', body: { choice: 'answer', text: 'all of them, c a r' } },
+      { path: '/api/tasks/docs/decide', body: { choice: 'cancel' } },
+    ]);
+  });
+
+  test('leads to the field for an agent at work, and cancels nothing when the person types without looking', async () => {
+    const atWork = card('login', { column: 'at-work', state: 'running', agent: 'coder-1' });
+    const server = await serve([atWork], { login: { takesComments: true } });
+    const page = await open(server.url);
+    await cardOf(page, 'login').locator('.face').click();
+    await page.getByLabel('Tell the agent something').waitFor();
+    await page.keyboard.press('n');
+    await expect.poll(() => focused(page)).toBe('reply');
+    await page.keyboard.type('Use the new one.');
+    await page.keyboard.press('Control+Enter');
+    await expect.poll(() => focused(page)).toBe('panel');
+    await page.keyboard.press('c');
+    await page.getByRole('dialog').waitFor();
+    await page.keyboard.type('ancel ');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    expect(server.asked).toEqual([{ path: '/api/tasks/login/comment', body: { text: 'Use the new one.' } }]);
+  });
+
+  test('decides nothing while the person types, nor when the task changes meanwhile', async () => {
+    const server = await serve([question, card('other', { ...question, id: 'other' })]);
+    const page = await open(server.url);
+    await cardOf(page, 'login').waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('arcpt?');
+    expect(await page.locator('#filter').inputValue()).toBe('arcpt?');
+    await page.keyboard.press('Escape');
+    await cardOf(page, 'login').getByRole('button', { name: 'Answer' }).click();
+    await page.locator('#reply').pressSequentially('a');
+    server.tell({ type: 'cards', changed: [{ ...question, column: 'at-work', choices: ['cancel'] }], removed: [] });
+    await page.getByText('Your text is kept').waitFor();
+    await page.keyboard.type('rc');
+    expect(await page.locator('#reply').inputValue()).toBe('arc');
+    expect(server.asked).toEqual([]);
+  });
+
+  test('goes through thousands of tasks, of which few are drawn', async () => {
+    const server = await serve(
+      Array.from({ length: 2000 }, (_, at) => card(`task-${at}`, { title: `Number ${at}`, since: at })),
+    );
+    const page = await open(server.url);
+    await cardOf(page, 'task-0').locator('.face').focus();
+    await page.keyboard.press('End');
+    await expect.poll(() => focused(page)).toBe('card-task-1999');
+    await page.keyboard.press('k');
+    await expect.poll(() => focused(page)).toBe('card-task-1998');
+    expect(await page.locator('[data-task]').count()).toBeLessThan(40);
+  });
+});
+
+test('a lost connection is said, and what happened meanwhile is shown after it', async () => {
+  const server = await serve([question]);
+  const page = await open(server.url);
+  await cardOf(page, 'login').waitFor();
+  await server.stop();
+  await page.getByText('The board has not answered').waitFor();
+  server.tell({ type: 'cards', changed: [{ ...question, column: 'done', state: 'completed' }], removed: [] });
+  await server.restart();
+  await page.locator('[data-column="done"] [data-task="login"]').waitFor();
+  await page.getByText('The board has not answered').waitFor({ state: 'detached' });
+});
+
+test('the end of a run and a pause are shown', async () => {
+  const server = await serve([question]);
+  const page = await open(server.url);
+  await page.getByRole('button', { name: 'Pause' }).click();
+  await page.getByText('Nothing new begins: paused by you').waitFor();
+  await page.getByRole('button', { name: 'Resume' }).click();
+  await page.getByText('Nothing new begins').waitFor({ state: 'detached' });
+  server.tell({ type: 'foot', foot: { ...FOOT, ended: 'The run has ended: 1 failed.' } });
+  await page.getByText('The run has ended: 1 failed.').waitFor();
+});
+
+test('a refusal is told in the words of the server', async () => {
+  const server = await serve([question]);
+  const page = await open(server.url);
+  await cardOf(page, 'login').waitFor();
+  server.forget('login');
+  await cardOf(page, 'login').getByRole('button', { name: 'Approve' }).click();
+  await page.getByRole('alert').getByText('Not done: there is no task login').waitFor();
+});
+
+test('a task is added, and its priority raised', async () => {
+  const server = await serve([question]);
+  const page = await open(server.url);
+  await page.getByRole('button', { name: 'Add task' }).click();
+  await page.getByLabel('Title', { exact: true }).fill('Measure the start');
+  await page.getByLabel('After these tasks').fill('nobody');
+  await page.getByRole('button', { name: 'Add', exact: true }).click();
+  await page.getByText('There is no task nobody.').waitFor();
+  await page.getByLabel('After these tasks').fill('login');
+  await page.getByRole('button', { name: 'Add', exact: true }).click();
+  await page.getByRole('button', { name: /^Measure the start/ }).click();
+  await page.getByLabel('Priority', { exact: true }).selectOption('high');
+  await page.locator('[data-column="ready"] [data-priority="high"]').first().waitFor();
+  expect(server.asked.map(({ body }) => body)).toEqual([
+    { title: 'Measure the start', prompt: 'Measure the start', priority: 'medium', dependsOn: ['login'] },
+    { priority: 'high' },
+  ]);
+});
+
+test('a comment on a changed line goes to the agent with the line', async () => {
+  const server = await serve([question], { login: { changed: CHANGES, takesComments: true } });
+  const page = await open(server.url);
+  await cardOf(page, 'login').locator('.face').click();
+  await page.getByRole('button', { name: 'Comment on removed line 2' }).click();
+  await page.keyboard.type('Why not any more?');
+  await page.getByRole('button', { name: 'Comment', exact: true }).click();
+  await page.locator('.remark').getByText('Why not any more?').waitFor();
+  expect(server.asked[0]?.body).toEqual({
+    ...{ path: 'src/login.ts', line: 2, quote: 'const b = 2;', text: 'Why not any more?' },
+  });
+});
+
+test('output is followed at its end, and older lines come when they are asked for', async () => {
+  const server = await serve([question], { login: { output: lines(0, 700) } });
+  const page = await open(server.url);
+  await cardOf(page, 'login').locator('.face').click();
+  await page.getByRole('tab', { name: 'Output' }).click();
+  const visible = async (text: string): Promise<void> => {
+    const isInside = () =>
+      page.getByText(text, { exact: true }).evaluateAll((all) =>
+        all.some((one) => {
+          const [line, box] = [one, one.closest('.view')].map((element) => element?.getBoundingClientRect());
+          return line.top >= box.top - 1 && line.bottom <= box.bottom + 1;
+        }),
+      );
+    await expect.poll(isInside, { timeout: 10_000 }).toBe(true);
+  };
+  await visible('line 699');
+  server.write('login', lines(700, 900));
+  await visible('line 899');
+  await page.getByRole('tabpanel').focus();
+  await page.keyboard.press('Home');
+  await page.getByRole('button', { name: 'Older lines' }).click();
+  await visible('line 200');
+  expect(await page.getByText('line 0', { exact: true }).count()).toBe(1);
+  await page.getByRole('button', { name: 'Latest lines' }).click();
+  await visible('line 899');
+});
+
+describe('people with a screen reader, or who need contrast, find no fault', () => {
+  const rests = { login: { prompt: 'Do it.', changed: CHANGES, takesComments: true, output: lines(0, 5) } };
+  const look = async (page: Page): Promise<void> => {
+    await page.evaluate(axe.source);
+    const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
+    expect(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
+  };
+
+  test.each([
+    { colorScheme: 'light', width: 1440 },
+    { colorScheme: 'dark', width: 360 },
+  ] as const)('$colorScheme, $width px', async ({ colorScheme, width }) => {
+    const others = (['ready', 'at-work', 'merging', 'done'] as const).map((column) =>
+      card(column, { column, agent: 'coder-1', attempt: 2, state: column === 'done' ? 'failed' : 'running' }),
+    );
+    const server = await serve([question, ...others], rests);
+    const page = await open(server.url, { colorScheme, viewport: { width, height: 800 } });
+    await cardOf(page, 'login').waitFor();
+    await look(page);
+    await cardOf(page, 'login').locator('.face').click();
+    for (const name of ['Task', 'Output', 'Changes']) {
+      await page.getByRole('tab', { name }).click();
+      await page
+        .getByRole('tabpanel')
+        .getByText({ Task: 'Do it.', Output: 'line 4', Changes: 'const a' }[name] ?? '')
+        .waitFor();
+      await look(page);
+    }
+    await page.keyboard.press('Escape');
+    for (const key of ['t', '?']) {
+      await page.keyboard.press(key);
+      await page.getByRole('dialog').waitFor();
+      await look(page);
+      await page.keyboard.press('Escape');
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+    }
+  });
+});

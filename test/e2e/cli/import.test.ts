@@ -1,0 +1,97 @@
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
+
+/** A program that answers like `gh` for one repository with two issues, and writes down how it was called. */
+const GH = `#!/usr/bin/env node
+const fs = require('node:fs');
+const args = process.argv.slice(2);
+const state = JSON.parse(fs.readFileSync(process.env.GH_STATE, 'utf8'));
+const say = (value) => process.stdout.write(JSON.stringify(value));
+state.calls.push(args.slice(0, 2).concat(args.filter((arg) => /^\\d+$/.test(arg))).join(' '));
+if (args[1] === 'close') state.closed.push(Number(args[3]));
+fs.writeFileSync(process.env.GH_STATE, JSON.stringify(state));
+if (args[0] === 'repo') say({ url: 'https://github.com/acme/app' });
+else if (args[1] === 'list') say([2, 1].filter((number) => !state.closed.includes(number)).map((number) => ({ number })));
+else if (args[1].endsWith('/ann/permission')) say({ permission: 'write' });
+else if (args[0] === 'api') {
+  const { query } = JSON.parse(fs.readFileSync(0, 'utf8'));
+  const stateOf = (number) => (state.closed.includes(number) ? 'CLOSED' : 'OPEN');
+  const blocker = { number: 1, state: stateOf(1), repository: { nameWithOwner: 'acme/app' } };
+  const repository = {};
+  for (const [, name, digits] of query.matchAll(/\\b(i\\d*): issue\\(number: (\\d+)/g)) {
+    const number = Number(digits);
+    repository[name] = {
+      number, title: 'Issue ' + number, body: 'Do it', state: stateOf(number), viewerDidAuthor: false,
+      author: { login: 'ann' }, subIssues: { nodes: [] },
+      blockedBy: { nodes: number === 2 ? [blocker] : [] }, comments: { nodes: [] }, timelineItems: { nodes: [] },
+    };
+  }
+  say({ data: { repository } });
+}
+`;
+
+function openWithGh(): Project & { calls(): readonly string[] } {
+  const folder = mkdtempSync(join(tmpdir(), 'raft-manager-gh-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, 'bin'));
+  writeFileSync(join(folder, 'bin/gh'), GH);
+  chmodSync(join(folder, 'bin/gh'), 0o755);
+  const state = join(folder, 'state.json');
+  writeFileSync(state, JSON.stringify({ calls: [], closed: [] }));
+  const project = openProject({ PATH: `${join(folder, 'bin')}:${process.env.PATH}`, GH_STATE: state });
+  return { ...project, calls: () => JSON.parse(readFileSync(state, 'utf8')).calls };
+}
+
+async function work(project: Project, id: string): Promise<void> {
+  const { fence } = await json<{ fence: number }>(project, ['task', 'claim', id, '--as', 'agent']);
+  await ok(project, ['task', 'complete', id, '--fence', String(fence), '--output', 'ok']);
+}
+
+test('without a swarm, a list becomes a task file, and the refusal says so', async () => {
+  const project = openProject();
+  const list = project.write('TODO.md', '- [ ] Fix the login\n');
+  const refused = await project.run(['task', 'import', 'markdown', list]);
+  expect(refused).toMatchObject({ exitCode: 3, stdout: '' });
+  expect(refused.stderr).toContain('add --to plan.yaml, and then "raft-manager run plan.yaml --executor claude-code"');
+  expect(await ok(project, ['task', 'import', 'markdown', list, '--dry-run'])).toContain('fix-the-login  new');
+  expect(await ok(project, ['task', 'import', 'markdown', list, '--to', 'plan.yaml'])).toContain('TODO.md: 1 added');
+  expect(project.read('plan.yaml')).toContain('source: TODO.md#fix-the-login');
+  const done = project.write('DONE.md', '- [x] Fix the login\n');
+  expect(await ok(project, ['task', 'import', 'markdown', done, '--to', 'empty.yaml'])).toBe('DONE.md: 1 done before');
+  expect(project.read('empty.yaml')).toBe('');
+});
+
+test('issues and items are marked as done when their tasks are completed, also after an interruption', async () => {
+  const project = openWithGh();
+  const list = project.write('TODO.md', '- [ ] One\n- [ ] Two\n');
+  await ok(project, ['up', '--agents', '1']);
+  await ok(project, ['task', 'import', 'github']);
+  const following = [
+    project.start(['task', 'import', 'github', '--write-back', '--json']),
+    project.start(['task', 'import', 'markdown', list, '--write-back']),
+  ] as const;
+  await eventually('the tasks of the list', async () => {
+    const tasks = await json<readonly { readonly id: string }[]>(project, ['task', 'list']);
+    return tasks.some(({ id }) => id === 'two');
+  });
+  await work(project, 'one');
+  await eventually('the first tick', () => project.read('TODO.md') === '- [x] One\n- [ ] Two\n');
+  following[1].signal('SIGINT');
+  expect(await following[1].ended).toMatchObject({ exitCode: 1 });
+  await work(project, 'two');
+  await ok(project, ['task', 'import', 'markdown', list, '--write-back']);
+  expect(project.read('TODO.md')).toBe('- [x] One\n- [x] Two\n');
+  await work(project, 'gh-1');
+  await work(project, 'gh-2');
+  const { exitCode, stdout } = await following[0].ended;
+  expect({ exitCode, ...JSON.parse(stdout) }).toMatchObject({
+    ...{ exitCode: 0, source: 'acme/app', unchanged: ['gh-1', 'gh-2'], written: ['gh-1', 'gh-2'], unwritten: [] },
+  });
+  await ok(project, ['task', 'import', 'github', '--write-back']);
+  const changes = project.calls().filter((call) => /comment|close/.test(call));
+  expect(changes).toEqual(['issue comment 1', 'issue close 1', 'issue comment 2', 'issue close 2']);
+  await ok(project, ['down']);
+});

@@ -1,0 +1,138 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { connectSwarm, crdt, type Swarm } from '../../../src/index.ts';
+import type { NodeId } from '../../../src/protocol/ids.ts';
+import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
+import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
+import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import { toDetail } from '../../../src/tasks/task.ts';
+import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
+import type { InterruptedRunFacts } from '../../compatibility/interrupted-run.ts';
+import { asStored, RELEASES, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';
+import { replay } from '../../compatibility/replay.ts';
+import { finishRun } from '../../compatibility/resumed-run.ts';
+import { holdSession, missingAnswers } from '../../compatibility/session.ts';
+import type { SurfaceFacts } from '../../compatibility/surface.ts';
+import { openTerminal } from '../../compatibility/terminal.ts';
+import { type Command, openProject } from '../../support/process/harness.ts';
+import { standingFolder } from '../../support/process/swarm-view.ts';
+
+/** Some hundred commands: ten seconds on a machine that has nothing else to do. */
+const SESSION_MS = 600_000;
+
+/** What an instance worked on when it stopped is queued again. All else is as it was. */
+function tasksIn({ tasks }: BusySwarmFacts): readonly object[] {
+  return tasks.flatMap((task) => (task?.id === 'long' ? { id: 'long', state: 'queued' } : (task ?? [])));
+}
+
+/** Certificates end, and are replaced when the instances start: which there are stays, not what is in them. */
+function keptIn(records: BusySwarmFacts['records']): readonly unknown[] {
+  const isReplaced = /^security\/(cert|trust):|^audit\/head$/;
+  return Object.entries(records).flatMap(([namespace, found]) =>
+    found.map(({ key, value }) => {
+      const name = `${namespace}/${key}`;
+      return isReplaced.test(name) ? { name } : { name, value };
+    }),
+  );
+}
+
+async function recordsOf(swarm: Swarm, namespaces: readonly string[]): Promise<BusySwarmFacts['records']> {
+  const all = namespaces.map(async (namespace) => [namespace, await swarm.query({ kind: 'records', namespace })]);
+  return Object.fromEntries(await Promise.all(all));
+}
+
+async function expectAll(swarm: Swarm, facts: BusySwarmFacts): Promise<void> {
+  const ids = facts.tasks.map((task) => task?.id ?? '');
+  const tasks = await Promise.all(ids.map((id) => swarm.query({ kind: 'task', id })));
+  expect(tasks).toMatchObject(tasksIn(facts));
+  const { paused, usage, budget } = facts.overview;
+  expect(await swarm.query({ kind: 'overview' })).toMatchObject({ paused, usage, budget });
+  expect(await swarm.query({ kind: 'reservations' })).toMatchObject(facts.reservations);
+  const members = facts.members.map(({ id, name }) => ({ id, name }));
+  expect(await swarm.query({ kind: 'members' })).toMatchObject(members);
+  const records = await recordsOf(swarm, Object.keys(facts.records));
+  expect(keptIn(records)).toEqual(expect.arrayContaining([...keptIn(facts.records)]));
+  const documents = crdt(swarm);
+  for (const document of facts.documents) expect(await documents.get(document.path)).toMatchObject(document);
+  expect(await documents.blackboard()).toMatchObject(facts.blackboard);
+  const { configuration } = await swarm.query({ kind: 'status' });
+  expect([...configuration.voters].sort()).toEqual(facts.voters);
+}
+
+async function whileConnected(dir: string, use: (swarm: Swarm) => Promise<void>): Promise<void> {
+  const swarm = await connectSwarm({ dir });
+  try {
+    await use(swarm);
+  } finally {
+    await swarm.close();
+  }
+}
+
+test.each(RELEASES)(
+  'the data of %s are all there, and its scripts work',
+  async (release) => {
+    const project = openProject();
+    const facts = unpack<BusySwarmFacts>(release, 'busy-swarm', project.folder);
+    vi.stubEnv('RAFT_MANAGER_TRUST_DIR', project.env.RAFT_MANAGER_TRUST_DIR);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    // Without a mark, an unpacked archive is accepted only after a confirmation, as "up --adopt" gives it.
+    if (!existsSync(join(project.state, 'mark.json')))
+      await takeOverProject({ dir: project.state }, async () => undefined);
+    const { session } = readFacts<SurfaceFacts>(release, 'surface');
+    const folder = standingFolder(project);
+    const terminal = openTerminal(project);
+    const answers = await holdSession(project.folder, {
+      start: terminal.start,
+      third: facts.voters.find((id) => id.startsWith('builder-3.')) ?? '',
+      async whenUp() {
+        await whileConnected(project.state, (swarm) => expectAll(swarm, facts));
+        for (const { id } of loadRoster(folder).nodes)
+          expect(readdirSync(folder.blobs(id as NodeId))).toEqual(facts.blobs);
+      },
+    });
+    terminal.close();
+    const missing = missingAnswers(session, answers);
+    expect(missing, missing.join('\n')).toEqual([]);
+
+    const restored = swarmFolder(join(project.folder, 'restored/swarm'));
+    const { machine } = await replay(restored.wal('builder-1' as NodeId));
+    expect([...machine.tasks.values()].map(toDetail)).toMatchObject(asStored(facts.tasks));
+  },
+  SESSION_MS,
+);
+
+test.each(releasesWith('interrupted-run'))(
+  'an interrupted run of %s is reviewed, answered and resumed',
+  async (release) => {
+    const project = openProject({ RAFT_MANAGER_DIR: undefined });
+    const { run, tasks } = unpack<InterruptedRunFacts>(release, 'interrupted-run', project.folder);
+    const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
+    const cwd = join(project.folder, 'repository');
+    const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
+    const commands = new Map<string, Command>();
+    const answers = await finishRun(project.folder, {
+      start(args) {
+        const command = project.start(args, { cwd });
+        commands.set(args.join(' '), command);
+        return command;
+      },
+    });
+    expect(missingAnswers(resumedRun, answers)).toEqual([]);
+
+    const recorded = (id: string) => asStored(tasks).find((task) => task.id === id);
+    expect(JSON.parse(commands.get('review --json')?.stdout() ?? '')).toMatchObject([
+      {
+        ...{ ...recorded('colour'), code: 'VERIFY_FAILED', choices: ['approve', 'answer', 'retry', 'drop'] },
+        folder: join(project.folder, 'repository.worktrees', run, 'colour'),
+      },
+      { ...recorded('broken'), state: 'failed' },
+    ]);
+    const files = ['early', 'colour', 'copy', 'long', 'broken'].map((name) => git('show', `main:${name}.txt`));
+    expect(files).toEqual(['early\n', 'blue\n', 'blue\n', 'begun\nresumed\n', 'fixed\n']);
+    expect(git('status', '--porcelain')).toBe('');
+    expect(git('branch', '--format=%(refname:short)')).toBe('main\n');
+    expect(readdirSync(join(cwd, '.raft-manager/runs'))).toEqual([]);
+  },
+);

@@ -1,0 +1,172 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
+import type { TaskJson } from '../../../src/tasks/task.ts';
+import { openProject, ROOT } from '../../support/process/harness.ts';
+import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
+import { runFolder } from '../../support/process/swarm-view.ts';
+
+/** In order of their lines in the file. */
+const RELEASE = [
+  'preflight',
+  'metadata',
+  'exports',
+  'licence-text',
+  'dependency-licences',
+  'file-sizes',
+  'leftovers',
+  'links',
+  'release-notes',
+  'sbom',
+  'pack',
+  'contents',
+  'checksums',
+  'stage',
+  'verify-staging',
+  'ready',
+];
+
+test('the release of this repository, from its own folder', async () => {
+  const project = openProject();
+  const args = ['run', 'examples/release.yaml', '--json', '--keep', '--dir', project.state];
+  const { exitCode, stdout, stderr } = await project.run(args, { cwd: ROOT });
+  const folder = await runFolder(project);
+  const { name, nodes } = loadRoster(folder);
+  onTestFinished(() => rmSync(join(ROOT, '.raft-manager/work', name), { recursive: true, force: true }));
+
+  expect({ exitCode, stderr }, failuresIn(stdout)).toEqual({ exitCode: 0, stderr: '' });
+  const report = JSON.parse(stdout);
+  expect(report.summary).toEqual({
+    completed: RELEASE.length,
+    failed: 0,
+    cancelled: 0,
+    blocked: 0,
+    parked: 0,
+  });
+  expect(report.tasks.map(({ id }: TaskJson) => id)).toEqual(RELEASE);
+  expect(report.swarm).toBe(name);
+  expect(nodes.map(({ id }) => id)).toContain(report.coordinator);
+  for (const { id, hooks } of report.tasks as TaskJson[])
+    expect(hooks, id).toMatchObject([{ hook: 'pre', outcome: 'succeeded', stdout: '', stderr: '' }]);
+  expect(report.tasks.find(({ id }: TaskJson) => id === 'stage').attempts).toBe(2);
+  expectEachCompletedOnce(await readHistory(folder), RELEASE);
+  expect(project.processes()).toEqual([]);
+});
+
+function failuresIn(stdout: string): string {
+  if (stdout === '') return 'no report';
+  const { tasks } = JSON.parse(stdout) as { tasks: TaskJson[] };
+  return tasks
+    .flatMap(({ id, state, output }) => (state === 'completed' ? [] : [`${id} ${state}: ${output}`]))
+    .join('\n');
+}
+
+test('what a person reads: lines while it runs, a report at the end, nothing left behind', async () => {
+  const project = openProject();
+  const file = project.write('greet.yaml', 'tasks:\n  - { id: greet, title: Say hello, run: "echo hello" }\n');
+  const { exitCode, stdout, stderr } = await project.run(['run', file, '--agents', '1']);
+  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+  expect(stdout).toMatch(/greet/);
+  expect(stdout).toMatch(/1 completed/);
+  const resumed = await project.run(['run', '--resume']);
+  expect(resumed).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('no unfinished run') });
+});
+
+test('what failed is tried again by --resume, and what depends on it comes along', async () => {
+  const project = openProject();
+  const file = project.write(
+    'gate.yaml',
+    `tasks:
+  - { id: before, run: 'echo "$TASK_ID" >>done' }
+  - { id: gate, run: 'test -e open; echo "$TASK_ID" >>done', dependsOn: [before] }
+  - { id: after, run: 'echo "$TASK_ID" >>done', dependsOn: [gate] }
+`,
+  );
+  const first = await project.run(['run', file, '--agents', '1', '--json']);
+  expect(first).toMatchObject({ exitCode: 1, stderr: '' });
+  expect(JSON.parse(first.stdout).summary).toMatchObject({ completed: 1, failed: 1, blocked: 1 });
+  project.write('open', '');
+  const second = await project.run(['run', '--resume', '--json']);
+  expect(second).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(JSON.parse(second.stdout).summary).toMatchObject({ completed: 3, failed: 0, blocked: 0 });
+  expect(project.read('done')).toBe('before\ngate\nafter\n');
+});
+
+test('--resume takes over what was corrected in the task file, and names it', async () => {
+  const project = openProject();
+  const fileOf = (broken: string, done = 'first') =>
+    project.write(
+      'deploy.yaml',
+      `retries: 0
+tasks:
+  - { id: build, run: 'echo ${done} >>done' }
+  - { id: deploy, run: '${broken}', dependsOn: [build] }
+`,
+    );
+  const first = await project.run(['run', fileOf('exit 3'), '--agents', '1', '--json']);
+  expect(JSON.parse(first.stdout)).toMatchObject({ summary: { failed: 1 }, tasks: [{}, { attempts: 1 }] });
+  fileOf('echo second >>done', 'changed');
+  const second = await project.run(['run', '--resume', '--json']);
+  expect(JSON.parse(second.stdout).summary).toMatchObject({ completed: 2 });
+  expect(second.stderr).toContain('build has changed in the task file, and was completed before');
+  expect(second.stderr).toContain('deploy continues as it is in the task file now');
+  expect(project.read('done')).toBe('first\nsecond\n');
+});
+
+describe('any number of instances', () => {
+  test.each([
+    { instances: 1, voters: 1, why: 'alone' },
+    { instances: 2, voters: 1, why: 'two voters would not survive the loss of one' },
+    { instances: 3, voters: 3, why: 'the default' },
+    { instances: 6, voters: 5, why: 'the most that vote; one learns' },
+  ])('$instances, of which $voters vote ($why)', async ({ instances, voters }) => {
+    const project = openProject();
+    const ids = Array.from({ length: instances }, (_, at) => `task-${at + 1}`);
+    // Each waits until as many are at work as there are instances: no instance can be left out.
+    const script = `echo "$AGENT_ID" >>agents; until [ "$(wc -l <agents)" -ge ${instances} ]; do sleep 0.05; done`;
+    const file = project.write(
+      'all.yaml',
+      `tasks:\n${ids.map((id) => `  - { id: ${id}, run: '${script}' }\n`).join('')}`,
+    );
+    const { exitCode, stdout, stderr } = await project.run([
+      'run',
+      file,
+      '--agents',
+      String(instances),
+      '--json',
+      '--keep',
+    ]);
+    expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+    expect(JSON.parse(stdout).summary).toMatchObject({ completed: instances });
+    const folder = await runFolder(project);
+    const { nodes } = loadRoster(folder);
+    expect(nodes.filter(({ voter }) => voter)).toHaveLength(voters);
+    expect(project.read('agents').split('\n').slice(0, -1).sort()).toEqual(nodes.map(({ id }) => id).sort());
+    expectEachCompletedOnce(await readHistory(folder), ids);
+  });
+});
+
+test('output that is larger in sum than any frame between processes', async () => {
+  const project = openProject();
+  const ids = Array.from({ length: 90 }, (_, at) => `task-${at + 1}`);
+  const script = "printf '€%.0s' {1..65000}";
+  const file = project.write(
+    'loud.yaml',
+    `tasks:\n${ids.map((id) => `  - { id: ${id}, run: "${script}" }\n`).join('')}`,
+  );
+  const agent = project.write('plain.md', '---\nname: plain\ndescription: Works without hooks\n---\n');
+  const { exitCode, stdout, stderr } = await project.run([
+    'run',
+    file,
+    '--agents',
+    '1',
+    '--agent-file',
+    agent,
+    '--json',
+  ]);
+  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+  const { tasks } = JSON.parse(stdout) as { tasks: TaskJson[] };
+  expect(tasks.map(({ id }) => id)).toEqual(ids);
+  expect(tasks.every(({ output }) => output === '€'.repeat(65_000))).toBe(true);
+});

@@ -1,0 +1,45 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { TaskJson } from '../../../src/tasks/task.ts';
+import { stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
+import { asStored, releasesWith } from '../../compatibility/recording.ts';
+import { answerTo, missingAnswers } from '../../compatibility/session.ts';
+import { EtcdMembers } from '../../support/etcd/cluster.ts';
+import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
+
+async function restore(release: string) {
+  const etcd = await EtcdMembers.start({ size: 1 });
+  onTestFinished(() => etcd.stop());
+  const project = openProject();
+  const facts = await unpackEtcdSwarm(release, { folder: project.folder, url: etcd.members[0]?.url ?? '' });
+  return { project, ...facts };
+}
+
+describe.each(releasesWith('etcd-swarm'))('the etcd keys of %s', (release) => {
+  test('lead to the recorded tasks and state hash', async () => {
+    const { last, project, tasks } = await restore(release);
+    expect(await stateInEtcd(project.folder, last.index)).toMatchObject({ last, tasks: asStored(tasks) });
+  });
+
+  test('start a swarm that has all tasks, accepts a recorded fence, and continues the work', async () => {
+    const { answers, project, tasks } = await restore(release);
+    await ok(project, ['up']);
+    const listed = await json<readonly TaskJson[]>(project, ['task', 'list']);
+    expect(tasks).toMatchObject(listed.map(({ attempts, fence, id, state }) => ({ attempts, fence, id, state })));
+    const now = await Promise.all(answers.map(({ line }) => answerTo(line, project.start)));
+    expect(missingAnswers(answers, now)).toEqual([]);
+    await ok(project, [
+      'task',
+      'complete',
+      'held',
+      '--fence',
+      String(tasks.find((task) => task?.id === 'held')?.fence),
+    ]);
+    await ok(project, ['task', 'approve', 'gated']);
+    const gated = await eventually('the end of the approved task', async () => {
+      const task = await json<TaskJson>(project, ['task', 'show', 'gated']);
+      return task.finishedIndex !== null && task;
+    });
+    expect(gated).toMatchObject({ state: 'completed', output: 'went through\n' });
+    await ok(project, ['down']);
+  });
+});

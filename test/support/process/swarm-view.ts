@@ -1,0 +1,116 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { NodeId } from '../../../src/protocol/ids.ts';
+import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { fetchClusterStatus } from '../../../src/swarm/cluster/fetch-status.ts';
+import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
+import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
+import type { Answers, Query } from '../../../src/swarm/port.ts';
+import { waitFor } from '../waits.ts';
+import { eventually, PATIENCE_MS, type Project } from './harness.ts';
+
+const STATUS_TIMEOUT_MS = 1_000;
+const VERSION = 'test';
+
+export interface Found extends Endpoint {
+  readonly id: NodeId;
+}
+
+/** The folder of the run that is under way, or of the latest one that was. */
+export async function runFolder(project: Project): Promise<SwarmFolder> {
+  return eventually('a run to lay out its folder', () => {
+    const runs = join(project.state, 'runs');
+    const names = existsSync(runs) ? readdirSync(runs) : [];
+    // A folder gets its name when all is in it; before that it is a draft.
+    const latest = names
+      .filter((name) => !name.endsWith('.draft'))
+      .sort()
+      .at(-1);
+    const folder = latest === undefined ? undefined : swarmFolder(join(runs, latest));
+    return folder !== undefined && existsSync(folder.roster) ? folder : undefined;
+  });
+}
+
+export function standingFolder(project: Project): SwarmFolder {
+  return swarmFolder(join(project.state, 'swarm'));
+}
+
+function clusterStatus(folder: SwarmFolder): Promise<ClusterStatus> {
+  return fetchClusterStatus(folder, VERSION, STATUS_TIMEOUT_MS);
+}
+
+/**
+ * Where the coordinator is to be found, once there is one whom a majority follows. `after`: a process that was killed or
+ * paused while it led; the same instance may be elected again in its next life.
+ */
+export async function coordinatorOf(folder: SwarmFolder, after?: Found): Promise<Found> {
+  return eventually(
+    `a coordinator${after === undefined ? '' : ` after ${after.id}, process ${after.pid}`}`,
+    async () => {
+      const { coordinator, quorum } = await clusterStatus(folder);
+      if (coordinator === null || !quorum) return undefined;
+      const id = coordinator as NodeId;
+      const endpoint = findEndpoint(folder, id);
+      return endpoint === undefined || endpoint.life === after?.life ? undefined : { id, ...endpoint };
+    },
+  );
+}
+
+/** What `status --json` says, once a majority follows one coordinator and `isSo`. */
+export async function statusOf(
+  project: Project,
+  isSo: (status: ClusterStatus) => boolean = () => true,
+): Promise<ClusterStatus> {
+  return eventually('a status with a coordinator, as expected', async () => {
+    const { exitCode, stdout } = await project.run(['status', '--json']);
+    if (exitCode !== 0) return undefined;
+    const status = JSON.parse(stdout) as ClusterStatus;
+    return isSo(status) && status;
+  });
+}
+
+/** The ids of all tasks, once every one of them is completed. */
+export function allCompleted(folder: SwarmFolder): Promise<readonly string[]> {
+  return talk({ folder }, (client) =>
+    eventually('every task to be completed', async () => {
+      const tasks = await client.query({ kind: 'tasks' });
+      const isOver = tasks.length > 0 && tasks.every(({ state }) => state === 'completed');
+      return isOver && tasks.map(({ id }) => id);
+    }),
+  );
+}
+
+/** The endpoint of an instance after its restart: same id, another life. */
+export async function nextLife(folder: SwarmFolder, former: Found): Promise<Found> {
+  return eventually(`${former.id} to come back`, () => {
+    const endpoint = findEndpoint(folder, former.id);
+    return endpoint !== undefined && endpoint.life !== former.life ? { id: former.id, ...endpoint } : undefined;
+  });
+}
+
+/** Lets `work` talk to one node of the swarm. */
+export function withClient<T>(
+  folder: SwarmFolder,
+  only: string,
+  work: (client: SwarmClient) => Promise<T>,
+): Promise<T> {
+  return talk({ folder, only }, work);
+}
+
+/** Asks any node that answers, over one client: a process for each look would take too long. */
+export function ask<Q extends Query>(folder: SwarmFolder, query: Q): Promise<Answers[Q['kind']]> {
+  return talk({ folder }, (client) => client.query(query));
+}
+
+async function talk<T>(
+  to: { readonly folder: SwarmFolder; readonly only?: string },
+  work: (client: SwarmClient) => Promise<T>,
+): Promise<T> {
+  const client = new SwarmClient({ ...to, name: 'test', version: VERSION, timeoutMs: PATIENCE_MS });
+  try {
+    return await waitFor(() => `a response from ${to.only ?? 'the swarm'} to ${work}`, work(client));
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,69 @@
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** The projects of `vitest.config.ts`. Each test file is in one of them, and a script of package.json runs each. */
+export type ProjectName =
+  | 'unit'
+  | 'isolated'
+  | 'architecture'
+  | 'process'
+  | 'stories'
+  | 'board'
+  | 'client'
+  | 'etcd'
+  | 'mutants'
+  | 'faults'
+  | 'chaos'
+  | 'attacks';
+
+/** Tests of real processes that take too long for `npm test`. */
+export const STORIES = [
+  ...['backup', 'bad-input', 'claude-swarm', 'consumer-types', 'failover', 'import', 'init', 'interrupt', 'joining'],
+  ...['mcp', 'mcp-inspector', 'membership', 'mixed-swarm', 'older-release', 'operators', 'plugin', 'quorum', 'review'],
+  ...['service', 'standby', 'worktrees'],
+].map((name) => `test/e2e/cli/${name}.test.ts`);
+
+/** Need /proc, or a process that hides its environment there. */
+export const LINUX_ONLY = [
+  'test/unit/shell/marked-processes.test.ts',
+  'test/security/trust/task-environment.test.ts',
+  'test/security/trust/task-leftovers.test.ts',
+];
+
+/** `npm test` runs these with a part of their cases, and `npm run test:faults` again with all. */
+export const THOROUGH = ['test/unit/storage/crash-points.test.ts', 'test/unit/storage/every-byte.test.ts'];
+
+/** Only the mutant runner starts it, with a bug planted. */
+export const MUTANT_TARGET = 'test/correctness/mutants/simulator.test.ts';
+
+/** The first match counts. */
+const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
+  [/^test\/unit\/architecture\.test\.ts$/, 'architecture'],
+  [/^test\/security\/attacks\/swarm\.test\.ts$/, 'attacks'],
+  [/^test\/e2e\/browser\//, 'board'],
+  [/^test\/correctness\/chaos\//, 'chaos'],
+  [/^test\/e2e\/agent-clients\//, 'client'],
+  [/^test\/e2e\/etcd\//, 'etcd'],
+  [/^test\/correctness\/faults\//, 'faults'],
+  [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],
+  [/^test\/e2e\/cli\//, 'process'],
+  [/^test\/security\/trust\/(state-processes|task-environment|task-leftovers|task-secrets)\.test\.ts$/, 'process'],
+];
+
+/** Tests that replace modules or clocks, or compare objects that others change, cannot share modules with others. */
+const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|message-codec/;
+
+/** `path` is relative to the repository; `text` is the content of that file. */
+export function projectOf(path: string, text: string): ProjectName {
+  if (STORIES.includes(path)) return 'stories';
+  const [, project] = BY_PATH.find(([pattern]) => pattern.test(path)) ?? [];
+  return project ?? (NEEDS_ISOLATION.test(text) ? 'isolated' : 'unit');
+}
+
+/** The test files that run on this system, with their project. */
+export function testFiles(): readonly { readonly path: string; readonly project: ProjectName }[] {
+  return readdirSync('test', { recursive: true, encoding: 'utf8' })
+    .map((name) => `test/${name}`)
+    .filter((path) => path.endsWith('.test.ts') && path !== MUTANT_TARGET)
+    .filter((path) => process.platform === 'linux' || !LINUX_ONLY.includes(path))
+    .map((path) => ({ path, project: projectOf(path, readFileSync(path, 'utf8')) }));
+}

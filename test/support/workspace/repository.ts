@@ -1,0 +1,108 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { onTestFinished, vi } from 'vitest';
+import { ensureResult } from '../../../src/workspace/check.ts';
+import { commitAll } from '../../../src/workspace/commit.ts';
+import { mergeTask, publishMerge } from '../../../src/workspace/merge.ts';
+import type { RunPlace } from '../../../src/workspace/place.ts';
+import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
+
+/** A repository with one commit, and a place for the worktrees of a run beside it. */
+export class TestRepository {
+  readonly folder: string;
+  readonly top: string;
+  readonly place: RunPlace;
+
+  constructor(name = 'project') {
+    this.folder = realpathSync(mkdtempSync(join(tmpdir(), 'raft-manager-test-')));
+    this.top = join(this.folder, name);
+    this.place = { repository: this.top, root: `${this.top}.worktrees`, run: 'r1' };
+    onTestFinished(() => {
+      vi.unstubAllEnvs();
+      rmSync(this.folder, { recursive: true });
+    });
+    vi.stubEnv('RAFT_MANAGER_TRUST_DIR', join(this.folder, 'state'));
+    // Before git 2.32, only the home folder decides which configuration is read.
+    vi.stubEnv('HOME', this.folder);
+    vi.stubEnv('XDG_CONFIG_HOME', this.folder);
+    vi.stubEnv('GIT_CONFIG_GLOBAL', undefined);
+    vi.stubEnv('GIT_CONFIG_NOSYSTEM', '1');
+    mkdirSync(this.top);
+    writeFileSync(join(this.folder, '.gitconfig'), '[user]\n\tname = Ann\n\temail = ann@example.com\n');
+    this.git('init', '--quiet');
+    this.git('symbolic-ref', 'HEAD', 'refs/heads/main');
+  }
+
+  /** Runs git at the top of the repository. */
+  readonly git = (...args: readonly string[]): string => this.in(this.top, ...args);
+
+  readonly in = (folder: string, ...args: readonly string[]): string =>
+    execFileSync('git', args, { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
+
+  /** Branch, commit and changes of the checkout. */
+  state(): readonly string[] {
+    return [['symbolic-ref', 'HEAD'], ['rev-parse', 'HEAD'], ['status', '--porcelain'], ['diff']].map((args) =>
+      this.git(...args),
+    );
+  }
+
+  /** The only run: its branch with the merged work, and the tasks in the order of their merges. */
+  merges(): { readonly result: string; readonly tasks: readonly (string | undefined)[] } {
+    const result = this.git('for-each-ref', '--format=%(refname:short)', 'refs/heads/raft/*/result');
+    const subjects = this.git('log', '--first-parent', '--merges', '--reverse', '--format=%s', result).split('\n');
+    return { result, tasks: subjects.map((subject) => /^Merge task ([\w-]+):/.exec(subject)?.[1]) };
+  }
+
+  /** Writes files, and commits them all. Returns the commit. */
+  commit(files: Readonly<Record<string, string>>): string {
+    write(this.top, files);
+    this.git('add', '--all');
+    this.git('commit', '--quiet', '--message', 'work');
+    return this.git('rev-parse', 'HEAD');
+  }
+}
+
+/** A repository with these files committed, and `result` at that commit. */
+export async function startedRun(files: Readonly<Record<string, string>>, name?: string): Promise<TestRepository> {
+  const repository = new TestRepository(name);
+  await ensureResult(repository.place, repository.commit(files));
+  return repository;
+}
+
+export function write(folder: string, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+}
+
+export function read(...path: readonly string[]): string {
+  return readFileSync(join(...path), 'utf8');
+}
+
+export async function committed(worktree: TaskWorktree, message = 'work'): Promise<string> {
+  const outcome = await commitAll(worktree, { message });
+  if ('refused' in outcome || outcome.commit === undefined) throw new Error(JSON.stringify(outcome));
+  return outcome.commit;
+}
+
+export async function merged(place: RunPlace, taskId: string, commit: string) {
+  const merge = await mergeTask(place, { taskId, title: `title of ${taskId}`, commit });
+  if (merge.kind !== 'merged') throw new Error(merge.kind);
+  merge.worktree.release();
+  return merge;
+}
+
+/** A task with these files, merged into the result. */
+export async function finish(
+  place: RunPlace,
+  taskId: string,
+  files: Readonly<Record<string, string>>,
+): Promise<TaskWorktree> {
+  const worktree = await openWorktree(place, taskId);
+  write(worktree.path, files);
+  await publishMerge(place, await merged(place, taskId, await committed(worktree)));
+  return worktree;
+}

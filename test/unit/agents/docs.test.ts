@@ -1,0 +1,12 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { SEVERITIES } from '../../../src/agents/diagnostic.ts';
+
+test('docs/agent-files.md says the severity of every code, and names no other', () => {
+  const page = readFileSync(new URL('../../../docs/agent-files.md', import.meta.url), 'utf8');
+  const documented = [...page.matchAll(/^\| `([a-z0-9-]+)` \| (error|warning|info) \|/gm)].map(([, code, severity]) => [
+    code,
+    severity,
+  ]);
+  expect(Object.fromEntries(documented)).toEqual(SEVERITIES);
+});

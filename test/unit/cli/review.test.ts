@@ -1,0 +1,134 @@
+import { describe, expect, test } from 'vitest';
+import { askedLines, decidedLines, type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
+import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '../../../src/tasks/decision.ts';
+import type { TaskDetail } from '../../../src/tasks/task.ts';
+import { TASK } from './ended-task.ts';
+
+const WAITING: TaskDetail = {
+  ...TASK,
+  ...{ state: 'parked', code: 'NEEDS_APPROVAL', reason: 'a test was deleted', commit: 'b8da8c332caf0001', branch: 'b' },
+  isPrompt: true,
+  ...{ prompt: 'Pack it well', run: null, timeoutMs: null, model: null, maxTurns: null, maxTokens: null },
+  ...{ maxCostUsd: null, worktree: null },
+};
+
+/** Goes through tasks with a person who types `keys` and `lines`. Returns what was decided and shown. */
+async function review(tasks: readonly TaskDetail[], keys: string, lines: readonly string[] = []) {
+  const typed = [...keys];
+  const answers = [...lines];
+  const printed: string[] = [];
+  const decided: [string, Decision][] = [];
+  const terminal: ReviewTerminal = {
+    print: (text) => printed.push(...text),
+    key: async (prompt) => {
+      printed.push(prompt);
+      return typed.shift();
+    },
+    line: async () => answers.shift(),
+  };
+  const end = await reviewTasks(terminal, {
+    async next(seen) {
+      const [task, ...others] = tasks.filter(({ id }) => !seen.has(id));
+      return task && { task, others: others.length };
+    },
+    show: async ({ task }) => void printed.push(`shown ${task.id}`),
+    async decide(task, decision) {
+      decided.push([task.id, decision]);
+      return [`${decision.choice} ${task.id}`];
+    },
+  });
+  return { end, decided, printed };
+}
+
+describe('a person who reviews', () => {
+  const tasks = ['one', 'two', 'three'].map((id) => ({ ...WAITING, id }));
+
+  test('decides on one task after the other', async () => {
+    const { decided, end, printed } = await review(tasks, 'asd');
+    expect({ decided, end }).toEqual({
+      end: 'done',
+      decided: [
+        ['one', { choice: 'approve' }],
+        ['three', { choice: 'drop' }],
+      ],
+    });
+    expect(printed.slice(0, 3)).toEqual([
+      'shown one',
+      'one: [a]pprove  a[n]swer  [r]etry  [d]rop  [s]kip  [v]iew again  [q]uit  [?] ',
+      'approve one',
+    ]);
+  });
+
+  test.each([
+    { why: 'quits', keys: 'rq', end: 'quit', ids: ['one'] },
+    { why: 'presses Ctrl-C', keys: 'r', end: 'interrupted', ids: ['one'] },
+    { why: 'looks again and asks for help first', keys: 'v?rq', end: 'quit', ids: ['one'] },
+  ])('$why', async ({ keys, end, ids }) => {
+    const result = await review(tasks, keys);
+    expect({ end: result.end, ids: result.decided.map(([id]) => id) }).toEqual({ end, ids });
+  });
+
+  test('answers, and may change their mind by typing nothing', async () => {
+    const { decided } = await review(tasks.slice(0, 1), 'nn', ['  ', 'Keep the code. ']);
+    expect(decided).toEqual([['one', { choice: 'answer', text: 'Keep the code.' }]]);
+  });
+});
+
+test.each<{ why: string; task: Partial<TaskDetail>; choices: readonly string[] }>([
+  { why: 'work of an agent with a commit', task: {}, choices: ['approve', 'answer', 'retry', 'drop'] },
+  { why: 'without a commit', task: { commit: null }, choices: ['answer', 'retry', 'drop'] },
+  { why: 'a command, which cannot read', task: { isPrompt: false }, choices: ['approve', 'retry', 'drop'] },
+  { why: 'a gate', task: { attempts: 0, commit: null }, choices: ['approve', 'drop'] },
+  { why: 'a failure', task: { state: 'failed' }, choices: ['answer', 'retry'] },
+])('what can be decided: $why', ({ choices, task }) => {
+  expect(choicesOf({ ...WAITING, ...task })).toEqual(choices);
+});
+
+test.each([
+  { why: 'a parked task', task: {}, place: 'service', waits: true },
+  { why: 'a failed task of a run', task: { state: 'failed' }, place: 'run', waits: true },
+  { why: 'a failed task of a service, which is history', task: { state: 'failed' }, place: 'service', waits: false },
+  { why: 'half a submission', task: { reason: 'submission x is not complete' }, place: 'run', waits: false },
+  {
+    why: 'a gate whose text ends like that of half a submission',
+    task: { reason: 'waits for approval: the design is not complete' },
+    place: 'run',
+    waits: true,
+  },
+  { why: 'a blocked task', task: { state: 'blocked' }, place: 'run', waits: false },
+] as const)('waits for a person, $waits: $why', ({ place, task, waits }) => {
+  expect(waitsForPerson({ ...WAITING, ...task }, place)).toBe(waits);
+});
+
+test('a task is shown with what was asked, and why it waits', () => {
+  expect(askedLines({ ...WAITING, source: 'acme/app#7' }, 2)).toEqual([
+    ...['', 'pack: Pack it (2 more wait)'],
+    ...['', 'asked', '  Pack it well', '  (from acme/app#7)'],
+    ...['', 'waits: NEEDS_APPROVAL', '  a test was deleted'],
+    ...['', 'changes, commit b8da8c332caf'],
+  ]);
+});
+
+test('a task is shown with its last note that is not an answer', () => {
+  const note = { agent: 'coder-1', at: 0, index: 1 };
+  const notes = [
+    { ...note, text: 'started' },
+    { ...note, text: 'Ignored by git: lib/a.js' },
+    { ...note, text: 'try again', isAnswer: true as const },
+  ];
+  expect(askedLines({ ...WAITING, notes }, 0).join('\n')).toContain('last note\n  Ignored by git: lib/a.js\n');
+});
+
+test('who drops a task learns what stays, what does not run, and how to delete the work', () => {
+  const later = { ...TASK, id: 'later', state: 'queued', dependsOn: ['pack'] } as const;
+  const last = { ...TASK, id: 'last', state: 'queued', dependsOn: ['later'] } as const;
+  const dependents = dependentsOf('pack', [WAITING, last, later]);
+  const work = { repository: "/r's", folder: '/w/pack', start: 'a', commit: 'b' };
+  expect(decidedLines(WAITING, { choice: 'drop' }, { dependents, work })).toEqual([
+    'pack is dropped',
+    'what depends on it will not run: later, last',
+    'its work stays in /w/pack; to delete it:',
+    "  git -C '/r'\\''s' worktree remove --force /w/pack",
+    "  git -C '/r'\\''s' branch -D b",
+  ]);
+});

@@ -1,0 +1,112 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Tool } from '../../../../src/integrations/import/tool.ts';
+import { beadCloser, issueCloser, ticker } from '../../../../src/integrations/import/write-back.ts';
+import { TASK } from '../../cli/ended-task.ts';
+import { failed, succeeded } from './github-answers.ts';
+
+const task = { ...TASK, id: 'T002', title: 'Prüfe es', endedAt: Date.parse('2026-06-01T12:00:00Z') };
+
+function fileWith(bytes: Uint8Array): string {
+  const folder = mkdtempSync(join(tmpdir(), 'tick-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'tasks.md'), bytes);
+  return join(folder, 'tasks.md');
+}
+
+const LIST = '# Ü\r\n\r\n- [ ] T001 Baue es\r\n\t- [ ] T002 Prüfe es\r\n';
+
+test.each([
+  { why: 'UTF-8', encode: (text: string) => Buffer.from(text) },
+  { why: 'with a byte order mark', encode: (text: string) => Buffer.from(`\uFEFF${text}`) },
+  { why: 'UTF-16', encode: (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le') },
+  { why: 'UTF-16, big end first', encode: (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16() },
+])('ticks a box and changes nothing else: $why', async ({ encode }) => {
+  const path = fileWith(encode(LIST));
+  expect(await ticker(path)('T002', task)).toBe(`T002 is completed, and ticked in ${path}`);
+  expect(readFileSync(path)).toEqual(encode(LIST.replace('[ ] T002', '[x] T002')));
+  expect(await ticker(path)('T002', task)).toBeUndefined();
+});
+
+test.each([
+  { why: 'it says something else now', list: '- [ ] T002 Lösche es\n', told: /says something else than its task did/ },
+  { why: 'it is gone', list: '- [ ] T001 Baue es\n', told: /T002 is not in .* any more$/ },
+  { why: 'it is there twice', list: `${LIST}- [ ] T002 x\n`, told: /cannot be read now/ },
+])('does not tick an item when $why', async ({ list, told }) => {
+  const path = fileWith(Buffer.from(list));
+  await expect(ticker(path)('T002', task)).rejects.toThrow(told);
+  expect(readFileSync(path, 'utf8')).toBe(list);
+});
+
+/** An issue that keeps what `gh` does to it. `diesAt`: this command ends the import. */
+function issue({ reopenedAt, diesAt }: { readonly reopenedAt?: string; diesAt?: string } = {}) {
+  const comments: string[] = [];
+  const facts = { state: 'OPEN', diesAt };
+  const gh: Tool = async (args) => {
+    const [what, action] = args;
+    if (action === facts.diesAt) throw new Error('killed');
+    if (what === 'repo') return succeeded({ url: 'https://github.com/acme/app' });
+    if (action === 'comment') comments.push(args.find((arg) => arg.startsWith('--body='))?.slice(7) ?? '');
+    if (action === 'close') facts.state = 'CLOSED';
+    const nodes = comments.map((body) => ({ body, viewerDidAuthor: true }));
+    const timelineItems = { nodes: reopenedAt === undefined ? [] : [{ createdAt: reopenedAt }] };
+    return succeeded({ data: { repository: { i: { state: facts.state, comments: { nodes }, timelineItems } } } });
+  };
+  return { comments, facts, gh };
+}
+
+test('comments on an issue and closes it once, also after a crash between the two', async () => {
+  const { comments, facts, gh } = issue({ diesAt: 'close' });
+  await expect(issueCloser(gh, undefined)('12', task)).rejects.toThrow('killed');
+  facts.diesAt = undefined;
+  expect(await issueCloser(gh, undefined)('12', task)).toBe('T002 is completed, and acme/app#12 closed');
+  expect(await issueCloser(gh, undefined)('12', task)).toBeUndefined();
+  expect({ state: facts.state, comments }).toEqual({
+    state: 'CLOSED',
+    comments: ['Done as task `T002` of raft-manager.\n\n<!-- raft-manager: T002 -->'],
+  });
+});
+
+test('leaves an issue open that a person has opened again', async () => {
+  const later = issue({ reopenedAt: '2026-06-01T13:00:00Z' });
+  await expect(issueCloser(later.gh, undefined)('12', task)).rejects.toThrow(/was opened again.*stays open$/);
+  expect(later.comments).toEqual([]);
+  const earlier = issue({ reopenedAt: '2026-05-01T13:00:00Z' });
+  expect(await issueCloser(earlier.gh, undefined)('12', task)).toContain('closed');
+});
+
+test.each([
+  {
+    why: 'an open one is closed',
+    shown: { status: 'open' },
+    calls: 2,
+    words: 'T002 is completed, and closed in beads',
+  },
+  { why: 'a closed one stays as it is', shown: { status: 'closed' }, calls: 1, words: undefined },
+])('issues of beads: $why', async ({ calls, shown, words }) => {
+  const seen: string[] = [];
+  const bd: Tool = async (args) => {
+    seen.push(args.join(' '));
+    return succeeded({ schema_version: 1, data: [{ ...shown, updated_at: '2026-05-01T00:00:00Z' }] });
+  };
+  expect(await beadCloser(bd)('bd-a1', task)).toBe(words);
+  expect(seen).toEqual(['show --id=bd-a1 --json', 'close bd-a1 --reason=task T002 of raft-manager'].slice(0, calls));
+});
+
+test.each([
+  {
+    why: 'bd is missing',
+    end: { ...failed(''), exitCode: undefined },
+    told: /^bd is not installed here; close it with "bd close bd-a1"$/,
+  },
+  { why: 'bd fails', end: failed('no database'), told: /^bd does not show bd-a1: no database; close it with/ },
+  {
+    why: 'it was changed since',
+    end: succeeded([{ status: 'open', updated_at: '2026-06-01T13:00:00Z' }]),
+    told: /^bd-a1 was changed after its task had ended/,
+  },
+])('says what to do when $why', async ({ end, told }) => {
+  await expect(beadCloser(async () => end)('bd-a1', task)).rejects.toThrow(told);
+});

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { intoTaskFile } from '../../../../src/integrations/import/apply.ts';
+import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
+import { needsWorktrees, parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
+
+const write = (list: string, before?: string) =>
+  intoTaskFile(itemsOfChecklist(list, { origin: 'tasks.md' }), { before, name: 'plan.yaml' });
+
+test('a list becomes a task file that reads back as it was', () => {
+  const list = '- [ ] 1.1 "Quote": # and - dashes\n      | indented\n\n  \ttab: {x}\n- [ ] 1.2 ünïcode 日本\n';
+  const { plan, text } = write(list);
+  const { tasks } = parseTaskFile('plan.yaml', text);
+  expect(tasks).toEqual(plan.added);
+  expect(tasks.map(({ dependsOn, id, source }) => ({ dependsOn, id, source }))).toEqual([
+    { dependsOn: [], id: '1.1', source: 'tasks.md#1.1' },
+    { dependsOn: ['1.1'], id: '1.2', source: 'tasks.md#1.2' },
+  ]);
+});
+
+test('a second import updates the file, and keeps what a person has written into it', () => {
+  const { text } = write('- [ ] T001 A\n- [ ] T002 B\n- [ ] T003 C\n');
+  const edited = text
+    .replace('tasks:', 'retries: 0 # of ours\ntasks:\n  - id: own\n    run: "true"')
+    .replace('id: T002', 'id: T002\n    model: opus # for this one');
+  const { plan, text: next } = write('- [x] T001 A\n- [ ] T002 B, too\n- [ ] T003 C\n- [ ] T004 D\n', edited);
+  expect(plan.added.map(({ id }) => id)).toEqual(['T004']);
+  expect(next).toContain('retries: 0 # of ours\n');
+  expect(next).toContain('model: opus # for this one\n');
+  expect(parseTaskFile('plan.yaml', next).tasks.map(({ dependsOn, id, title }) => [id, title, ...dependsOn])).toEqual([
+    ...[
+      ['own', 'own'],
+      ['T002', 'B, too'],
+      ['T003', 'C', 'T002'],
+      ['T004', 'D', 'T003'],
+    ],
+  ]);
+  expect(write('- [x] T001 A\n- [ ] T002 B, too\n- [ ] T003 C\n- [ ] T004 D\n', next).text).toBe(next);
+});
+
+test('where there are commits, the tasks of a new file work in worktrees', () => {
+  const reading = itemsOfChecklist('- [ ] T001 A\n', { origin: 'tasks.md' });
+  const { text } = intoTaskFile(reading, { before: undefined, name: 'plan.yaml', inWorktrees: true });
+  expect(text).toMatch(/^workspace: worktree\ntasks:$/m);
+  expect(needsWorktrees(parseTaskFile('plan.yaml', text))).toBe(true);
+});
+
+test('refuses a file that is no task file, and items that wait for each other', () => {
+  expect(() => write('- [ ] a\n', 'name: x\n')).toThrow(/^plan\.yaml:1:1: /);
+  expect(() => write('- [ ] T001 A (depends on T002)\n- [ ] T002 B\n')).toThrow(/wait for each other.*T001 → T002/);
+});

@@ -1,0 +1,39 @@
+import { wishForClaudeCode } from '../../../../src/cli/commands/init.ts';
+import { type Plan, planInit, planUndo, type Wish } from '../../../../src/integrations/init/plan.ts';
+
+/** Files of a repository, by path. */
+export type Files = Readonly<Record<string, string>>;
+
+export const SETTINGS = '.claude/settings.json';
+export const SERVERS = '.mcp.json';
+export const AGENT = '.claude/agents/raft-manager.md';
+
+/** What is there after `init`, and what it said. */
+export function init(files: Files, options: { readonly force?: boolean; readonly wish?: Wish } = {}) {
+  const { force = false, wish = wishForClaudeCode() } = options;
+  return applied(
+    files,
+    planInit(wish, (path) => files[path], { force }),
+  );
+}
+
+/** `trusts`: whether a text that only the manifest knows may be put back. */
+export function undo(files: Files, { trusts = false } = {}) {
+  return applied(
+    files,
+    planUndo(
+      wishForClaudeCode(),
+      (path) => files[path],
+      () => trusts,
+    ),
+  );
+}
+
+function applied(files: Files, plan: Plan) {
+  const after: Record<string, string> = { ...files };
+  for (const change of [...plan.changes, ...(plan.note === undefined ? [] : [plan.note])]) {
+    if (change.after === undefined) delete after[change.path];
+    else after[change.path] = change.after;
+  }
+  return { files: after as Files, plan };
+}

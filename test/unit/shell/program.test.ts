@@ -1,0 +1,66 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type ProgramResult, type ProgramRun, runProgram } from '../../../src/shell/program.ts';
+import { numberIn, PATH, SETSID } from '../../support/shell/playground.ts';
+
+/** More than the buffer of a pipe. */
+const MUCH = 'x'.repeat(1_000_000);
+
+function sh(script: string, changed: Partial<ProgramRun> = {}): Promise<ProgramResult> {
+  return runProgram({
+    program: 'sh',
+    args: ['-c', script, 'sh'],
+    environment: { PATH },
+    cwd: '/',
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+    ...changed,
+  });
+}
+
+describe('a program', () => {
+  test('gets its arguments unchanged', async () => {
+    const args = ['%s\n', '$HOME', 'two words', '--flag=`id`', ''];
+    const { stdout } = await sh('', { program: 'printf', args });
+    expect(stdout).toBe('$HOME\ntwo words\n--flag=`id`\n\n');
+  });
+
+  test.each([
+    { why: 'all of it', script: 'wc -c', input: MUCH, said: '1000000\n' },
+    { why: 'text as UTF-8', script: 'cat', input: 'größer\n', said: 'größer\n' },
+    { why: 'empty input', script: 'cat; echo end', input: '', said: 'end\n' },
+    { why: 'no input at all', script: 'cat; echo end', input: undefined, said: 'end\n' },
+    { why: 'without reading it', script: 'echo done', input: MUCH, said: 'done\n' },
+    { why: 'after closing it', script: 'exec <&-; echo done', input: MUCH, said: 'done\n' },
+  ])('gets its input: $why', async ({ script, input, said }) => {
+    const { end, stdout } = await sh(script, input === undefined ? {} : { input });
+    expect({ end, stdout }).toEqual({ end: { kind: 'exited', exitCode: 0 }, stdout: said });
+  });
+
+  test('does not wait for a daemon that inherited its input and does not read it', async () => {
+    const { end, stdout } = await sh(`${SETSID} sleep 1000 <&0 >&- 2>&- & echo pid=$!`, { input: MUCH });
+    const pid = numberIn(stdout, 'pid');
+    onTestFinished(() => {
+      process.kill(pid, 'SIGKILL');
+    });
+    expect(end).toEqual({ kind: 'exited', exitCode: 0 });
+  });
+
+  test('has its output reported as one stream, and standard output alone', async () => {
+    let [both, out] = ['', ''];
+    await sh('echo out; echo err >&2', {
+      onOutput: (text) => {
+        both += text;
+      },
+      onStdout: (text) => {
+        out += text;
+      },
+    });
+    expect(out).toBe('out\n');
+    expect(both.split('\n').sort()).toEqual(['', 'err', 'out']);
+  });
+
+  test('that does not exist is named in the error', async () => {
+    const { end } = await sh('', { program: '/nowhere/claude' });
+    expect(end).toEqual({ kind: 'could-not-start', reason: expect.stringContaining('/nowhere/claude') });
+  });
+});

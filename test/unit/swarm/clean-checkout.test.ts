@@ -1,0 +1,145 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { endWorktrees } from '../../../src/runs/landing.ts';
+import { toJson } from '../../../src/tasks/task.ts';
+import { cleanWorktrees } from '../../../src/workspace/clean-up.ts';
+import { read, write } from '../../support/workspace/repository.ts';
+import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
+
+/** The n-th call of the agent writes the n-th files; later calls write nothing. */
+const writes =
+  (...rounds: readonly Readonly<Record<string, string>>[]): Script =>
+  ({ cwd }, round) => {
+    write(cwd, rounds[round - 1] ?? {});
+    return 'done';
+  };
+
+const PLAN = { files: { '.gitignore': 'lib/\n', 'main.sh': 'true\n' }, verify: 'cat main.* | bash' };
+const NEEDS_IGNORED = { 'src/lib/util.sh': 'true\n', 'main.sh': '. src/lib/util.sh\n' };
+
+const worktreeOf = ({ repository }: WorktreeSwarm, id: string): string => join(repository.place.root, 'r1', id);
+
+/** As `run` ends with `into: main`. */
+function end({ log, repository }: WorktreeSwarm) {
+  const records = [...log.machine.tasks.values()];
+  const order = { tasks: records.map(({ spec }) => spec) };
+  const { signal } = new AbortController();
+  return endWorktrees(order, { ...repository.place, into: 'main' }, { signal, tasks: records.map(toJson) });
+}
+
+describe('work that needs a file which git ignores', () => {
+  test.each(['one', 'several'] as const)('is not merged, also when approved (machines: %s)', async (machines) => {
+    const swarm = new WorktreeSwarm({ ...PLAN, machines });
+    const { git, top } = swarm.repository;
+    const { fix } = await swarm.work({ fix: writes(NEEDS_IGNORED) }, { fix: { run: 'x' } });
+    const reason =
+      'in a clean checkout, "cat main.* | bash" did not pass: exit code 1; ignored by git, so not committed: src/lib/util.sh';
+    const parked = { state: 'parked', code: 'VERIFY_FAILED', merged: false, reason };
+    expect(fix).toMatchObject(parked);
+    expect(fix?.notes).toMatchObject([
+      { text: expect.stringContaining(`${worktreeOf(swarm, 'fix')}: src/lib/util.sh.`) },
+    ]);
+    await swarm.execute({ kind: 'approve', taskId: 'fix', by: 'ann' });
+    expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
+    const results = git('for-each-ref', '--format=%(objectname)', 'refs/**/raft/r1/result').split('\n');
+    expect(new Set(results)).toEqual(new Set([git('rev-parse', 'main')]));
+    await cleanWorktrees(top, { run: 'r1' });
+    expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
+  });
+
+  test('is merged when the agent, told of the file, has made an exception for it', async () => {
+    const swarm = new WorktreeSwarm(PLAN);
+    await swarm.work({ fix: writes(NEEDS_IGNORED, { '.gitignore': '/lib/\n' }) });
+    expect(swarm.told.get('fix')).toEqual([
+      undefined,
+      expect.stringContaining('were not committed: src/lib/util.sh\n'),
+    ]);
+    await swarm.stop('agent-1');
+    expect(await end(swarm)).toMatchObject({ into: 'main', lines: ['1 of 1 tasks are merged, and main has them'] });
+    expect(read(swarm.repository.top, 'src/lib/util.sh')).toBe('true\n');
+    expect(existsSync(worktreeOf(swarm, 'fix'))).toBe(false);
+  });
+
+  test('keeps its worktree when it is merged without that file', async () => {
+    const swarm = new WorktreeSwarm(PLAN);
+    await swarm.work({ fix: writes(NEEDS_IGNORED, { 'main.sh': ': inlined\n' }) });
+    await swarm.stop('agent-1');
+    const { into, lines } = await end(swarm);
+    expect([into, lines[0]]).toEqual(['main', expect.stringContaining(`kept ${worktreeOf(swarm, 'fix')}: `)]);
+    expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
+  });
+
+  test('keeps its worktree when it has nothing else', async () => {
+    const swarm = new WorktreeSwarm(PLAN);
+    const { fix } = await swarm.work({ fix: writes({ 'lib/util.sh': 'true\n' }) });
+    const parked = { code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/$/) };
+    expect(fix).toMatchObject(parked);
+    await swarm.execute({ kind: 'retry', taskId: 'fix' });
+    expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
+    await swarm.stop('agent-1');
+    await end(swarm);
+    expect(read(worktreeOf(swarm, 'fix'), 'lib/util.sh')).toBe('true\n');
+  });
+});
+
+test('names changes to included files and to the output of setup, and nothing that both checkouts have', async () => {
+  const swarm = new WorktreeSwarm({
+    files: { '.gitignore': '.env*\ngen/\n', '.worktreeinclude': '.env*\n' },
+    setup: 'mkdir -p gen node_modules/a; touch gen/made node_modules/a/index.js',
+    verify: 'grep -q 2 .env',
+  });
+  write(swarm.repository.top, { '.env': '1', '.env.test': '1' });
+  const files = { 'b.txt': '', '.env': '2', 'gen/by-hand': '', 'node_modules/b/index.js': '' };
+  const { fix } = await swarm.work({ fix: writes(files) }, { fix: { run: 'x' } });
+  expect(fix?.reason).toMatch(/not committed: \.env, gen\/by-hand, node_modules\/b\/$/);
+});
+
+test.each([
+  {
+    why: 'an earlier verify',
+    steps: { verify: 'cp source lib/built || true; test -e lib/built', setup: 'mkdir -p lib' },
+  },
+  { why: 'an earlier setup', steps: { verify: 'test -e built', setup: 'cp source built || true' } },
+])('the output of $why does not hide that its source is deleted', async ({ steps }) => {
+  const swarm = new WorktreeSwarm({ files: { '.gitignore': 'lib/\n', source: '' }, ...steps });
+  const remove: Script = ({ cwd }) => {
+    write(cwd, { 'lib/built': '' });
+    return swarm.repository.in(cwd, 'rm', '--quiet', 'source');
+  };
+  const specs = { second: { run: 'x', dependsOn: ['first'] } };
+  const { first, second } = await swarm.work({ first: writes({ 'b.txt': '' }), second: remove }, specs);
+  expect(first?.state).toBe('completed');
+  expect(second).toMatchObject({ state: 'parked', reason: expect.stringMatching(/^in a clean checkout, /) });
+});
+
+describe('into', () => {
+  test.each([
+    { why: 'the merge is not verified again', text: undefined, runs: 2, into: 'main' },
+    { why: 'a later commit on the result is verified', text: ': fine\n', runs: 3, into: 'main' },
+    { why: 'a later commit that fails does not land', text: 'false\n', runs: 3, into: null },
+  ])('$why', async ({ into, runs, text }) => {
+    const swarm = new WorktreeSwarm({ ...PLAN, verify: 'echo >> "$RUNS"; cat main.* | bash' });
+    const { repository } = swarm;
+    const env = { RUNS: join(repository.folder, 'runs') };
+    await swarm.work({ fix: writes({ 'b.txt': '' }) }, { fix: { env } });
+    await swarm.stop('agent-1');
+    if (text !== undefined) {
+      repository.git('switch', '--quiet', 'raft/r1/result');
+      repository.commit({ 'main.sh': text });
+      repository.git('switch', '--quiet', 'main');
+    }
+    expect(await end(swarm)).toMatchObject(into === null ? { into, verified: false } : { into });
+    expect(read(env.RUNS)).toHaveLength(runs);
+    expect(existsSync(join(repository.top, 'b.txt'))).toBe(into !== null);
+  });
+
+  test('does not overwrite an ignored file of the user', async () => {
+    const swarm = new WorktreeSwarm(PLAN);
+    write(swarm.repository.top, { 'lib/util.sh': 'mine' });
+    await swarm.work({ fix: writes({ '.gitignore': '', 'lib/util.sh': 'theirs' }) });
+    await swarm.stop('agent-1');
+    expect(await end(swarm)).toMatchObject({ into: null });
+    expect(read(swarm.repository.top, 'lib/util.sh')).toBe('mine');
+  });
+});

@@ -1,0 +1,58 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { PROMPT_WORK, toJson, WORKTREE_WORK } from '../../../src/tasks/task.ts';
+import { Log } from '../../support/tasks/log.ts';
+
+const BASE = 'a'.repeat(40);
+const COMMIT = 'b'.repeat(40);
+const worktree = { run: 'r1', base: BASE, verify: 'npm test' };
+const work = { branch: 'raft/r1/task/a', commit: COMMIT, merged: false, verified: true };
+
+let log: Log;
+beforeEach(() => {
+  log = new Log();
+  log.ok({ kind: 'raise-level', level: 5 });
+  log.submit({ id: 'a', prompt: 'work', worktree });
+});
+
+function assign(): number {
+  log.register('w', { capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1 });
+  return log.ok({ kind: 'assign', assignments: log.machine.plan(log.at) }).assigned[0]?.fence ?? 0;
+}
+
+describe('a task in a worktree', () => {
+  test('is not for outside agents, which would work in the folder of the user', () => {
+    const claimant = { id: 'session', capabilities: [] };
+    expect(log.code({ kind: 'claim', requestId: 'r', claimant })).toBe('NOTHING_READY');
+  });
+
+  test('shows its commit and that it was merged', () => {
+    log.ok({ kind: 'complete', taskId: 'a', fence: assign(), work: { ...work, merged: true } });
+    expect(toJson(log.task('a'))).toMatchObject({ branch: work.branch, commit: COMMIT, merged: true, verified: true });
+  });
+
+  test('approval of a parked task applies to the commit that the person saw', () => {
+    const parked = { next: 'park', code: 'NEEDS_APPROVAL', reason: 'it deletes tests/a.test.ts' };
+    log.ok({ kind: 'fail', taskId: 'a', fence: assign(), ...parked, work });
+    log.ok({ kind: 'approve', taskId: 'a', by: 'ann' });
+    const { approvedCommit, phase, reason } = log.task('a');
+    expect({ approvedCommit, state: phase.state, reason }).toEqual({
+      approvedCommit: COMMIT,
+      state: 'queued',
+      reason: 'approved by ann',
+    });
+  });
+
+  test('without a commit there is nothing to approve', () => {
+    log.ok({ kind: 'fail', taskId: 'a', fence: assign(), next: 'park', reason: 'no login' });
+    expect(log.code({ kind: 'approve', taskId: 'a', by: 'ann' })).toBe('WRONG_STATE');
+  });
+
+  test('an answer reaches the next attempt as a note', () => {
+    log.ok({ kind: 'fail', taskId: 'a', fence: assign(), next: 'park', reason: 'which port?' });
+    log.ok({ kind: 'retry', taskId: 'a', answer: { by: 'ann', text: 'port 80' } });
+    expect(log.task('a')).toMatchObject({
+      phase: { state: 'queued' },
+      notes: [{ agent: 'ann', text: 'port 80', isAnswer: true }],
+    });
+  });
+});

@@ -1,0 +1,142 @@
+import { chmodSync, cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { takeResult } from '../../../src/workspace/branches.ts';
+import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '../../../src/workspace/clean-up.ts';
+import { openWorktree } from '../../../src/workspace/worktree.ts';
+import { finish, startedRun, write } from '../../support/workspace/repository.ts';
+
+test('a merged worktree is removed at once, and unmerged or uncommitted work never unasked', async () => {
+  const { place } = await startedRun({ 'a.txt': '', '.gitignore': 'build\n' });
+  const merged = await finish(place, 'merged', { 'b.txt': 'b' });
+  write(merged.path, { 'build/x': '' });
+  expect(await closeWorktree(merged)).toBeUndefined();
+  expect(existsSync(merged.path)).toBe(false);
+
+  const dirty = await finish(place, 'dirty', { 'c.txt': 'c' });
+  write(dirty.path, { 'notes.txt': 'only here' });
+  expect(await closeWorktree(dirty)).toMatch(/stays: .* not committed/);
+  expect(existsSync(join(dirty.path, 'notes.txt'))).toBe(true);
+  const again = await openWorktree(place, 'dirty');
+  expect(await closeWorktree(again, { force: true })).toBeUndefined();
+  expect(existsSync(dirty.path)).toBe(false);
+});
+
+test('lists what each run has left, and removes all of a run once its result was taken', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { place, top } = repository;
+  const done = await finish(place, 'Done', { 'b.txt': 'b' });
+  done.release();
+  const open = await openWorktree(place, 'open');
+  write(open.path, { 'c.txt': 'c' });
+  const inUse = { usedBy: process.pid, path: open.path };
+  expect(await listWorktrees(top)).toMatchObject([
+    { run: 'r1', task: 'Done', branch: 'raft/r1/task/+done', state: 'merged', path: done.path, usedBy: null },
+    { run: 'r1', task: null, branch: 'raft/r1/result', state: 'unmerged' },
+    { run: 'r1', task: 'open', state: 'uncommitted', ...inUse },
+  ]);
+  expect((await sizesOf([done.path])).get(done.path)).toBeGreaterThan(0);
+  expect(await cleanWorktrees(top)).toMatchObject({
+    removed: [{ task: 'Done' }, { task: null }],
+    kept: [{ task: 'open', reason: expect.stringContaining(`process ${process.pid} uses it`) }],
+    branches: [],
+  });
+  open.release();
+  expect((await cleanWorktrees(top, { run: 'r1' })).kept).toMatchObject([
+    { reason: expect.stringContaining('not committed') },
+  ]);
+  rmSync(join(open.path, 'c.txt'));
+  expect(await takeResult(place, { into: 'main' })).toMatchObject({ kind: 'taken' });
+  expect((await cleanWorktrees(top, { run: 'r1' })).branches).toHaveLength(3);
+  expect(repository.git('branch', '--format=%(refname:short)')).toBe('main');
+  expect(existsSync(place.root)).toBe(false);
+  expect(readdirSync(join(top, '.git/raft-manager/worktrees'))).toEqual([]);
+  expect(await listWorktrees(top)).toEqual([]);
+});
+
+test('work of a run is lost only by its name and force', async () => {
+  const { place, top } = await startedRun({ 'a.txt': '' });
+  const worktree = await openWorktree(place, 't');
+  write(worktree.path, { 'b.txt': '' });
+  worktree.release();
+  await expect(cleanWorktrees(top, { force: true })).rejects.toThrow('--run RUN --force');
+  expect(existsSync(worktree.path)).toBe(true);
+  expect(await cleanWorktrees(top, { run: 'r1', force: true })).toMatchObject({ removed: [{ task: 't' }], kept: [] });
+});
+
+test('a copied repository does not remove the worktrees of the original', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const worktree = await openWorktree(repository.place, 't');
+  worktree.release();
+  const copy = join(repository.folder, 'copy');
+  cpSync(repository.top, copy, { recursive: true });
+  await cleanWorktrees(copy, { run: 'r1', force: true });
+  expect(existsSync(join(worktree.path, 'a.txt'))).toBe(true);
+  expect(await listWorktrees(repository.top)).toMatchObject([{ task: null }, { task: 't', path: worktree.path }]);
+});
+
+test('the result is taken only where nothing of a person is in the way', async () => {
+  const repository = await startedRun({ 'a.txt': 'a\n' });
+  const { place, top } = repository;
+  (await finish(place, 't', { 'a.txt': 'b\n' })).release();
+  const result = repository.git('rev-parse', 'raft/r1/result');
+  const taken = { kind: 'taken', commit: result };
+
+  write(top, { 'a.txt': 'mine\n' });
+  expect(await takeResult(place, { into: 'main' })).toEqual({
+    kind: 'by-hand',
+    reason: expect.stringContaining('not committed'),
+    command: `git -C ${top} merge --ff-only --no-overwrite-ignore ${result}`,
+  });
+  repository.git('checkout', '--quiet', 'a.txt');
+  expect(await takeResult(place, { into: 'main' })).toEqual(taken);
+  expect(repository.git('status', '--porcelain')).toBe('');
+  expect(await takeResult(place, { into: 'main' })).toEqual(taken);
+  expect(await takeResult(place, { into: 'new/branch' })).toEqual(taken);
+
+  repository.git('branch', 'behind', 'main~1');
+  expect(await takeResult(place, { into: 'behind' })).toEqual(taken);
+  expect(repository.git('rev-parse', 'behind')).toBe(result);
+
+  repository.git('checkout', '--quiet', '-b', 'other', 'main~1');
+  repository.commit({ 'c.txt': '' });
+  expect(await takeResult(place, { into: 'other' })).toMatchObject({
+    kind: 'by-hand',
+    command: expect.stringContaining('git merge raft/r1/result'),
+  });
+});
+
+test('removes folders that may not be written to', async () => {
+  const { place } = await startedRun({ 'a.txt': '', '.gitignore': 'cache\n' });
+  const worktree = await openWorktree(place, 't');
+  write(worktree.path, { 'cache/x': '' });
+  chmodSync(join(worktree.path, 'cache'), 0o555);
+  expect(await closeWorktree(worktree)).toBeUndefined();
+  expect(existsSync(worktree.path)).toBe(false);
+});
+
+test('a removal that a crash has interrupted is finished', async () => {
+  const { place, top } = await startedRun({ 'a.txt': '' });
+  const worktree = await openWorktree(place, 't');
+  worktree.release();
+  renameSync(worktree.path, `${worktree.path}=removed`);
+  expect((await cleanWorktrees(top)).removed).toMatchObject([{ task: 't' }]);
+  expect(existsSync(place.root)).toBe(false);
+});
+
+test('a submodule with changes keeps its worktree', async () => {
+  const repository = await startedRun({ 'a.txt': '' });
+  const { folder, git, place } = repository;
+  const allow = ['-c', 'protocol.file.allow=always'];
+  git('clone', '--quiet', '.', join(folder, 'library'));
+  git(...allow, 'submodule', '--quiet', 'add', join(folder, 'library'), 'library');
+  git('commit', '--quiet', '-m', 'submodule');
+  git('branch', '--force', 'raft/r1/result');
+  const worktree = await openWorktree(place, 't');
+  repository.in(worktree.path, ...allow, 'submodule', '--quiet', 'update', '--init');
+  write(worktree.path, { 'library/a.txt': 'changed' });
+  expect(await closeWorktree(worktree)).toMatch(/not committed/);
+  const again = await openWorktree(place, 't');
+  write(worktree.path, { 'library/a.txt': '' });
+  expect(await closeWorktree(again)).toBeUndefined();
+});

@@ -1,0 +1,140 @@
+import { chmodSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { watchCheckout } from '../../../src/workspace/changes.ts';
+import { commitAll } from '../../../src/workspace/commit.ts';
+import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
+import { startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
+
+interface Refused {
+  readonly why: string;
+  prepare(repository: TestRepository, worktree: TaskWorktree): void;
+  readonly refused: RegExp;
+  /** What an agent does about it. */
+  mend(repository: TestRepository, worktree: TaskWorktree): void;
+}
+
+function hook({ top }: TestRepository, text: string): void {
+  write(top, { '.git/hooks/pre-commit': `#!/bin/sh\n${text}\n` });
+  chmodSync(join(top, '.git/hooks/pre-commit'), 0o755);
+}
+
+const REFUSED: readonly Refused[] = [
+  {
+    why: 'a git hook says no',
+    prepare: (repository) =>
+      hook(repository, 'if grep -q TODO a.txt; then echo "$AGENT_ID: a.txt has a TODO"; exit 1; fi'),
+    refused: /^builder-1: a\.txt has a TODO$/,
+    mend: (_, { path }) => write(path, { 'a.txt': 'done' }),
+  },
+  {
+    why: 'a git hook does not end',
+    prepare: (repository) => hook(repository, 'echo waiting; sleep 60'),
+    refused: /did not end within 0\.5 s(.|\n)*waiting/,
+    mend: (repository) => hook(repository, 'true'),
+  },
+  {
+    why: 'the agent made a repository in it',
+    prepare: ({ in: git }, { path }) => {
+      write(path, { 'app/x.txt': '' });
+      git(join(path, 'app'), 'init', '--quiet');
+      git(join(path, 'app'), 'add', '.');
+      git(join(path, 'app'), 'commit', '--quiet', '-m', 'x');
+    },
+    refused: /^app: a git repository of its own/,
+    mend: (_, { path }) => rmSync(join(path, 'app/.git'), { recursive: true }),
+  },
+  {
+    why: 'the agent left the branch',
+    prepare: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', '-b', 'feature'),
+    refused: /on the branch feature.*git switch raft\/r1\/task\/t/,
+    mend: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', 'raft/r1/task/t'),
+  },
+  {
+    why: 'a rebase has not ended',
+    prepare: ({ top }) => mkdirSync(join(top, '.git/worktrees/t/rebase-merge')),
+    refused: /git rebase --continue/,
+    mend: ({ top }) => rmdirSync(join(top, '.git/worktrees/t/rebase-merge')),
+  },
+];
+
+test.each(REFUSED)('the agent can mend it when $why', async ({ mend, prepare, refused }) => {
+  const repository = await startedRun({ 'a.txt': 'a' });
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { 'a.txt': 'TODO' });
+  prepare(repository, worktree);
+  const options = { message: 'x', environment: { AGENT_ID: 'builder-1' }, timeoutMs: 500 };
+  expect(await commitAll(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
+  mend(repository, worktree);
+  expect(await commitAll(worktree, { ...options, timeoutMs: 60_000 })).toEqual({ commit: expect.any(String) });
+  expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
+  worktree.release();
+});
+
+test('commits as the person, or under a made-up name where git knows none', async () => {
+  const repository = await startedRun({ 'a.txt': 'a' });
+  const worktree = await openWorktree(repository.place, 't');
+  const author = async (text: string): Promise<string> => {
+    write(worktree.path, { 'a.txt': text });
+    await commitAll(worktree, { message: '#1 is mended\n\nBecause.' });
+    return repository.in(worktree.path, 'log', '-1', '--format=%an <%ae> %s');
+  };
+  expect(await author('b')).toBe('Ann <ann@example.com> #1 is mended');
+  write(repository.folder, { '.gitconfig': '[user]\n\tuseConfigOnly = true\n' });
+  expect(await author('c')).toBe('raft-manager <raft-manager@localhost> #1 is mended');
+  worktree.release();
+});
+
+test('signs where the configuration wants it and no question is asked', async () => {
+  const repository = await startedRun({ 'a.txt': 'a' });
+  const worktree = await openWorktree(repository.place, 't');
+  const program = join(repository.folder, 'gpg');
+  repository.git('config', 'commit.gpgSign', 'true');
+  repository.git('config', 'gpg.program', program);
+  const signature = async (script: string): Promise<boolean> => {
+    write(repository.folder, { gpg: `#!/bin/sh\n${script}\n` });
+    chmodSync(program, 0o755);
+    write(worktree.path, { 'a.txt': script });
+    expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: expect.any(String) });
+    return repository.in(worktree.path, 'cat-file', 'commit', 'HEAD').includes('\ngpgsig ');
+  };
+  const sign = 'cat > /dev/null; printf "\\n[GNUPG:] SIG_CREATED \\n" >&2; echo SIGNATURE';
+  expect(await signature(sign)).toBe(true);
+  expect(await signature(`case "$*" in *"--pinentry-mode error"*) exit 2;; esac; ${sign}`)).toBe(false);
+  worktree.release();
+});
+
+test('commits in the repository of the worktree also when a git hook started this program', async () => {
+  const repository = await startedRun({ 'a.txt': 'a' });
+  vi.stubEnv('GIT_DIR', join(repository.top, '.git'));
+  vi.stubEnv('GIT_INDEX_FILE', join(repository.top, '.git/index'));
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { 'b.txt': 'b' });
+  await commitAll(worktree, { message: 'x' });
+  vi.stubEnv('GIT_DIR', undefined);
+  vi.stubEnv('GIT_INDEX_FILE', undefined);
+  expect(repository.git('status', '--porcelain')).toBe('');
+  expect(repository.in(worktree.path, 'show', '--format=', '--name-only')).toBe('b.txt');
+  worktree.release();
+});
+
+test('tells what has changed in the checkout of the person', async () => {
+  const repository = await startedRun({ 'a.txt': 'a', 'b.txt': 'b', 'c.txt': 'c' });
+  const { top } = repository;
+  write(top, { 'a.txt': 'mine', 'new.txt': '' });
+  const unchanged = await watchCheckout(top);
+  expect(await unchanged()).toEqual([]);
+  write(top, { 'a.txt': 'theirs', 'b.txt': '', 'ü x.txt': '' });
+  repository.git('add', 'new.txt');
+  expect(await unchanged()).toEqual([
+    'a.txt has changed',
+    'b.txt has changed',
+    'new.txt has changed',
+    'ü x.txt has changed',
+  ]);
+  repository.git('checkout', '--quiet', '-b', 'other');
+  repository.git('commit', '--quiet', '-m', 'x');
+  expect(await unchanged()).toEqual(
+    expect.arrayContaining([expect.stringMatching(/^the commit was /), 'the branch was main, and is other']),
+  );
+});
