@@ -65,7 +65,9 @@ async function compare(): Promise<void> {
     for (let round = 0; round < ROUNDS; round += 1) {
       for (const [index, { at }] of running.entries()) {
         const { latency, perSecond } = await sendLoad({
-          ...{ pace: { inFlight }, durationMs: DURATION_MS, warmUpMs: WARM_UP_MS },
+          pace: { inFlight },
+          durationMs: DURATION_MS,
+          warmUpMs: WARM_UP_MS,
           request: async () => {
             await at.write(payload);
             return true;

@@ -59,13 +59,22 @@ async function ownEngine(count: number): Promise<Engine> {
         : openMemoryStorage(new MemoryDisk());
       const server = await openTransportServer({
         identity: { clusterId: cluster, nodeId: id, token: 'bench', version: 'bench', nonce: id },
-        ...{ host: '127.0.0.1', port: 0, random: Math.random, health: () => ({}), onTrouble: () => undefined },
+        host: '127.0.0.1',
+        port: 0,
+        random: Math.random,
+        health: () => ({}),
+        onTrouble: () => undefined,
         resolve: async (peer) => urls.get(peer),
         onClient: () => ({ onRequests: () => undefined, onClosed: () => undefined }),
       });
       urls.set(id, server.url);
       return createNode<number>({
-        ...{ id, clusterId: cluster, storage, clock: systemClock, config: raftConfig(), seed: ids.indexOf(id) + 1 },
+        id,
+        clusterId: cluster,
+        storage,
+        clock: systemClock,
+        config: raftConfig(),
+        seed: ids.indexOf(id) + 1,
         bootstrap: configuration(ids.slice(0, VOTERS), ids.slice(VOTERS)),
         transport: { ...server.transport, close: () => server.close() },
         ...parts,
@@ -119,7 +128,11 @@ async function serve({ id, ...log }: { id: string; propose: ReplicatedLog<number
       version: 'bench',
       nonce: `server ${id}`,
     },
-    ...{ host: '127.0.0.1', port: 0, random: Math.random, health: () => ({}), onTrouble: () => undefined },
+    host: '127.0.0.1',
+    port: 0,
+    random: Math.random,
+    health: () => ({}),
+    onTrouble: () => undefined,
     resolve: async () => undefined,
     onClient: (connection) => ({
       onRequests(requests) {
@@ -186,9 +199,14 @@ async function measure(name: keyof typeof ENGINES, size: string) {
   await engine.stop();
   const round = (value: number): number => Math.round(value * 10) / 10;
   return {
-    ...{ engine: name, instances: count, clients },
-    ...{ 'p50 ms, idle': round(one.p50Ms), 'p99 ms, idle': round(one.p99Ms) },
-    ...{ 'commands/s': Math.round(many.perSecond), 'p50 ms': round(many.p50Ms), 'p99 ms': round(many.p99Ms) },
+    engine: name,
+    instances: count,
+    clients,
+    'p50 ms, idle': round(one.p50Ms),
+    'p99 ms, idle': round(one.p99Ms),
+    'commands/s': Math.round(many.perSecond),
+    'p50 ms': round(many.p50Ms),
+    'p99 ms': round(many.p99Ms),
   };
 }
 

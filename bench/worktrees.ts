@@ -81,16 +81,17 @@ async function finish(
     return { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 0 } as const;
   };
   const { work } = await new WorktreeAttempt({
-    ...{ worktree, spec: { run: worktree.place.run, base }, agent: { run, takeComments: () => undefined } },
+    worktree,
+    spec: { run: worktree.place.run, base },
+    agent: { run, takeComments: () => undefined },
     record: { id, spec: { title: id, prompt: id } } as unknown as TaskRecord,
     right: { take, waitForFiles: async () => undefined },
-    ...{
-      environment: {},
-      measure: (_part, merge) => merge(),
-      verifyJobs: undefined,
-      signal: new AbortController().signal,
-    },
-    ...{ report: () => undefined, note: async () => undefined },
+    environment: {},
+    measure: (_part, merge) => merge(),
+    verifyJobs: undefined,
+    signal: new AbortController().signal,
+    report: () => undefined,
+    note: async () => undefined,
   }).run();
   if (work?.merged !== true) throw new Error(`${id} is not merged`);
   return performance.now() - ended;

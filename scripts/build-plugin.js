@@ -4,8 +4,15 @@ import { join, resolve } from 'node:path';
 import { root } from './bundle.js';
 
 const PARTS = [
-  ...['.claude-plugin/plugin.json', 'agents', 'hooks', 'skills'],
-  ...['bin', 'dist/bin', 'package.json', 'README.md', 'LICENSE'],
+  '.claude-plugin/plugin.json',
+  'agents',
+  'hooks',
+  'skills',
+  'bin',
+  'dist/bin',
+  'package.json',
+  'README.md',
+  'LICENSE',
 ];
 
 const plugin = resolve(process.argv[2] ?? join(root, 'dist/plugin'));

@@ -116,15 +116,28 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   const blobs = new BlobStore(folder.blobs(name));
   const tracer = await openTracer({ clusterId, instance: memberId, agent: definition.name, version, onTrouble });
   const runAttempt = createAttemptRunner({
-    ...{ ...attemptSettings(roster, folder), tracer },
-    ...{ instanceId: memberId, life, definition, executor, machine },
+    ...attemptSettings(roster, folder),
+    tracer,
+    instanceId: memberId,
+    life,
+    definition,
+    executor,
+    machine,
     hooks: await decideHooks(definition, roster.requireHooks),
     status: () => instance.status(),
   });
   const metrics = new NodeMetrics();
   const instance = new Instance({
-    ...{ capacity: 1, ...options, ...instanceSettings(roster) },
-    ...{ id: memberId, name, life, machine, addresses, blobStore: blobs, runAttempt },
+    capacity: 1,
+    ...options,
+    ...instanceSettings(roster),
+    id: memberId,
+    name,
+    life,
+    machine,
+    addresses,
+    blobStore: blobs,
+    runAttempt,
     registry: registryIn(folder, name, life),
     ...workerSettings(definition, executor),
     plugins: [
@@ -157,7 +170,8 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     minLevel: () => machine.level,
     random: Math.random,
     metrics: () => metrics.read(),
-    ...{ onClient, status: (role) => reportStatus(onClient, role) },
+    onClient,
+    status: (role) => reportStatus(onClient, role),
     health: () => ({ id: memberId, clusterId, swarm: roster.name, ...healthOf(instance.status(), roster) }),
     onTrouble,
     onMisconduct: (misconduct) => instance.noteMisconduct(misconduct),

@@ -49,10 +49,24 @@ export const etcd: Peer = {
     const nodes = startAll(
       program,
       [0, 1, 2].map((at) => [
-        ...['--name', `n${at}`, '--data-dir', join(folder, `etcd-${at}`), '--log-level', 'error'],
-        ...['--listen-client-urls', url(ports[at]), '--advertise-client-urls', url(ports[at])],
-        ...['--listen-peer-urls', url(ports[at + 3]), '--initial-advertise-peer-urls', url(ports[at + 3])],
-        ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
+        '--name',
+        `n${at}`,
+        '--data-dir',
+        join(folder, `etcd-${at}`),
+        '--log-level',
+        'error',
+        '--listen-client-urls',
+        url(ports[at]),
+        '--advertise-client-urls',
+        url(ports[at]),
+        '--listen-peer-urls',
+        url(ports[at + 3]),
+        '--initial-advertise-peer-urls',
+        url(ports[at + 3]),
+        '--initial-cluster',
+        cluster,
+        '--initial-cluster-state',
+        'new',
       ]),
     );
     const { Etcd3 } = requirePeer('etcd3') as Etcd3;
@@ -143,8 +157,18 @@ export const bullmq: Peer = {
     const [port = 0] = await freePorts(1);
     const server = startAll(program, [
       [
-        ...['--port', String(port), '--bind', HOST, '--dir', folder, '--save', ''],
-        ...['--appendonly', 'yes', '--appendfsync', 'always'],
+        '--port',
+        String(port),
+        '--bind',
+        HOST,
+        '--dir',
+        folder,
+        '--save',
+        '',
+        '--appendonly',
+        'yes',
+        '--appendfsync',
+        'always',
       ],
     ]);
     const { Queue } = requirePeer('bullmq') as BullMq;

@@ -36,7 +36,10 @@ export const log: Peer = {
     const link = await openClientLink({
       url: leader()?.node.url ?? '',
       identity: {
-        ...{ clusterId: clusterId('bench'), nodeId: nodeId('bench-client'), token: 'bench', version: 'bench' },
+        clusterId: clusterId('bench'),
+        nodeId: nodeId('bench-client'),
+        token: 'bench',
+        version: 'bench',
         nonce: randomUUID(),
       },
     });

@@ -33,8 +33,14 @@ const RETRY_MS = 1_000;
 
 /** What the foot says until the nodes were asked: one has answered. */
 const FIRST_FOOT: Omit<Foot, 'swarm'> = {
-  ...{ coordinator: null, members: [], paused: null, costUsd: null, costIsPartial: false, holds: [] },
-  ...{ isConnected: true, ended: null },
+  coordinator: null,
+  members: [],
+  paused: null,
+  costUsd: null,
+  costIsPartial: false,
+  holds: [],
+  isConnected: true,
+  ended: null,
 };
 
 /** One open page. */
@@ -279,7 +285,8 @@ const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused',
 function partsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot> {
   const { costIsPartial, costUsd } = costOf(usage);
   return {
-    ...{ costIsPartial, costUsd },
+    costIsPartial,
+    costUsd,
     paused: paused ?? (budget.exhausted === null ? null : `the budget is used up: ${budget.exhausted}`),
     holds: holds.map(({ account, reason, until }) => ({ account, until, reason })),
   };

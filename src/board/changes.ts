@@ -56,7 +56,8 @@ function fileIn(part: string, room: number): ChangedFile | undefined {
   return {
     path,
     was: before !== undefined && before !== path ? before : null,
-    ...{ added: added ?? 0, removed: removed ?? 0 },
+    added: added ?? 0,
+    removed: removed ?? 0,
     hunks: patch.hunks.map((hunk, at) => ({ header: headers[at] ?? '', lines: linesOf(hunk) })),
     omitted: omissionOf(patch, isTooLarge),
   };

@@ -61,7 +61,9 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const names = namesOf(host, tls);
   const files = loadPage();
   const client: SwarmClient = new SwarmClient({
-    ...{ folder, version, name: `board-${process.pid}` },
+    folder,
+    version,
+    name: `board-${process.pid}`,
     onNotice(notice) {
       run?.onNotice(notice);
       board.onNotice(notice);
@@ -75,7 +77,10 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const { clusterId, workspace } = loadRoster(folder);
   const metrics = new BoardMetrics({ clusterId, localToken: loadToken(folder), swarm, version, status });
   const board = new Board({
-    ...{ kind, onTrouble, swarm, name: basename(repository ?? workspace) },
+    kind,
+    onTrouble,
+    swarm,
+    name: basename(repository ?? workspace),
     status,
     ...(run === undefined ? {} : { findEnd: () => run.findEnd() }),
   });

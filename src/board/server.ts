@@ -255,7 +255,10 @@ function notAllowed(allowed: string): SwarmError {
 }
 
 const STATUS: Partial<Record<ErrorCode, number>> = {
-  ...{ UNKNOWN_TASK: 404, WRONG_STATE: 409, DUPLICATE_TASK: 409, UNAUTHORIZED: 403 },
+  UNKNOWN_TASK: 404,
+  WRONG_STATE: 409,
+  DUPLICATE_TASK: 409,
+  UNAUTHORIZED: 403,
 };
 
 function statusOf({ code, details }: SwarmError): number {

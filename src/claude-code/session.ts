@@ -112,7 +112,8 @@ export function reservedLine({ reservations }: Brief, own: readonly string[]): s
 export function changesLine({ changes }: Brief): string | undefined {
   if (changes.length === 0) return undefined;
   const list = changes.map(({ id, state, agent, reason }) => ({
-    ...{ id, state },
+    id,
+    state,
     ...(agent === null ? {} : { by: agent }),
     ...(reason === '' ? {} : { reason }),
   }));

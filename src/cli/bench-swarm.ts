@@ -112,7 +112,9 @@ function clientOf(
   onNotice?: ConstructorParameters<typeof SwarmClient>[0]['onNotice'],
 ) {
   return new SwarmClient({
-    ...{ folder, name: OPERATOR, version: packageVersion() },
+    folder,
+    name: OPERATOR,
+    version: packageVersion(),
     ...(only === null ? {} : { only }),
     ...(onNotice === undefined ? {} : { onNotice }),
   });

@@ -122,7 +122,10 @@ async function reportOf(
     throw new SwarmError('NOT_RUNNING', `${name} is down`);
   const { url } = endpoint;
   const answer = await getJson(url, {
-    ...{ path: '/status', maxBytes: MAX_REPORT_BYTES, timeoutMs: TIMEOUT_MS, token },
+    path: '/status',
+    maxBytes: MAX_REPORT_BYTES,
+    timeoutMs: TIMEOUT_MS,
+    token,
     ...trustAt(url, folder, outline),
   });
   const { status, ...report } = answer as unknown as StatusReport;

@@ -199,8 +199,14 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     const { contactMs, isLeading, leader } = this.#election;
     const follower = isVoter(configuration, this.id) ? 'follower' : 'learner';
     return {
-      ...{ id: this.id, clusterId, configuration, firstIndex, snapshotIndex },
-      ...{ commitIndex: index, appliedIndex: index, lastIndex: index },
+      id: this.id,
+      clusterId,
+      configuration,
+      firstIndex,
+      snapshotIndex,
+      commitIndex: index,
+      appliedIndex: index,
+      lastIndex: index,
       role: isLeading ? 'leader' : follower,
       term: Math.max(leader?.term ?? 0, term) as Term,
       leaderId: leader?.id,
@@ -274,8 +280,17 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     const silentMs = this.#election.silentMs(id);
     const { index } = this.#log.state;
     return {
-      ...{ id, matchIndex: index, mode: silentMs === 0 ? 'replicate' : 'probe', lag: 0, inFlight: 0 },
-      ...{ lastContactMs: silentMs, beat: 1, silentMs, aliveMs: silentMs, roundTripMs: undefined, standing: undefined },
+      id,
+      matchIndex: index,
+      mode: silentMs === 0 ? 'replicate' : 'probe',
+      lag: 0,
+      inFlight: 0,
+      lastContactMs: silentMs,
+      beat: 1,
+      silentMs,
+      aliveMs: silentMs,
+      roundTripMs: undefined,
+      standing: undefined,
     };
   }
 

@@ -206,7 +206,16 @@ const MAX_CALL_CHARS = 160;
 
 /** Arguments that best describe a tool call, in order of preference. */
 const TELLING = [
-  ...['command', 'file_path', 'filePath', 'notebook_path', 'path', 'pattern', 'url', 'query', 'text', 'reservation_id'],
+  'command',
+  'file_path',
+  'filePath',
+  'notebook_path',
+  'path',
+  'pattern',
+  'url',
+  'query',
+  'text',
+  'reservation_id',
   'description',
 ];
 

@@ -155,8 +155,12 @@ class Node<Result> implements ReplicatedLog<Result> {
       onRemoved: () => options.listener.onRemoved?.(),
     });
     this.#timedRequests = [
-      ...[this.#proposals, this.#reads, this.#transfer, this.#membership],
-      ...[this.#snapshots.sender, this.#outbox],
+      this.#proposals,
+      this.#reads,
+      this.#transfer,
+      this.#membership,
+      this.#snapshots.sender,
+      this.#outbox,
     ];
     options.storage.start({
       onDurable: (sequence) => this.#accept(() => this.#onDurable(sequence)),

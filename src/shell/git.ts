@@ -17,9 +17,19 @@ export interface GitOptions {
 
 /** Hooks that the configuration itself defines (`hook.<name>.command`, git 2.54) are turned off by event. */
 const HOOK_EVENTS = [
-  ...['pre-commit', 'pre-merge-commit', 'prepare-commit-msg', 'commit-msg', 'post-commit', 'pre-rebase'],
-  ...['post-checkout', 'post-merge', 'post-rewrite', 'reference-transaction', 'post-index-change'],
-  ...['pre-auto-gc', 'pre-push'],
+  'pre-commit',
+  'pre-merge-commit',
+  'prepare-commit-msg',
+  'commit-msg',
+  'post-commit',
+  'pre-rebase',
+  'post-checkout',
+  'post-merge',
+  'post-rewrite',
+  'reference-transaction',
+  'post-index-change',
+  'pre-auto-gc',
+  'pre-push',
 ];
 
 /** Room for the names of all files in a large repository. */
@@ -111,10 +121,13 @@ const DEFAULT_TIMEOUT_MS = 10 * 60_000;
 /** Settings of a person that would change what our calls do, or do more than they ask for. */
 const PLAIN_SETTINGS = [
   // Other worktrees may be creating objects that no branch has yet.
-  ...['gc.auto=0', 'maintenance.auto=false'],
+  'gc.auto=0',
+  'maintenance.auto=false',
   // All worktrees share the recorded solutions of conflicts, and an old one would be used unseen.
   'rerere.enabled=false',
-  ...['submodule.recurse=false', 'core.safecrlf=false', 'merge.verifySignatures=false'],
+  'submodule.recurse=false',
+  'core.safecrlf=false',
+  'merge.verifySignatures=false',
 ];
 
 /**
@@ -214,10 +227,7 @@ export function stagedPaths(): readonly string[] {
 
 /** Staged files that differ from a commit or tree; without one, from HEAD, which may not exist yet. */
 function changedSince(tree?: string): readonly string[] {
-  const output = git([
-    ...['diff', '--cached', '--name-only', '--no-renames', '-z'],
-    ...(tree === undefined ? [] : [tree]),
-  ]);
+  const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])]);
   return output.split('\0').filter((path) => path !== '');
 }
 

@@ -86,7 +86,10 @@ function openFirst(change: Change, { id, sequence, openedIndex }: SessionStamp):
 
 function open({ state, index }: Change, id: string): Session {
   const session: Session = {
-    ...{ id, lastIndex: index, ack: 1, answers: new Map() },
+    id,
+    lastIndex: index,
+    ack: 1,
+    answers: new Map(),
     ...(state.level < EXACTLY_ONCE_LEVEL ? {} : { openedIndex: index }),
   };
   state.sessions.set(id, session);

@@ -340,7 +340,11 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
   const { agent, code, endedAt, fence, outcome, startedAt } = last;
   const usage = progress?.fence === fence ? progress.usage : undefined;
   const short = {
-    ...{ fence, agent, outcome, startedAt, endedAt },
+    fence,
+    agent,
+    outcome,
+    startedAt,
+    endedAt,
     ...(code === undefined ? {} : { code }),
     ...(usage === undefined ? {} : { usage }),
   };

@@ -45,7 +45,8 @@ function send(target: URL, { ca, objection, timeoutMs, token }: JsonRequest): Pr
   return new Promise((resolve, reject) => {
     if (target.protocol !== 'https:') return void get(target, options, resolve).on('error', reject);
     const trust = {
-      ...{ ca, minVersion: 'TLSv1.3' as const },
+      ca,
+      minVersion: 'TLSv1.3' as const,
       // Not the host name: nodes change addresses.
       checkServerIdentity: (_host: string, { raw }: { readonly raw: Buffer }) => {
         const reason = objection?.(new X509Certificate(raw));

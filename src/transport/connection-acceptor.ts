@@ -74,7 +74,8 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     const subject = `address ${remoteAddressOf(from)}`;
     serveClient({
       ...options,
-      ...{ link, role },
+      link,
+      role,
       onFault: (fault, { message }) => onMisconduct({ kind: fault, subject, detail: `client ${nodeId}: ${message}` }),
     });
   };
@@ -185,7 +186,9 @@ function createLinkRegistry(security: LinkSecurity, onClosed: (error: SwarmError
     },
     links: (): readonly LinkReport[] =>
       [...links.values()].map(({ claim, cipher }) => ({
-        ...{ peer: claim.nodeId, direction: 'in', cipher: cipher ?? null },
+        peer: claim.nodeId,
+        direction: 'in',
+        cipher: cipher ?? null,
         certificate: fingerprintOf(claim.certificate),
       })),
   };

@@ -55,7 +55,10 @@ export function updateCertificate(port: Server | HttpsServer, { tls }: LinkSecur
 
 function contextOf({ certificate, key, ca }: NonNullable<LinkSecurity['tls']>): SecureContextOptions {
   return {
-    ...{ cert: certificate, key, ca, minVersion: OLDEST },
+    cert: certificate,
+    key,
+    ca,
+    minVersion: OLDEST,
     // A resumed session would reuse a certificate without checking it again.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };

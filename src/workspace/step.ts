@@ -37,10 +37,33 @@ export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
 /** Files from which dependencies are installed. */
 const DEPENDENCIES = [
-  ...['package.json', 'package-lock.json', 'npm-shrinkwrap.json', 'yarn.lock', 'pnpm-lock.yaml', 'bun.lock*'],
-  ...['requirements*.txt', 'pyproject.toml', 'setup.py', 'setup.cfg', 'poetry.lock', 'uv.lock', 'Pipfile*'],
-  ...['Gemfile*', '*.gemspec', 'composer.*', 'go.mod', 'go.sum', 'Cargo.*', 'pom.xml', '*.gradle*', '*.csproj'],
-  ...['mix.*', 'pubspec.*', 'deno.*', '.gitmodules', '.tool-versions'],
+  'package.json',
+  'package-lock.json',
+  'npm-shrinkwrap.json',
+  'yarn.lock',
+  'pnpm-lock.yaml',
+  'bun.lock*',
+  'requirements*.txt',
+  'pyproject.toml',
+  'setup.py',
+  'setup.cfg',
+  'poetry.lock',
+  'uv.lock',
+  'Pipfile*',
+  'Gemfile*',
+  '*.gemspec',
+  'composer.*',
+  'go.mod',
+  'go.sum',
+  'Cargo.*',
+  'pom.xml',
+  '*.gradle*',
+  '*.csproj',
+  'mix.*',
+  'pubspec.*',
+  'deno.*',
+  '.gitmodules',
+  '.tool-versions',
 ];
 
 /**

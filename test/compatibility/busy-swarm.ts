@@ -133,7 +133,9 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
   });
   await run(['down']);
   return {
-    ...{ commandKinds: commandKinds(release.folder), hashes, voters: [...voters].sort() },
+    commandKinds: commandKinds(release.folder),
+    hashes,
+    voters: [...voters].sort(),
     blobs: readdirSync(join(state, 'swarm/nodes/builder-1/blobs')),
     ...facts,
   };

@@ -21,7 +21,11 @@ interface Lease {
 export const UNREACHABLE = 'wss://127.0.0.1:0';
 export const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
 export const USAGE = {
-  ...{ turns: 1, inputTokens: 900, outputTokens: 80, cacheReadTokens: 7, cacheWriteTokens: 5 },
+  turns: 1,
+  inputTokens: 900,
+  outputTokens: 80,
+  cacheReadTokens: 7,
+  cacheWriteTokens: 5,
   costMicros: 1_234,
 };
 

@@ -32,7 +32,10 @@ export async function stateInEtcd(folder: string, index: number): Promise<Pick<E
   const [id, clusterId] = [roster.nodes[0]?.id as NodeId, roster.clusterId as ClusterId];
   const machine = new TaskMachine();
   const opened = await openEtcdLog({
-    ...{ access: accessTo(roster.engine ?? '', {}), clusterId, machine, isFounder: true },
+    access: accessTo(roster.engine ?? '', {}),
+    clusterId,
+    machine,
+    isFounder: true,
     bootstrap: bootstrapConfiguration(roster),
     origin: readFileSync(swarm.origin(id), 'utf8').trim(),
   });
@@ -40,7 +43,14 @@ export async function stateInEtcd(folder: string, index: number): Promise<Pick<E
   try {
     return await new Promise((resolve, reject) => {
       node = new EtcdNode<unknown>({
-        ...{ ...opened, id, clusterId, machine, life: 'reader', level: LATEST_LEVEL, rank: 0, standing: 'eligible' },
+        ...opened,
+        id,
+        clusterId,
+        machine,
+        life: 'reader',
+        level: LATEST_LEVEL,
+        rank: 0,
+        standing: 'eligible',
         copies: { latest: undefined, latestBytes: 0, save: () => reject(new Error('nothing requests a copy')) },
         listener: {
           onStopped: reject,

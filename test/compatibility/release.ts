@@ -38,7 +38,9 @@ export async function openRelease({ folder, name }: Pick<Release, 'folder' | 'na
     return follow(spawn(process.execPath, [main, ...args], { cwd, env }));
   };
   return {
-    ...{ name, folder, start },
+    name,
+    folder,
+    start,
     api: await import(join(folder, 'dist/index.js')),
     async run(args, place) {
       const { exitCode, stderr, stdout } = await start(args, place).ended;

@@ -19,8 +19,13 @@ const CACHE = join(ROOT, 'node_modules/.cache');
 const OPTIONS: ts.CompilerOptions = {
   module: ts.ModuleKind.NodeNext,
   target: ts.ScriptTarget.ES2022,
-  ...{ strict: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true },
-  ...{ allowImportingTsExtensions: true, noEmit: true, skipLibCheck: true, types: ['node'] },
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  noUncheckedIndexedAccess: true,
+  allowImportingTsExtensions: true,
+  noEmit: true,
+  skipLibCheck: true,
+  types: ['node'],
   paths: { 'raft-manager': [TYPES] },
 };
 

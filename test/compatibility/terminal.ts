@@ -15,7 +15,9 @@ interface Terminal {
 /** Runs command lines; the short ones share one process. */
 export function openTerminal({ env, folder, start }: Project): Terminal {
   const host = fork(join(import.meta.dirname, 'command-host.ts'), {
-    ...{ cwd: folder, env, execArgv: ['--import', import.meta.resolve('tsx')] },
+    cwd: folder,
+    env,
+    execArgv: ['--import', import.meta.resolve('tsx')],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   let last: Promise<unknown> = Promise.resolve();

@@ -17,9 +17,27 @@ export type ProjectName =
 
 /** Tests of real processes that take too long for `npm test`. */
 export const STORIES = [
-  ...['backup', 'bad-input', 'claude-swarm', 'consumer-types', 'failover', 'import', 'init', 'interrupt', 'joining'],
-  ...['mcp', 'mcp-inspector', 'membership', 'mixed-swarm', 'older-release', 'operators', 'plugin', 'quorum', 'review'],
-  ...['service', 'standby', 'worktrees'],
+  'backup',
+  'bad-input',
+  'claude-swarm',
+  'consumer-types',
+  'failover',
+  'import',
+  'init',
+  'interrupt',
+  'joining',
+  'mcp',
+  'mcp-inspector',
+  'membership',
+  'mixed-swarm',
+  'older-release',
+  'operators',
+  'plugin',
+  'quorum',
+  'review',
+  'service',
+  'standby',
+  'worktrees',
 ].map((name) => `test/e2e/cli/${name}.test.ts`);
 
 /** Need /proc, or a process that hides its environment there. */

@@ -198,7 +198,10 @@ function progress(done: number, total: number): void {
 function conditions({ here }: Options): Pick<BenchReport, 'format' | 'version' | 'at' | 'here' | 'machine'> {
   const [processor] = cpus();
   return {
-    ...{ format: 1, version: packageVersion(), at: new Date().toISOString(), here: here === true },
+    format: 1,
+    version: packageVersion(),
+    at: new Date().toISOString(),
+    here: here === true,
     machine: {
       processors: availableParallelism(),
       processor: processor?.model.trim() ?? 'unknown',

@@ -41,7 +41,10 @@ export function defineBoard(command: Command): void {
 async function executeBoard(options: BoardOptions): Promise<void> {
   const board = await serveBoard({
     ...(await placeOf(options)),
-    ...{ by: claimantName(undefined), version: packageVersion(), host: options.host, port: options.port },
+    by: claimantName(undefined),
+    version: packageVersion(),
+    host: options.host,
+    port: options.port,
     tls: tlsOf(options),
     onTrouble(error) {
       reportError(error);

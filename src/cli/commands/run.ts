@@ -306,7 +306,10 @@ async function conduct(job: Conduct): Promise<RunReport> {
   const { engine, name, nodes } = loadRoster(folder);
   const voters = nodes.filter(({ voter }) => voter);
   const session = new RunSession({
-    ...{ ...job, client, voters: voters.map(({ id }) => id), ...(engine === undefined ? {} : { needed: 1 }) },
+    ...job,
+    client,
+    voters: voters.map(({ id }) => id),
+    ...(engine === undefined ? {} : { needed: 1 }),
     isAttended: process.stdout.isTTY === true,
   });
   const swarm = await launch(job, (event) => session.onSupervisor(event));

@@ -52,8 +52,21 @@ const UNUSED_TIME = '5m';
 
 /** Options that only a new swarm takes. */
 const FOUNDING = [
-  ...['agents', 'agentFile', 'executor', 'worker', 'model', 'maxTurns', 'budgetUsd', 'budgetTokens'],
-  ...['engine', 'host', 'advertise', 'port', 'lease', 'verifyEvery', 'requireHooks'],
+  'agents',
+  'agentFile',
+  'executor',
+  'worker',
+  'model',
+  'maxTurns',
+  'budgetUsd',
+  'budgetTokens',
+  'engine',
+  'host',
+  'advertise',
+  'port',
+  'lease',
+  'verifyEvery',
+  'requireHooks',
 ];
 
 /**

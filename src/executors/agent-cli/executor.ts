@@ -123,7 +123,12 @@ class Attempt {
       const command = await this.#client.command(call).catch((error: unknown) => this.#unprepared(error));
       if ('result' in command) return { ...command, wasFound: true };
       return await new SessionRun({
-        ...{ client: this.#client, call, command, program, timeoutMs, lingerMs },
+        client: this.#client,
+        call,
+        command,
+        program,
+        timeoutMs,
+        lingerMs,
         place: this.#place(),
       }).run();
     } finally {
@@ -140,8 +145,12 @@ class Attempt {
     const { cwd, signal } = this.#execution;
     const file = join(folder, 'query.out');
     const { end, stderr } = await runProgram({
-      ...{ program: '/bin/sh', args: ['-c', 'exec "$@" >"$0"', file, program, ...args] },
-      ...{ cwd, signal, timeoutMs, environment: this.#environment() },
+      program: '/bin/sh',
+      args: ['-c', 'exec "$@" >"$0"', file, program, ...args],
+      cwd,
+      signal,
+      timeoutMs,
+      environment: this.#environment(),
     });
     const failure = failureOf(end, timeoutMs);
     if (failure === undefined) return readFile(file, 'utf8').finally(() => rm(file));

@@ -74,7 +74,10 @@ export class SessionRun {
     // An earlier attempt may have been killed together with the process that watched it.
     await endMarked(mark);
     const run = await runProgram({
-      ...{ program, args, cwd, timeoutMs },
+      program,
+      args,
+      cwd,
+      timeoutMs,
       ...(input === undefined ? {} : { input }),
       environment: { ...call.environment, ...more, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
@@ -157,7 +160,10 @@ export class SessionRun {
     const { call, client, timeoutMs } = this.#options;
     const stop = this.#ownStop;
     const { answer, resetsAt, ...verdict } = verdictOf(run, {
-      ...{ client, transcript, stop, timeoutMs },
+      client,
+      transcript,
+      stop,
+      timeoutMs,
       exhausted: this.#exhaustion(),
     });
     const output = answer === undefined ? this.#progress.text : tailOf(answer);

@@ -105,7 +105,13 @@ class Attempt {
     const client = new ModelClient(options);
     return new AgentLoop(
       {
-        ...{ execution, client, model: this.#model, system, tools, seen, signal: this.#signal },
+        execution,
+        client,
+        model: this.#model,
+        system,
+        tools,
+        seen,
+        signal: this.#signal,
         maxTurns: maxTurnsOf(execution),
         pauseMs: options.pauseMs,
         tell: (text) => this.#tell(text),

@@ -37,7 +37,16 @@ const PRIORITIES: readonly Priority[] = ['critical', 'high', 'medium', 'low', 'l
 
 /** Types that are no work, and which `bd ready` does not show either. */
 const NO_WORK: ReadonlySet<string> = new Set([
-  ...['message', 'event', 'gate', 'molecule', 'merge-request', 'slot', 'agent', 'role', 'rig', 'convoy'],
+  'message',
+  'event',
+  'gate',
+  'molecule',
+  'merge-request',
+  'slot',
+  'agent',
+  'role',
+  'rig',
+  'convoy',
 ]);
 
 const BEADS = 'beads';

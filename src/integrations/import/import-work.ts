@@ -198,7 +198,11 @@ async function follow(options: ImportOptions, { folder, reading, writeBack }: Fo
   const interrupts = new Interrupts();
   try {
     const followed = await followAndWrite({
-      ...{ folder, origin, writeBack, timeoutMs: options.timeout, interrupted: interrupts.first },
+      folder,
+      origin,
+      writeBack,
+      timeoutMs: options.timeout,
+      interrupted: interrupts.first,
       open: new Set([...[...items, ...leftOut].map(({ key }) => key), ...others]),
       onWritten(words) {
         if (!options.json) printLine(words);

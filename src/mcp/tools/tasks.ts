@@ -310,8 +310,16 @@ function workOf(task: TaskDetail, fence: number) {
   const { id, title, prompt, run, requires, dependsOn, attempts, notes, timeoutMs } = task;
   const shownNotes = notes.map(({ agent, text }) => ({ agent, text }));
   return {
-    ...{ taskId: id, fence, title, prompt, run, requires, dependsOn },
-    ...{ attempt: attempts, notes: shownNotes, timeoutMs },
+    taskId: id,
+    fence,
+    title,
+    prompt,
+    run,
+    requires,
+    dependsOn,
+    attempt: attempts,
+    notes: shownNotes,
+    timeoutMs,
   };
 }
 

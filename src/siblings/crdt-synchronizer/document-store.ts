@@ -202,8 +202,12 @@ export function checkpointOf(document: SharedDocument, by: string): CheckpointRe
   if (docType === undefined || document.isDeleted) return undefined;
   const update = document.updateSince();
   return {
-    ...{ type: 'CRDT_OPERATION', operation: 'checkpoint' },
-    ...{ name: document.name, docType, version: document.digest, by },
+    type: 'CRDT_OPERATION',
+    operation: 'checkpoint',
+    name: document.name,
+    docType,
+    version: document.digest,
+    by,
     stateVector: base64(document.stateVector),
     update: update.length > MAX_CRDT_CHECKPOINT_BYTES ? null : base64(update),
   };

@@ -62,7 +62,9 @@ const operationSchema = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('set'), path, value, type: type.optional() }),
   z.strictObject({ op: z.literal('add'), path, value, type: type.optional() }),
   z.strictObject({
-    ...{ op: z.literal('insert'), path, type: type.optional() },
+    op: z.literal('insert'),
+    path,
+    type: type.optional(),
     values: z.union([z.string().min(1).max(MAX_CRDT_TEXT_CHARS), z.array(value).min(1).max(1_000)]),
     at: position.optional(),
   }),
@@ -113,13 +115,16 @@ const requestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('list') }),
   /** Answered when the document's version is no longer `version`, or after `waitMs`. */
   z.object({
-    ...{ kind: z.literal('wait'), path: z.string(), version: z.string() },
+    kind: z.literal('wait'),
+    path: z.string(),
+    version: z.string(),
     waitMs: z.int().min(0).max(30_000),
   }),
   z.object({ kind: z.literal('checkpoint'), name: z.string() }),
   z.object({ kind: z.literal('note'), by: z.string().max(64), text: z.string().min(1).max(MAX_NOTE_CHARS) }),
   z.object({
-    ...{ kind: z.literal('progress'), by: z.string().min(1).max(64) },
+    kind: z.literal('progress'),
+    by: z.string().min(1).max(64),
     text: z.string().max(MAX_LINE_CHARS),
   }),
   z.object({ kind: z.literal('blackboard') }),

@@ -112,7 +112,11 @@ export class CrdtPlugin implements InstancePlugin {
     const { clock, folder, id, name, onTrouble, random } = this.#host;
     const { Synchronizer: Opened } = await this.#load();
     const synchronizer = new Opened({
-      ...{ self: id, folder: folder.documents(name), ask: this.#links.ask, clock, random },
+      self: id,
+      folder: folder.documents(name),
+      ask: this.#links.ask,
+      clock,
+      random,
       configuration: () => this.#host.status().configuration,
       readBarrier: () => this.#host.readBarrier(),
       onTrouble,
@@ -183,7 +187,10 @@ export class CrdtPlugin implements InstancePlugin {
     const { id, machine } = this.#host;
     const { appliedIndex, leaderId, role, term } = this.#host.status();
     return {
-      ...{ role, term, leader: leaderId ?? null, applied: appliedIndex },
+      role,
+      term,
+      leader: leaderId ?? null,
+      applied: appliedIndex,
       working: [...machine.heldBy(id)],
     };
   }
@@ -274,7 +281,7 @@ export class Links {
     if (url === undefined) {
       return this.#settle(link, new SwarmError('NOT_RUNNING', `the URL of ${peer} is unknown here`));
     }
-    const client = new SwarmClient({ ...{ clock, dialler, folder, random, version, url }, name: id, dials: 'once' });
+    const client = new SwarmClient({ clock, dialler, folder, random, version, url, name: id, dials: 'once' });
     link.dials.add(client);
     link.dialledAt = clock.now();
     client.watch(DIAL_MS).then(

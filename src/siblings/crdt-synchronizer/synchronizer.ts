@@ -77,8 +77,14 @@ export class Synchronizer {
     });
     this.#presence = new Presence({ self, ownStatus, now: clock.now, wallMs: this.#wallMs });
     this.#gossip = new Gossip({
-      ...{ self, ask, mayCollect, onTrouble, clock, random },
-      ...{ documents: this.#documents, presence: this.#presence },
+      self,
+      ask,
+      mayCollect,
+      onTrouble,
+      clock,
+      random,
+      documents: this.#documents,
+      presence: this.#presence,
       members: () => members(configuration()),
       merge: (updates, done) => {
         const refused = this.#documents.merge(updates);
@@ -94,7 +100,8 @@ export class Synchronizer {
   async open(): Promise<void> {
     const { folder, onTrouble, openStore = openUpdateStore } = this.#options;
     const { writerId, store } = await openStore({
-      ...{ folder, onDamage: onTrouble },
+      folder,
+      onDamage: onTrouble,
       newWriterId: () => this.#newWriterId(),
       onUpdate: (name, update) => this.#documents.apply(name, update),
     });

@@ -175,9 +175,15 @@ function rowOf({ bytes, pace, sum, workload }: Case, voters: number): BenchRow {
     workload,
     inFlight: 'inFlight' in pace ? pace.inFlight : null,
     ratePerSecond: 'inFlight' in pace ? null : pace.ratePerSecond,
-    ...{ bytes, voters, perSecond: medianOf(sum.rounds.map(({ perSecond }) => perSecond)) },
-    ...{ latencyMs: sum.latency.distribution, latencyHistogram: sum.latency.encoded, errors: sum.errors },
-    ...{ rounds: sum.rounds, timeline: sum.timeline, phasesMs: Object.fromEntries(phases) },
+    bytes,
+    voters,
+    perSecond: medianOf(sum.rounds.map(({ perSecond }) => perSecond)),
+    latencyMs: sum.latency.distribution,
+    latencyHistogram: sum.latency.encoded,
+    errors: sum.errors,
+    rounds: sum.rounds,
+    timeline: sum.timeline,
+    phasesMs: Object.fromEntries(phases),
     nodes: [...sum.nodes].map(([id, { loopDelay, seen }]): BenchNode => {
       const { role = 'unknown', writeMs = null } = seen.at(-1) ?? {};
       const cpuPercent = Math.round(medianOf(seen.map((one) => one.cpuPercent)));

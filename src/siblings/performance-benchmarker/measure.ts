@@ -55,8 +55,14 @@ export class Times {
     if (totalCount === 0) return null;
     const at = (percentile: number): Millis => this.#histogram.getValueAtPercentile(percentile) / MICROS;
     return {
-      ...{ count: totalCount, mean: Math.round(mean) / MICROS, p50: at(50), p90: at(90), p99: at(99) },
-      ...{ p999: at(99.9), p9999: at(99.99), max: maxValue / MICROS },
+      count: totalCount,
+      mean: Math.round(mean) / MICROS,
+      p50: at(50),
+      p90: at(90),
+      p99: at(99),
+      p999: at(99.9),
+      p9999: at(99.99),
+      max: maxValue / MICROS,
     };
   }
 }
@@ -90,7 +96,10 @@ export async function measureNode(host: PluginHost, forMs: Millis): Promise<Node
   const { system, user } = process.cpuUsage(cpuBefore);
   const { appliedIndex, lastIndex, peers, role, writeMs = null } = host.status();
   return {
-    ...{ id: host.id, role, host: hostname(), pid: process.pid },
+    id: host.id,
+    role,
+    host: hostname(),
+    pid: process.pid,
     cpuPercent: Math.round((system + user) / 10 / (performance.now() - begun)),
     memoryBytes: process.memoryUsage.rss(),
     writeMs,

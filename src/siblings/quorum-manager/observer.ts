@@ -188,7 +188,11 @@ function unobserved({ domain, transient, uptimeMs, weight, writeMs }: MemberFact
     keepsUp: false,
     standing: undefined,
     roundTripMs: undefined,
-    ...{ domain, transient, uptimeMs, weight, writeMs },
+    domain,
+    transient,
+    uptimeMs,
+    weight,
+    writeMs,
   };
 }
 

@@ -112,7 +112,10 @@ async function enrolAt(url: string, { join, name, key, former }: EnrolOptions): 
   const proof = memberId === undefined || former.key === undefined ? undefined : signProof(former.key, csr);
   const request: SecurityRequest = {
     kind: 'enrol',
-    ...{ token: join.name, secret: join.secret, name, csr },
+    token: join.name,
+    secret: join.secret,
+    name,
+    csr,
     ...(memberId === undefined || proof === undefined ? {} : { memberId, proof }),
   };
   const enrolled = await sendEnrol(url, request, { join, ca, name });

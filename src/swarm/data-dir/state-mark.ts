@@ -60,7 +60,11 @@ export function writeMark(state: string, about: Pick<Mark, 'path' | 'indexes' | 
     if (key === undefined) return;
     const { path, indexes, wasTracked } = about;
     const mark: Mark = {
-      ...{ path, device: String(dev), inode: String(ino), indexes, wasTracked },
+      path,
+      device: String(dev),
+      inode: String(ino),
+      indexes,
+      wasTracked,
       writtenAt: new Date().toISOString(),
     };
     const signed = { format: FORMAT, ...mark, signature: signatureOf(mark, key) };

@@ -193,7 +193,15 @@ export class Instance {
   #host(): PluginHost {
     const { dialler, folder, id, machine, name, onTrouble, random = Math.random, version } = this.#options;
     return {
-      ...{ dialler, folder, id, machine, name, onTrouble, random, version, clock: this.#clock },
+      dialler,
+      folder,
+      id,
+      machine,
+      name,
+      onTrouble,
+      random,
+      version,
+      clock: this.#clock,
       status: () => this.status(),
       onPhases: (listener) => this.#required().phases?.add(listener) ?? (() => undefined),
       execute: (command, options) => this.#session.execute(command, options),

@@ -37,8 +37,25 @@ export const WORKSPACES = ['shared', 'worktree'] as const;
 export type Workspace = (typeof WORKSPACES)[number];
 
 const TASK_KEYS = [
-  ...['id', 'title', 'source', 'prompt', 'run', 'requires', 'priority', 'dependsOn', 'timeout', 'retries', 'env'],
-  ...['envFrom', 'model', 'maxTurns', 'maxTokens', 'maxCostUsd', 'workspace', 'setup', 'verify'],
+  'id',
+  'title',
+  'source',
+  'prompt',
+  'run',
+  'requires',
+  'priority',
+  'dependsOn',
+  'timeout',
+  'retries',
+  'env',
+  'envFrom',
+  'model',
+  'maxTurns',
+  'maxTokens',
+  'maxCostUsd',
+  'workspace',
+  'setup',
+  'verify',
 ];
 
 const FILE_KEYS = ['tasks', 'retries', 'workspace', 'setup', 'verify', 'into'];

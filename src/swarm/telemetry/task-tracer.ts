@@ -133,10 +133,17 @@ export class TaskTracer {
     const { attempts, endedAt, id, reason, state, submittedAt = 0, title, usage } = task;
     const traceId = this.#traceOf(task);
     this.#add({
-      ...{ traceId, spanId: spanOf(traceId), name: 'task', from: submittedAt, to: endedAt ?? submittedAt },
+      traceId,
+      spanId: spanOf(traceId),
+      name: 'task',
+      from: submittedAt,
+      to: endedAt ?? submittedAt,
       attributes: {
-        ...{ 'raft_manager.task.id': id, 'raft_manager.task.title': title, 'raft_manager.task.state': state },
-        ...{ 'raft_manager.task.attempts': attempts, ...totalAttributes(usage) },
+        'raft_manager.task.id': id,
+        'raft_manager.task.title': title,
+        'raft_manager.task.state': state,
+        'raft_manager.task.attempts': attempts,
+        ...totalAttributes(usage),
       },
       ...(state === 'failed' ? { error: reason } : {}),
     });
@@ -159,14 +166,18 @@ export class TaskTracer {
       attributes: {},
     });
     this.#add({
-      ...{ ...ids, spanId: spanOf(traceId, fence), name: 'attempt', from, to: endedAt ?? from },
+      ...ids,
+      spanId: spanOf(traceId, fence),
+      name: 'attempt',
+      from,
+      to: endedAt ?? from,
       attributes: {
-        ...{ 'raft_manager.task.id': task.id, 'raft_manager.agent': agent, 'raft_manager.fence': fence },
-        ...{
-          'raft_manager.outcome': outcome ?? undefined,
-          'raft_manager.code': code ?? undefined,
-          ...totalAttributes(usage),
-        },
+        'raft_manager.task.id': task.id,
+        'raft_manager.agent': agent,
+        'raft_manager.fence': fence,
+        'raft_manager.outcome': outcome ?? undefined,
+        'raft_manager.code': code ?? undefined,
+        ...totalAttributes(usage),
       },
       ...(outcome === 'failed' || outcome === 'lost' ? { error: code ?? outcome } : {}),
     });

@@ -215,8 +215,14 @@ class AttemptRun {
       const { worktree: spec } = record.spec;
       if (this.#worktree === undefined || spec === undefined) return await agent.run();
       return await new WorktreeAttempt({
-        ...{ agent, record, signal, spec, worktree: this.#worktree, environment: execution.environment },
-        ...{ measure: this.#measure, verifyJobs: this.#options.verifyJobs },
+        agent,
+        record,
+        signal,
+        spec,
+        worktree: this.#worktree,
+        environment: execution.environment,
+        measure: this.#measure,
+        verifyJobs: this.#options.verifyJobs,
         right: context.mergeRight,
         report: (text) => context.reportProgress(text),
         note: (text) => context.swarm.note(text),

@@ -298,7 +298,9 @@ export class Worker {
   ): Promise<ResultValues[C['kind']]> {
     const { onTrouble, random, session } = this.#options;
     return retry(() => session.execute(command, { timeoutMs: REPORT_TIMEOUT_MS }), {
-      ...{ signal, random, clock: this.#clock },
+      signal,
+      random,
+      clock: this.#clock,
       onRetry: onTrouble,
     });
   }

@@ -57,9 +57,19 @@ export class Machine {
       founder === undefined
         ? ['up', '--agents', '1', '--host', host, '--port', `${port}`, '--advertise', advertised]
         : [
-            ...['agent', AGENT_FILE, '--name', name, '--voter', '--listen', `${host}:${port}`],
-            ...['--advertise', advertised, '--join', `ws://${network.placeOf(founder.name).advertised}`],
-            ...['--token-file', founder.folder.token],
+            'agent',
+            AGENT_FILE,
+            '--name',
+            name,
+            '--voter',
+            '--listen',
+            `${host}:${port}`,
+            '--advertise',
+            advertised,
+            '--join',
+            `ws://${network.placeOf(founder.name).advertised}`,
+            '--token-file',
+            founder.folder.token,
           ];
   }
 

@@ -60,7 +60,11 @@ export class Search {
   readonly #sums = new Int32Array(HASHES);
   readonly #nextSums = new Int32Array(HASHES);
   readonly #successor: Successor = {
-    ...{ high: 0, low: 0, node: 0, committed: 0, crashes: 0 },
+    high: 0,
+    low: 0,
+    node: 0,
+    committed: 0,
+    crashes: 0,
     outcome: NOTHING,
     nodes: [],
     messages: [],

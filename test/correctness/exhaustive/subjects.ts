@@ -51,7 +51,10 @@ export const BUGS: Readonly<Record<string, Bug>> = {
 async function changedRaft(file: string, statement: string, by: string): Promise<typeof createRaft> {
   const { outputFiles } = await build({
     entryPoints: [new URL('../../../src/raft/raft.ts', import.meta.url).pathname],
-    ...{ bundle: true, write: false, format: 'esm', platform: 'node' },
+    bundle: true,
+    write: false,
+    format: 'esm',
+    platform: 'node',
     plugins: [
       {
         name: 'change',

@@ -24,9 +24,16 @@ export async function createPlanter(): Promise<Planter> {
   const vitest = await createVitest(
     'test',
     {
-      ...{ config: false, watch: false, pool: 'threads', maxWorkers: 1, bail: 1, reporters: [{}] },
-      ...{ include: ['test/**/*.test.ts'], setupFiles: ['test/support/setup.ts'] },
-      ...{ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS },
+      config: false,
+      watch: false,
+      pool: 'threads',
+      maxWorkers: 1,
+      bail: 1,
+      reporters: [{}],
+      include: ['test/**/*.test.ts'],
+      setupFiles: ['test/support/setup.ts'],
+      testTimeout: TEST_TIMEOUT_MS,
+      hookTimeout: TEST_TIMEOUT_MS,
     },
     {
       plugins: [

@@ -171,7 +171,12 @@ class Run implements World {
     this.plan = plan;
     this.note = note;
     const common: Common = {
-      ...{ plan, time, encoding, note, count, isTraced: trace !== undefined },
+      plan,
+      time,
+      encoding,
+      note,
+      count,
+      isTraced: trace !== undefined,
       chance: chance.stream('swarm'),
       invariants: () => this.invariants,
       bugs: { disk: bugs.disk, forge: bugs.forge, forgetful: bugs.forgetful },
@@ -204,7 +209,13 @@ class Run implements World {
       plan.steering === undefined
         ? undefined
         : new Steering({
-            ...{ plan, time, note, count, swarm: this.swarm, steering: plan.steering, createAutopilot },
+            plan,
+            time,
+            note,
+            count,
+            swarm: this.swarm,
+            steering: plan.steering,
+            createAutopilot,
             chance: chance.stream('steering'),
             committed: () => this.invariants.configuration,
           });
@@ -276,7 +287,10 @@ function bareNodes(
 ) {
   const { count, note, plan, time } = common;
   const workload: ListWorkload = new ListWorkload({
-    ...{ plan, time, note, count },
+    plan,
+    time,
+    note,
+    count,
     chance: chance.stream('clients'),
     callbacks: chance.stream('callbacks'),
     nodes: () => swarm.ids,
@@ -297,7 +311,10 @@ function wholeInstances(
 ) {
   const { count, note, plan, time } = common;
   const workload: InstanceWorkload = new InstanceWorkload({
-    ...{ plan, time, note, count },
+    plan,
+    time,
+    note,
+    count,
     ...how,
     swarm: () => swarm,
   });

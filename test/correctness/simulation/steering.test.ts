@@ -25,8 +25,17 @@ function describeFailure({ seed, failure }: SimulationReport): string {
 
 /** Each of these must have occurred, or a green run would prove nothing. */
 const REQUIRED_EVENTS = [
-  ...['deaths', 'flap', 'members joined', 'changes steered', 'dead voters replaced', 'leadership placed'],
-  ...['partition', 'one-way', 'crash', 'pause', 'stuck-disk'],
+  'deaths',
+  'flap',
+  'members joined',
+  'changes steered',
+  'dead voters replaced',
+  'leadership placed',
+  'partition',
+  'one-way',
+  'crash',
+  'pause',
+  'stuck-disk',
 ];
 
 describe('the quorum manager while machines fail, join, flap and are cut off', () => {

@@ -220,7 +220,10 @@ export class SimulatedSwarm<P extends Program = Program> {
     const { plan: all, chance, note, invariants } = this.#options;
     note(id, 'starts');
     const program = this.#options.start({
-      ...{ id, plan, disk: this.disk(id), isFormer: this.#former.has(id) },
+      id,
+      plan,
+      disk: this.disk(id),
+      isFormer: this.#former.has(id),
       node: {
         id,
         clusterId: SIMULATED,

@@ -57,7 +57,9 @@ export const GEMINI: ScriptedClient = {
   limit: {
     status: 429,
     error: {
-      ...{ code: 429, status: 'RESOURCE_EXHAUSTED', message: 'all used' },
+      code: 429,
+      status: 'RESOURCE_EXHAUSTED',
+      message: 'all used',
       details: [
         {
           '@type': 'type.googleapis.com/google.rpc.QuotaFailure',

@@ -40,11 +40,13 @@ async function openSession({ env, folder }: Project, answer: Step): Promise<Sess
   const home = join(folder, 'home');
   mkdirSync(home, { recursive: true });
   const trusted = {
-    ...{ hasTrustDialogAccepted: true, hasCompletedProjectOnboarding: true },
+    hasTrustDialogAccepted: true,
+    hasCompletedProjectOnboarding: true,
     enabledMcpjsonServers: ['raft-manager'],
   };
   const settings = {
-    ...{ hasCompletedOnboarding: true, theme: 'dark' },
+    hasCompletedOnboarding: true,
+    theme: 'dark',
     customApiKeyResponses: { approved: [KEY], rejected: [] },
     projects: { [folder]: trusted },
   };
@@ -62,9 +64,15 @@ async function openSession({ env, folder }: Project, answer: Step): Promise<Sess
     detached: true,
     env: {
       ...env,
-      ...{ HOME: home, PATH: `${join(folder, 'bin')}:${process.env.PATH}`, TERM: 'xterm-256color', SHELL: '/bin/bash' },
-      ...{ ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: KEY, CLAUDE_CODE_EXPERIMENTAL_AGENT_TEAMS: '1' },
-      ...{ CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', DISABLE_TELEMETRY: '1' },
+      HOME: home,
+      PATH: `${join(folder, 'bin')}:${process.env.PATH}`,
+      TERM: 'xterm-256color',
+      SHELL: '/bin/bash',
+      ANTHROPIC_BASE_URL: api.url,
+      ANTHROPIC_API_KEY: KEY,
+      CLAUDE_CODE_EXPERIMENTAL_AGENT_TEAMS: '1',
+      CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1',
+      DISABLE_TELEMETRY: '1',
     },
   });
   onTestFinished(() => {

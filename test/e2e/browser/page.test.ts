@@ -20,10 +20,15 @@ const MARKUP = '<img src="/x.png" onerror="document.title=1"><script>1</script> 
 const SHOWN = '<img src="/x.png" onerror="document.title=1"><script>1</script> [U+202E]abc &amp;';
 
 const CHANGES: Changes = {
-  ...{ base: 'abc', isCut: false },
+  base: 'abc',
+  isCut: false,
   files: [
     {
-      ...{ path: 'src/login.ts', was: null, added: 1, removed: 1, omitted: null },
+      path: 'src/login.ts',
+      was: null,
+      added: 1,
+      removed: 1,
+      omitted: null,
       hunks: [
         {
           header: '@@ -1,2 +1,2 @@',
@@ -39,8 +44,14 @@ const CHANGES: Changes = {
 };
 
 const question = card('login', {
-  ...{ title: 'Fix the login', column: 'needs-you', state: 'parked', reason: 'Which browsers?', agent: 'coder-1' },
-  ...{ attempt: 1, branch: 'raft/run/task/login', choices: ['approve', 'answer', 'retry', 'cancel'] },
+  title: 'Fix the login',
+  column: 'needs-you',
+  state: 'parked',
+  reason: 'Which browsers?',
+  agent: 'coder-1',
+  attempt: 1,
+  branch: 'raft/run/task/login',
+  choices: ['approve', 'answer', 'retry', 'cancel'],
 });
 
 const lines = (from: number, to: number): OutputLine[] =>
@@ -54,7 +65,11 @@ test('text of users and models is shown as text, wherever it stands', async () =
   const odd = card('odd', { ...question, id: 'odd', title: MARKUP, reason: MARKUP, agent: MARKUP, branch: MARKUP });
   const server = await serve([odd], {
     odd: {
-      ...{ prompt: MARKUP, run: MARKUP, result: MARKUP, folder: MARKUP, continueCommand: MARKUP },
+      prompt: MARKUP,
+      run: MARKUP,
+      result: MARKUP,
+      folder: MARKUP,
+      continueCommand: MARKUP,
       notes: [{ at: 0, by: MARKUP, text: MARKUP, isAnswer: false }],
       history: [{ at: 0, index: 1, text: MARKUP }],
       output: [{ n: 0, kind: 'tool', text: MARKUP }],
@@ -235,7 +250,10 @@ test('a comment on a changed line goes to the agent with the line', async () => 
   await page.getByRole('button', { name: 'Comment', exact: true }).click();
   await page.locator('.remark').getByText('Why not any more?').waitFor();
   expect(server.asked[0]?.body).toEqual({
-    ...{ path: 'src/login.ts', line: 2, quote: 'const b = 2;', text: 'Why not any more?' },
+    path: 'src/login.ts',
+    line: 2,
+    quote: 'const b = 2;',
+    text: 'Why not any more?',
   });
 });
 

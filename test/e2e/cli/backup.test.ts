@@ -71,7 +71,10 @@ describe('a backup that is made while tasks come in', () => {
     await bringUp(other);
     const { stdout } = await other.run(['security', 'status', '--json']);
     expect(JSON.parse(stdout)).toMatchObject({
-      ...{ secured: true, hasKey: true, clients: [], authorities: [{ signs: true }] },
+      secured: true,
+      hasKey: true,
+      clients: [],
+      authorities: [{ signs: true }],
       joinTokens: { open: 0, used: 0, expired: 0 },
     });
     await works(other);

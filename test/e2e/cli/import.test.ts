@@ -88,7 +88,11 @@ test('issues and items are marked as done when their tasks are completed, also a
   await work(project, 'gh-2');
   const { exitCode, stdout } = await following[0].ended;
   expect({ exitCode, ...JSON.parse(stdout) }).toMatchObject({
-    ...{ exitCode: 0, source: 'acme/app', unchanged: ['gh-1', 'gh-2'], written: ['gh-1', 'gh-2'], unwritten: [] },
+    exitCode: 0,
+    source: 'acme/app',
+    unchanged: ['gh-1', 'gh-2'],
+    written: ['gh-1', 'gh-2'],
+    unwritten: [],
   });
   await ok(project, ['task', 'import', 'github', '--write-back']);
   const changes = project.calls().filter((call) => /comment|close/.test(call));

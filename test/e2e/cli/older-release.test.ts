@@ -124,7 +124,9 @@ test.each(releasesWith('interrupted-run'))(
     const recorded = (id: string) => asStored(tasks).find((task) => task.id === id);
     expect(JSON.parse(commands.get('review --json')?.stdout() ?? '')).toMatchObject([
       {
-        ...{ ...recorded('colour'), code: 'VERIFY_FAILED', choices: ['approve', 'answer', 'retry', 'drop'] },
+        ...recorded('colour'),
+        code: 'VERIFY_FAILED',
+        choices: ['approve', 'answer', 'retry', 'drop'],
         folder: join(project.folder, 'repository.worktrees', run, 'colour'),
       },
       { ...recorded('broken'), state: 'failed' },

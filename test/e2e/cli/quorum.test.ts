@@ -59,8 +59,19 @@ test('a voter that is killed for good is replaced by itself, once that is switch
   expect(before.members.find(({ id }) => id === mortal.id)).toMatchObject({ domain: 'rack-1', voter: true });
   await json(
     project,
-    ...['quorum', 'auto', 'on', '--voters', '3', '--survive', '1'],
-    ...['--cool-down', '500ms', '--replace-after', '2s', '--stable', '500ms'],
+    'quorum',
+    'auto',
+    'on',
+    '--voters',
+    '3',
+    '--survive',
+    '1',
+    '--cool-down',
+    '500ms',
+    '--replace-after',
+    '2s',
+    '--stable',
+    '500ms',
   );
 
   kill(mortal.command.pid, 'SIGKILL');

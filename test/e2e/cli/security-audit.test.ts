@@ -18,8 +18,13 @@ test('what strangers tried and operators did is told by the swarm, in a chain th
     return records.map((line) => JSON.parse(line)).find(({ kind }) => kind === 'refused-hello');
   });
   expect(record).toEqual({
-    ...{ sequence: expect.any(Number), at: expect.any(Number), by: node?.id, subject: 'address loopback' },
-    ...{ kind: 'refused-hello', count: 1, detail: 'hello: kind is wrong' },
+    sequence: expect.any(Number),
+    at: expect.any(Number),
+    by: node?.id,
+    subject: 'address loopback',
+    kind: 'refused-hello',
+    count: 1,
+    detail: 'hello: kind is wrong',
     prev: expect.stringMatching(/^[0-9a-f]{64}$/),
   });
   expect(await audit('--quarantine', 'off')).toMatchObject({

@@ -36,7 +36,11 @@ function openServer() {
   });
   network.transport.start({ onMessages: nothing, onLinkOpened: nothing, onLinkClosed: nothing });
   const reception = createConnectionAcceptor({
-    ...{ ...watched, identity, guard, network, security: SECURITY },
+    ...watched,
+    identity,
+    guard,
+    network,
+    security: SECURITY,
     pending: { admit: () => true, markGreeted: nothing, destroyAll: nothing },
     limits: { countRefusedHello: nothing },
     checkRequest: () => undefined,

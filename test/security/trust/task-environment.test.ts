@@ -57,12 +57,19 @@ describe('no process that starts a task has a key in its environment', () => {
         const file = project.write('.claude/agents/looker.md', AGENT);
         await project.run(['hooks', 'allow', file]);
         const event = {
-          ...{ hook_event_name: 'PreToolUse', session_id: 's', cwd: project.folder, tool_name: 'Agent' },
-          ...{ tool_use_id: 't', tool_input: { subagent_type: 'looker', prompt: 'look' } },
+          hook_event_name: 'PreToolUse',
+          session_id: 's',
+          cwd: project.folder,
+          tool_name: 'Agent',
+          tool_use_id: 't',
+          tool_input: { subagent_type: 'looker', prompt: 'look' },
         };
         const env = {
-          ...{ PATH: process.env.PATH, HOME: project.folder, CLAUDE_PROJECT_DIR: project.folder },
-          ...{ RAFT_MANAGER_TRUST_DIR: join(project.folder, 'trust'), ...SECRETS },
+          PATH: process.env.PATH,
+          HOME: project.folder,
+          CLAUDE_PROJECT_DIR: project.folder,
+          RAFT_MANAGER_TRUST_DIR: join(project.folder, 'trust'),
+          ...SECRETS,
         };
         spawnSync(process.execPath, [MAIN, 'hook'], {
           cwd: project.folder,

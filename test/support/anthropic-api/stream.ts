@@ -40,8 +40,16 @@ function begin(response: ServerResponse, { model }: MessagesBody, usage: TokenCo
   response.writeHead(200, { 'content-type': 'text/event-stream' });
   event(response, 'message_start', {
     message: {
-      ...{ id: `msg_${++answers}`, type: 'message', role: 'assistant', model, content: [] },
-      ...{ stop_reason: null, stop_sequence: null, stop_details: null, container: null, diagnostics: null },
+      id: `msg_${++answers}`,
+      type: 'message',
+      role: 'assistant',
+      model,
+      content: [],
+      stop_reason: null,
+      stop_sequence: null,
+      stop_details: null,
+      container: null,
+      diagnostics: null,
       usage: { ...usage, output_tokens: 1 },
     },
   });

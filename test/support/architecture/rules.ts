@@ -39,17 +39,36 @@ const PURE_FOLDERS = ['protocol', 'raft', 'tasks'];
 const PURE_PACKAGES = ['zod', 'msgpackr'];
 
 const IMPURE_NAMES = new Set([
-  ...['Date', 'performance', 'process', 'Buffer', 'console', 'crypto', 'globalThis', 'global', 'require'],
-  ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'Promise', 'PromiseLike', 'fetch'],
+  'Date',
+  'performance',
+  'process',
+  'Buffer',
+  'console',
+  'crypto',
+  'globalThis',
+  'global',
+  'require',
+  'setTimeout',
+  'setInterval',
+  'setImmediate',
+  'queueMicrotask',
+  'Promise',
+  'PromiseLike',
+  'fetch',
   // As a value: `const { random } = Math`.
   'Math',
   // Their results depend on the language of the machine, or on the garbage collector.
-  ...['Intl', 'WeakRef', 'FinalizationRegistry'],
+  'Intl',
+  'WeakRef',
+  'FinalizationRegistry',
 ]);
 
 const IMPURE_MEMBERS = new Set([
   'Math.random',
-  ...['.localeCompare', '.toLocaleString', '.toLocaleLowerCase', '.toLocaleUpperCase'],
+  '.localeCompare',
+  '.toLocaleString',
+  '.toLocaleLowerCase',
+  '.toLocaleUpperCase',
 ]);
 
 /** The one file that may import functions of `node:fs` which change files: it refuses links that a repository can hold. */

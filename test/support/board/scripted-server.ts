@@ -36,27 +36,27 @@ export const FOOT: Foot = {
 /** A task that waits for an agent. */
 export function card(id: string, changed: Partial<Card> = {}): Card {
   return {
-    ...{
-      id,
-      title: id,
-      column: 'ready',
-      state: 'queued',
-      reason: '',
-      code: null,
-      activity: null,
-      agent: null,
-      attempt: 0,
-    },
-    ...{
-      priority: 'medium',
-      waitsFor: [],
-      waitsUntil: null,
-      since: Date.now() - 60_000,
-      startedAt: null,
-      endedAt: null,
-      costUsd: null,
-    },
-    ...{ costIsPartial: false, tokens: 0, branch: null, choices: ['cancel'], changes: 0 },
+    id,
+    title: id,
+    column: 'ready',
+    state: 'queued',
+    reason: '',
+    code: null,
+    activity: null,
+    agent: null,
+    attempt: 0,
+    priority: 'medium',
+    waitsFor: [],
+    waitsUntil: null,
+    since: Date.now() - 60_000,
+    startedAt: null,
+    endedAt: null,
+    costUsd: null,
+    costIsPartial: false,
+    tokens: 0,
+    branch: null,
+    choices: ['cancel'],
+    changes: 0,
     ...changed,
   };
 }
@@ -173,7 +173,13 @@ const AFTER = {
 } as const;
 
 const NOTHING = {
-  ...{ prompt: null, run: null, notes: [], history: [], result: null, continueCommand: null, folder: null },
+  prompt: null,
+  run: null,
+  notes: [],
+  history: [],
+  result: null,
+  continueCommand: null,
+  folder: null,
   takesComments: false,
 };
 

@@ -34,14 +34,23 @@ export class EtcdSwarm implements LogUnderTest {
     this.#starts += 1;
     const isFounder = FOUNDERS.includes(id);
     const opened = await openEtcdLog({
-      ...{ access: { urls: this.#urls }, clusterId: this.#clusterId, machine, isFounder },
+      access: { urls: this.#urls },
+      clusterId: this.#clusterId,
+      machine,
+      isFounder,
       bootstrap: isFounder ? BOOTSTRAP : configuration([]),
       origin: this.#origins.get(id),
     });
     this.#origins.set(id, opened.origin);
     return new EtcdNode<string>({
       ...opened,
-      ...{ id, clusterId: this.#clusterId, machine, listener, life: `life${this.#starts}`, level: 1, rank: 0 },
+      id,
+      clusterId: this.#clusterId,
+      machine,
+      listener,
+      life: `life${this.#starts}`,
+      level: 1,
+      rank: 0,
       standing: 'eligible',
       copies: memoryCopies(),
       ...this.#settings,

@@ -187,7 +187,8 @@ export class MemoryEtcd {
   #status(): object {
     const { inUse, quota, size } = this.space;
     return {
-      ...{ dbSize: String(size), dbSizeInUse: String(inUse) },
+      dbSize: String(size),
+      dbSizeInUse: String(inUse),
       ...(this.hasQuotaInStatus && quota !== 0 && { dbSizeQuota: String(quota) }),
       ...(this.isFull && { errors: ['memberID:1 alarm:NOSPACE '] }),
     };

@@ -74,7 +74,11 @@ export async function connectClient(
     return (await client.callTool({ name, arguments: input })) as CallToolResult;
   };
   return {
-    ...{ client, session, troubles, ask, leave },
+    client,
+    session,
+    troubles,
+    ask,
+    leave,
     async call<T>(name: string, input?: Record<string, unknown>) {
       const { content, isError, structuredContent } = await ask(name, input);
       if (isError) throw new Error(`${name} failed: ${JSON.stringify(content)}`);

@@ -66,7 +66,10 @@ export async function connectMcp(project: Project, options: McpClientOptions = {
     return (await client.callTool({ name, arguments: input }, { timeout: PATIENCE_MS })) as CallToolResult;
   };
   return {
-    ...{ client, pid, stderr: () => stderr, close: () => client.close() },
+    client,
+    pid,
+    stderr: () => stderr,
+    close: () => client.close(),
     async call<T>(name: string, input: Record<string, unknown> = {}) {
       const { content, isError, structuredContent } = await ask(name, input);
       if (isError) throw new Error(`${name} failed: ${JSON.stringify(content)}\n${stderr}`);

@@ -39,7 +39,9 @@ export async function openCollector(statuses: readonly number[] = []) {
   onTestFinished(() => void server.close());
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    ...{ requests, resources, spans },
+    requests,
+    resources,
+    spans,
     /** Resolves after the next request. */
     received: () => once(server, 'received'),
   };

@@ -14,11 +14,15 @@ test.each<{ why: string; task: Partial<KeptTask>; place?: object; column: Column
   { why: 'runs', task: { state: 'running' }, column: 'at-work', choices: ['cancel'] },
   {
     why: 'has the right to merge',
-    ...{ task: { state: 'running' }, place: { isMerging: true }, column: 'merging', choices: ['cancel'] },
+    task: { state: 'running' },
+    place: { isMerging: true },
+    column: 'merging',
+    choices: ['cancel'],
   },
   {
     why: 'waits for an approval of its commit',
-    ...{ task: { state: 'parked', commit: 'c' }, column: 'needs-you' },
+    task: { state: 'parked', commit: 'c' },
+    column: 'needs-you',
     choices: ['approve', 'answer', 'retry', 'cancel'],
   },
   {
@@ -29,12 +33,17 @@ test.each<{ why: string; task: Partial<KeptTask>; place?: object; column: Column
   },
   {
     why: 'waits for the rest of its submission',
-    ...{ task: { state: 'parked', reason: 'submission k is not complete' }, column: 'ready', choices: [] },
+    task: { state: 'parked', reason: 'submission k is not complete' },
+    column: 'ready',
+    choices: [],
   },
   { why: 'has failed, which is history', task: { state: 'failed' }, column: 'done', choices: ['answer', 'retry'] },
   {
     why: 'has failed in a run, which is not over without it',
-    ...{ task: { state: 'failed' }, place: { kind: 'run' }, column: 'needs-you', choices: ['answer', 'retry'] },
+    task: { state: 'failed' },
+    place: { kind: 'run' },
+    column: 'needs-you',
+    choices: ['answer', 'retry'],
   },
   { why: 'is completed', task: { state: 'completed' }, column: 'done', choices: [] },
   { why: 'was cancelled', task: { state: 'cancelled' }, column: 'done', choices: ['answer', 'retry'] },

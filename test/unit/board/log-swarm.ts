@@ -36,12 +36,17 @@ export class LogSwarm {
   constructor(kind: SwarmKind = 'service') {
     this.log.ok({ kind: 'raise-level', level: 5 });
     this.board = new Board({
-      ...{ kind, name: 's', swarm: this.#swarm },
+      kind,
+      name: 's',
+      swarm: this.#swarm,
       onTrouble: (error) => this.troubles.push(error),
       status: async () => ({ coordinator: this.up[0] ?? null, nodes: this.#nodes }) as never,
     });
     this.metrics = new BoardMetrics({
-      ...{ clusterId: 'c', localToken: 'of-the-folder', swarm: this.#swarm, version: '1' },
+      clusterId: 'c',
+      localToken: 'of-the-folder',
+      swarm: this.#swarm,
+      version: '1',
       status: async () => ({ elections: 1, nodes: this.#nodes, term: 2 }) as never,
     });
     const push = (bytes: Uint8Array): void => {
@@ -84,9 +89,13 @@ export class LogSwarm {
   async serve(): Promise<this> {
     const hosts = new Set<string>();
     const server = createWebServer({
-      ...{ access: { scheme: 'http', hosts, token: TOKEN }, code: this.code, board: this.board, repository: undefined },
+      access: { scheme: 'http', hosts, token: TOKEN },
+      code: this.code,
+      board: this.board,
+      repository: undefined,
       files: new Map([['/', { type: 'text/html', content: Buffer.from('<p>board</p>'), etag: '"1"' }]]),
-      ...{ asker: { by: 'ann', swarm: this.#swarm }, metrics: this.metrics },
+      asker: { by: 'ann', swarm: this.#swarm },
+      metrics: this.metrics,
       onTrouble: (error) => this.troubles.push(error),
     });
     server.listen(0, '127.0.0.1');

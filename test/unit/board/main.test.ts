@@ -23,8 +23,14 @@ async function certificateFor(name: string) {
 }
 
 const OPTIONS: ServeOptions = {
-  ...{ folder: swarmFolder('/nowhere'), kind: 'service', repository: undefined, by: 'ann', version: 'test' },
-  ...{ host: '127.0.0.1', port: 0, onTrouble: () => undefined },
+  folder: swarmFolder('/nowhere'),
+  kind: 'service',
+  repository: undefined,
+  by: 'ann',
+  version: 'test',
+  host: '127.0.0.1',
+  port: 0,
+  onTrouble: () => undefined,
 };
 
 test.each([

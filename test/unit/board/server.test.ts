@@ -150,7 +150,9 @@ describe('people', () => {
     expect(await swarm.ask(`${path}/revise`, { priority: 'low' })).toMatchObject({ priority: 'low' });
     await swarm.ask(`${path}/comment`, { path: 'a.ts', line: 7, quote: ' let a;', text: 'use const' });
     expect(await swarm.ask<OpenedTask>(path)).toMatchObject({
-      ...{ prompt: '<b>do</b> it', takesComments: true, continueCommand: null },
+      prompt: '<b>do</b> it',
+      takesComments: true,
+      continueCommand: null,
       notes: [{ by: 'ann', text: 'About a.ts:7\n> let a;\nuse const', isAnswer: true }],
       history: [{ text: 'submitted' }],
     });

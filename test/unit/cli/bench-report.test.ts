@@ -5,17 +5,36 @@ import { table } from '../../../src/cli/view/table.ts';
 const times = { count: 9, mean: 2, p50: 1, p90: 2, p99: 3, p999: 4, p9999: 5, max: 6 };
 
 const report: BenchReport = {
-  ...{ format: 1, version: '1', at: '2026-01-01T00:00:00Z', here: false, traces: null, transfers: [] },
+  format: 1,
+  version: '1',
+  at: '2026-01-01T00:00:00Z',
+  here: false,
+  traces: null,
+  transfers: [],
   machine: { processors: 2, processor: '<b>CPU</b>', memoryBytes: 1, platform: 'x', node: 'v20', load: 0 },
   rows: [
     {
-      ...{ workload: 'submit', inFlight: 1, ratePerSecond: null, bytes: 256, voters: 3, tls: false, perSecond: 9 },
-      ...{ latencyMs: times, latencyHistogram: '', errors: {}, rounds: [], timeline: [1, 0, 3] },
+      workload: 'submit',
+      inFlight: 1,
+      ratePerSecond: null,
+      bytes: 256,
+      voters: 3,
+      tls: false,
+      perSecond: 9,
+      latencyMs: times,
+      latencyHistogram: '',
+      errors: {},
+      rounds: [],
+      timeline: [1, 0, 3],
       phasesMs: { queue: times, commit: times, apply: times, answer: times },
       nodes: [
         {
-          ...{ id: '"><script>alert(1)</script>', role: 'leader', cpuPercent: 1, memoryBytes: 1 },
-          ...{ writeMs: null, loopDelayMs: null },
+          id: '"><script>alert(1)</script>',
+          role: 'leader',
+          cpuPercent: 1,
+          memoryBytes: 1,
+          writeMs: null,
+          loopDelayMs: null,
         },
       ],
       clientCpuPercent: 1,
@@ -52,7 +71,8 @@ test('a comparison says in words what is real, what may be chance, and what cann
   const comparison = {
     rows: [
       {
-        ...{ ...row, worsePercent: 12 },
+        ...row,
+        worsePercent: 12,
         perSecond: { percent: -12, interval: [-15, -8] as const, isReal: true },
         p50: { percent: 2, interval: [-3, 6] as const, isReal: false },
         p99: { percent: 50, interval: null, isReal: false },

@@ -6,10 +6,20 @@ import { TASK } from './ended-task.ts';
 
 const WAITING: TaskDetail = {
   ...TASK,
-  ...{ state: 'parked', code: 'NEEDS_APPROVAL', reason: 'a test was deleted', commit: 'b8da8c332caf0001', branch: 'b' },
+  state: 'parked',
+  code: 'NEEDS_APPROVAL',
+  reason: 'a test was deleted',
+  commit: 'b8da8c332caf0001',
+  branch: 'b',
   isPrompt: true,
-  ...{ prompt: 'Pack it well', run: null, timeoutMs: null, model: null, maxTurns: null, maxTokens: null },
-  ...{ maxCostUsd: null, worktree: null },
+  prompt: 'Pack it well',
+  run: null,
+  timeoutMs: null,
+  model: null,
+  maxTurns: null,
+  maxTokens: null,
+  maxCostUsd: null,
+  worktree: null,
 };
 
 /** Goes through tasks with a person who types `keys` and `lines`. Returns what was decided and shown. */
@@ -102,10 +112,17 @@ test.each([
 
 test('a task is shown with what was asked, and why it waits', () => {
   expect(askedLines({ ...WAITING, source: 'acme/app#7' }, 2)).toEqual([
-    ...['', 'pack: Pack it (2 more wait)'],
-    ...['', 'asked', '  Pack it well', '  (from acme/app#7)'],
-    ...['', 'waits: NEEDS_APPROVAL', '  a test was deleted'],
-    ...['', 'changes, commit b8da8c332caf'],
+    '',
+    'pack: Pack it (2 more wait)',
+    '',
+    'asked',
+    '  Pack it well',
+    '  (from acme/app#7)',
+    '',
+    'waits: NEEDS_APPROVAL',
+    '  a test was deleted',
+    '',
+    'changes, commit b8da8c332caf',
   ]);
 });
 

@@ -8,12 +8,23 @@ const EVIL = '</pre><script>alert(1)</script>\u202E';
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 1_000, costMicros: 1_500_000, model: `large${EVIL}` };
 
 const attempt = (fence: number, changes: Partial<AttemptJson>): AttemptJson => ({
-  ...{ fence, agent: 'n1', outcome: 'completed', startedAt: 20_000, endedAt: 50_000, code: null, usage },
+  fence,
+  agent: 'n1',
+  outcome: 'completed',
+  startedAt: 20_000,
+  endedAt: 50_000,
+  code: null,
+  usage,
   ...changes,
 });
 
 const task = (id: string, changes: Partial<TaskJson>): TaskJson => ({
-  ...{ ...TASK, id, title: id, submittedAt: 10_000, usage, history: [attempt(1, {})] },
+  ...TASK,
+  id,
+  title: id,
+  submittedAt: 10_000,
+  usage,
+  history: [attempt(1, {})],
   ...changes,
 });
 
@@ -40,8 +51,15 @@ const TASKS = [
 ];
 
 const page = runPage({
-  ...{ name: `plan.yaml${EVIL}`, swarm: 'run-1', coordinator: 'n1', term: 1, elections: 1, exhausted: null },
-  ...{ tasks: TASKS, durationMs: 90_000, omitted: 2 },
+  name: `plan.yaml${EVIL}`,
+  swarm: 'run-1',
+  coordinator: 'n1',
+  term: 1,
+  elections: 1,
+  exhausted: null,
+  tasks: TASKS,
+  durationMs: 90_000,
+  omitted: 2,
   merged: { result: 'r', into: null, lines: [`1 of 4 tasks is merged${EVIL}`] },
   patches: new Map([['build', `diff --git a/x b/x\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-old\n+new${EVIL}\n`]]),
 });
@@ -74,7 +92,13 @@ test.each([
 test('a run without any attempt has no timeline', () => {
   const idle = { ...TASK, state: 'queued' as const, usage: null };
   const empty = {
-    ...{ name: 'a', swarm: 's', coordinator: null, term: 0, elections: 0, exhausted: null, omitted: 0 },
+    name: 'a',
+    swarm: 's',
+    coordinator: null,
+    term: 0,
+    elections: 0,
+    exhausted: null,
+    omitted: 0,
     patches: new Map(),
   };
   expect(runPage({ ...empty, tasks: [idle], durationMs: 5 })).not.toContain('Who worked on what');

@@ -47,8 +47,14 @@ async function endOf(name: string): Promise<string> {
 function leaveSwarmBehind(): void {
   const { standing } = openProject({ dir: 'state' });
   const folder = createSwarm(standing, {
-    ...{ format: 1, name: 'test', clusterId: 'cluster', createdAt: new Date().toISOString() },
-    ...{ workspace: process.cwd(), executor: 'command', requireHooks: false, leaseMs: 300_000 },
+    format: 1,
+    name: 'test',
+    clusterId: 'cluster',
+    createdAt: new Date().toISOString(),
+    workspace: process.cwd(),
+    executor: 'command',
+    requireHooks: false,
+    leaseMs: 300_000,
     nodes: [{ id: 'x', agent: 'x', agentFile: '/x.md', voter: true, port: 0, rank: 2, standing: 'eligible' }],
   });
   // Port 1 is reserved, so nothing listens there.

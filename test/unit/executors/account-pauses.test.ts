@@ -6,7 +6,12 @@ const MINUTE = 60_000;
 const NOW = 1_000 * MINUTE;
 
 const failure = (code: string, reason = 'so it is'): ExecutionResult => ({
-  ...{ outcome: 'failed', exitCode: 1, reason, output: '', durationMs: 1, code },
+  outcome: 'failed',
+  exitCode: 1,
+  reason,
+  output: '',
+  durationMs: 1,
+  code,
 });
 const done: ExecutionResult = { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 1 };
 

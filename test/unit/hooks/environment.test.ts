@@ -28,9 +28,22 @@ describe("a hook's environment", () => {
 
   test('has the named variables, except those that run code', () => {
     const evil = [
-      ...['BASH_ENV', 'ENV', 'SHELLOPTS', 'BASHOPTS', 'PS4', 'PROMPT_COMMAND', 'BASH_FUNC_ls%%', 'BASH_FUNC_ls'],
-      ...['LD_PRELOAD', 'LD_LIBRARY_PATH', 'DYLD_LIBRARY_PATH', 'NODE_OPTIONS', 'PERL5OPT', 'PYTHONSTARTUP'],
-      ...['RUBYOPT', 'GIT_SSH_COMMAND'],
+      'BASH_ENV',
+      'ENV',
+      'SHELLOPTS',
+      'BASHOPTS',
+      'PS4',
+      'PROMPT_COMMAND',
+      'BASH_FUNC_ls%%',
+      'BASH_FUNC_ls',
+      'LD_PRELOAD',
+      'LD_LIBRARY_PATH',
+      'DYLD_LIBRARY_PATH',
+      'NODE_OPTIONS',
+      'PERL5OPT',
+      'PYTHONSTARTUP',
+      'RUBYOPT',
+      'GIT_SSH_COMMAND',
     ];
     const own = { PATH: '/bin', TZ: 'UTC', ...Object.fromEntries(evil.map((name) => [name, '/evil'])) };
     expect(inheritedEnvironment(own, ['TZ', 'CI', ...evil])).toEqual({ PATH: '/bin', TZ: 'UTC' });
@@ -55,17 +68,44 @@ test.each([
 
 describe('a variable of a task', () => {
   test.each([
-    ...['MODE', 'path_to', '_x', 'A1', 'BASH_ENVIRONMENT', 'ENVIRONMENT', 'MY_LD_PRELOAD'],
+    'MODE',
+    'path_to',
+    '_x',
+    'A1',
+    'BASH_ENVIRONMENT',
+    'ENVIRONMENT',
+    'MY_LD_PRELOAD',
     // Programs that the task calls itself may use these.
-    ...['NODE_OPTIONS', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'GIT_SSH_COMMAND'],
+    'NODE_OPTIONS',
+    'LD_LIBRARY_PATH',
+    'PYTHONPATH',
+    'GIT_SSH_COMMAND',
   ])('may be called %s', (name) => {
     expect(mayBeSet(name)).toBe(true);
   });
 
   test.each([
-    ...['BASH_ENV', 'ENV', 'BASH_FUNC_ls%%', 'BASH_FUNC_ls()', 'BASH_FUNC_a\nb%%', 'SHELLOPTS', 'BASHOPTS', 'PS4'],
-    ...['BASH_FUNC_ls', 'PROMPT_COMMAND', 'LD_PRELOAD', 'LD_AUDIT', 'DYLD_INSERT_LIBRARIES'],
-    ...['BASH_ENV=/evil', '', '1A', 'a b', 'a-b', 'a\0b', 'MODE\n', 'ß'],
+    'BASH_ENV',
+    'ENV',
+    'BASH_FUNC_ls%%',
+    'BASH_FUNC_ls()',
+    'BASH_FUNC_a\nb%%',
+    'SHELLOPTS',
+    'BASHOPTS',
+    'PS4',
+    'BASH_FUNC_ls',
+    'PROMPT_COMMAND',
+    'LD_PRELOAD',
+    'LD_AUDIT',
+    'DYLD_INSERT_LIBRARIES',
+    'BASH_ENV=/evil',
+    '',
+    '1A',
+    'a b',
+    'a-b',
+    'a\0b',
+    'MODE\n',
+    'ß',
   ])('may not be called %j', (name) => {
     expect(mayBeSet(name)).toBe(false);
   });

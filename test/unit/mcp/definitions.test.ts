@@ -11,15 +11,33 @@ describe('the definitions of the tools', () => {
   test('are fourteen', async () => {
     const { tools } = await priceOfTools();
     expect(tools.map(({ name }) => name)).toEqual([
-      ...['task_submit', 'task_next', 'task_update', 'task_list', 'files_reserve', 'files_release'],
-      ...['swarm_status', 'members', 'log_tail', 'verify', 'quorum', 'security', 'crdt', 'performance'],
+      'task_submit',
+      'task_next',
+      'task_update',
+      'task_list',
+      'files_reserve',
+      'files_release',
+      'swarm_status',
+      'members',
+      'log_tail',
+      'verify',
+      'quorum',
+      'security',
+      'crdt',
+      'performance',
     ]);
   });
 
   test('are seven for work alone', async () => {
     const { tools } = await priceOfTools('work');
     expect(tools.map(({ name }) => name)).toEqual([
-      ...['task_submit', 'task_next', 'task_update', 'task_list', 'files_reserve', 'files_release', 'swarm_status'],
+      'task_submit',
+      'task_next',
+      'task_update',
+      'task_list',
+      'files_reserve',
+      'files_release',
+      'swarm_status',
     ]);
   });
 

@@ -73,7 +73,11 @@ logContract('on disks and sockets', async () => {
       };
       const storage = await openWal({ folder: join(root, id), clusterId: identity.clusterId, nodeId: id });
       const server = await openTransportServer({
-        ...{ identity, host: '127.0.0.1', port: 0, random: createRandom(SEED), health: () => ({}) },
+        identity,
+        host: '127.0.0.1',
+        port: 0,
+        random: createRandom(SEED),
+        health: () => ({}),
         resolve: async (peer) => urls.get(peer),
         onClient: () => ({ onRequests: () => undefined, onClosed: () => undefined }),
         onTrouble: () => undefined,

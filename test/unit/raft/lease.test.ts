@@ -63,9 +63,7 @@ describe('a lease read', () => {
   test('is refused after a sleep in which another leader was elected', () => {
     const cluster = clusterLedByA();
     cluster.sleep('a', () => cluster.run(5_000));
-    expect([cluster.role('a'), cluster.role('b'), cluster.role('c')].sort()).toEqual([
-      ...['follower', 'leader', 'leader'],
-    ]);
+    expect([cluster.role('a'), cluster.role('b'), cluster.role('c')].sort()).toEqual(['follower', 'leader', 'leader']);
     expect(isServed(cluster)).toBe(false);
     cluster.settle();
     expect(cluster.role('a')).toBe('follower');

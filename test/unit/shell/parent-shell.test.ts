@@ -92,8 +92,14 @@ describe.runIf(process.platform === 'linux')('the parent shell', () => {
     const file = join(ownFolder(), 'profile');
     writeFileSync(file, 'exit 9');
     const environment = {
-      ...{ PATH, TASK: `it's\n"$HOME" \`id\` \\ größe`, EMPTY: '', 'no-name': '1', LC_ALL: 'xx_XX' },
-      ...{ POSIXLY_CORRECT: 'yes', BASH_ENV: file, 'BASH_FUNC_read%%': '() { exit 9; }' },
+      PATH,
+      TASK: `it's\n"$HOME" \`id\` \\ größe`,
+      EMPTY: '',
+      'no-name': '1',
+      LC_ALL: 'xx_XX',
+      POSIXLY_CORRECT: 'yes',
+      BASH_ENV: file,
+      'BASH_FUNC_read%%': '() { exit 9; }',
     };
     const { stderr, stdout } = await start('cat', ['/proc/self/environ'], { environment });
     const found = stdout.split('\0').filter((entry) => !/^(PWD=|SHLVL=|$)/.test(entry));

@@ -17,11 +17,16 @@ function watched(log: Log, metrics: SwarmMetrics): (body: Parameters<Log['apply'
 
 const viewOf = ({ machine }: Log): SwarmView => ({
   overview: {
-    ...{ paused: 'lunch', counts: machine.counts, usage: machine.usage },
+    paused: 'lunch',
+    counts: machine.counts,
+    usage: machine.usage,
     instances: [{ id: 'a-1', agent: 'a', capabilities: [], busy: 2 }],
     budget: { maxTokens: null, maxCostUsd: null, exhausted: null },
   },
-  ...{ term: 3, elections: 1, roles: ['leader'], lags: [{ id: 'a-2', lag: 7 }] },
+  term: 3,
+  elections: 1,
+  roles: ['leader'],
+  lags: [{ id: 'a-2', lag: 7 }],
 });
 
 const valuesIn = (text: string) => text.split('\n').filter((line) => /^raft_manager_(?!.*_bucket)/.test(line));

@@ -28,7 +28,11 @@ test('a watcher ignores the late notices of a paused node after it has connected
   const clock = new ManualClock();
   const notices: Notice[] = [];
   const client = new SwarmClient({
-    ...{ folder: swarmFolder('unused'), name: 'watcher', version: 'test', clock, dialler },
+    folder: swarmFolder('unused'),
+    name: 'watcher',
+    version: 'test',
+    clock,
+    dialler,
     onNotice: (notice) => notices.push(notice),
   });
 

@@ -15,8 +15,18 @@ const URL = 'ws://127.0.0.1:4000';
 function instanceOn(log: Log): Instance {
   const idle = { onApplied: () => undefined, onRestored: () => undefined, close: () => undefined };
   const options: Partial<InstanceOptions> = {
-    ...{ id: ID, name: ID, agent: 'any', capabilities: [], capacity: 1, life: 'first', version: 'test' },
-    ...{ leaseMs: 60_000, verifyEveryMs: 0, budget: {}, machine: log.machine, folder: swarmFolder('/nowhere') },
+    id: ID,
+    name: ID,
+    agent: 'any',
+    capabilities: [],
+    capacity: 1,
+    life: 'first',
+    version: 'test',
+    leaseMs: 60_000,
+    verifyEveryMs: 0,
+    budget: {},
+    machine: log.machine,
+    folder: swarmFolder('/nowhere'),
     addresses: { ...idle, learn: () => undefined, find: () => undefined },
     registry: { publish: () => undefined, withdraw: () => undefined, noteRemoval: () => undefined },
     onTrouble: (error) => {

@@ -83,7 +83,11 @@ class Pair {
       clock: this.machines.coordinator.clock,
     });
     this.#worker = new Worker({
-      ...{ instanceId: 'worker', agent: 'any', capabilities: [], capacity: 1, life: 'first' },
+      instanceId: 'worker',
+      agent: 'any',
+      capabilities: [],
+      capacity: 1,
+      life: 'first',
       machine: log.machine,
       session: {
         // An answer comes out of the worker's own log, behind all that was applied before.

@@ -64,7 +64,10 @@ async function tasksAfterStart(
   await storage.close();
   const failures: unknown[] = [];
   const instance = await startInstance({
-    ...{ folder, id, version: 'test', executor: idle },
+    folder,
+    id,
+    version: 'test',
+    executor: idle,
     onTrouble: (error) => failures.push(error),
     onRoleChanged: () => undefined,
     onStopped: (error) => failures.push(error),

@@ -88,13 +88,11 @@ describe('the standard variables', () => {
 });
 
 const span = (at: number): Span => ({
-  ...{
-    traceId: 'a'.repeat(32),
-    spanId: 'b'.repeat(16),
-    name: `part ${at}`,
-    from: 1_700_000_000_000.25,
-    to: 1_700_000_000_001,
-  },
+  traceId: 'a'.repeat(32),
+  spanId: 'b'.repeat(16),
+  name: `part ${at}`,
+  from: 1_700_000_000_000.25,
+  to: 1_700_000_000_001,
   attributes: { text: 'x', whole: 3, part: 0.5, yes: true, absent: undefined },
 });
 
@@ -116,8 +114,13 @@ describe('the exporter', () => {
     ]);
     expect(collector.spans).toEqual([
       {
-        ...{ traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), name: 'part 1', kind: 1, status: {} },
-        ...{ startTimeUnixNano: '1700000000000250000', endTimeUnixNano: '1700000000001000000' },
+        traceId: 'a'.repeat(32),
+        spanId: 'b'.repeat(16),
+        name: 'part 1',
+        kind: 1,
+        status: {},
+        startTimeUnixNano: '1700000000000250000',
+        endTimeUnixNano: '1700000000001000000',
         attributes: [
           { key: 'text', value: { stringValue: 'x' } },
           { key: 'whole', value: { intValue: '3' } },
@@ -201,16 +204,18 @@ test('coordinator and worker report one trace, though they only share the log', 
   const [task, attempt] = [byName.get('task'), byName.get('attempt')];
   expect(traceparent).toBe(`00-${task?.traceId}-${attempt?.spanId}-01`);
   expect(reported.map(({ parentSpanId }) => parentSpanId)).toEqual([
-    ...[attempt?.spanId, attempt?.spanId],
-    ...[task?.spanId, task?.spanId, undefined],
+    attempt?.spanId,
+    attempt?.spanId,
+    task?.spanId,
+    task?.spanId,
+    undefined,
   ]);
   expect(byName.get('work')?.attributes).toMatchObject({
-    ...{
-      'gen_ai.operation.name': 'invoke_agent',
-      'gen_ai.provider.name': 'anthropic',
-      'gen_ai.response.model': 'claude-x',
-    },
-    ...{ 'gen_ai.usage.input_tokens': 5, 'gen_ai.usage.output_tokens': 4 },
+    'gen_ai.operation.name': 'invoke_agent',
+    'gen_ai.provider.name': 'anthropic',
+    'gen_ai.response.model': 'claude-x',
+    'gen_ai.usage.input_tokens': 5,
+    'gen_ai.usage.output_tokens': 4,
   });
   expect(reported.map(({ error }) => error)).toEqual([undefined, 'red', undefined, 'VERIFY_FAILED', 'red']);
 });

@@ -86,7 +86,11 @@ async function employ(
     return result.value as never;
   };
   const worker: Worker = new Worker({
-    ...{ instanceId: 'w', agent: 'any', capabilities: [], capacity: 10, life: 'first' },
+    instanceId: 'w',
+    agent: 'any',
+    capabilities: [],
+    capacity: 10,
+    life: 'first',
     machine: log.machine,
     clock,
     session: { execute },

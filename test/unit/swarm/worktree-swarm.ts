@@ -108,13 +108,28 @@ export class WorktreeSwarm {
     const session = { execute: this.execute } as never;
     const definition = agentOf('---\nname: coder\ndescription: writes code\n---\nWrite code.\n');
     const runAttempt = createAttemptRunner({
-      ...{ instanceId, definition, machine, executor: this.#executor, swarmName: 's', swarmRoot: '/s', life: 'first' },
-      ...{ hooks: { kind: 'allowed' }, workspace, environment: { PATH } },
+      instanceId,
+      definition,
+      machine,
+      executor: this.#executor,
+      swarmName: 's',
+      swarmRoot: '/s',
+      life: 'first',
+      hooks: { kind: 'allowed' },
+      workspace,
+      environment: { PATH },
       status: () => ({ term: 1, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
     });
     return new Worker({
-      ...{ instanceId, agent: 'coder', capabilities: [PROMPT_WORK, WORKTREE_WORK], capacity: 1, life: 'first' },
-      ...{ machine, session, runAttempt, onTrouble: () => undefined },
+      instanceId,
+      agent: 'coder',
+      capabilities: [PROMPT_WORK, WORKTREE_WORK],
+      capacity: 1,
+      life: 'first',
+      machine,
+      session,
+      runAttempt,
+      onTrouble: () => undefined,
       openAttempt: (task) =>
         openAttempt({ machine, session, instanceId, blobs: {}, onTrouble: () => undefined } as never, task),
     });

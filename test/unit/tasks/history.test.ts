@@ -6,7 +6,9 @@ import { addUsage, NO_USAGE, type Usage } from '../../../src/tasks/usage.ts';
 import { Log } from '../../support/tasks/log.ts';
 
 const used = (tokens: number, model?: string): Usage => ({
-  ...{ ...NO_USAGE, inputTokens: tokens, costMicros: tokens },
+  ...NO_USAGE,
+  inputTokens: tokens,
+  costMicros: tokens,
   ...(model === undefined ? {} : { model }),
 });
 

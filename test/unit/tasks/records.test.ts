@@ -24,7 +24,11 @@ describe('a record', () => {
     expect(log.ok({ kind: 'record', writes: [named('a', { value: 'one' })] })).toEqual({ version: 2 });
     expect(log.ok({ kind: 'record', writes: [named('a', { value: 'two' })] })).toEqual({ version: 3 });
     expect(log.machine.records.get('quorum/a')).toEqual({
-      ...{ namespace: 'quorum', key: 'a', value: 'two', version: 3, at: log.at },
+      namespace: 'quorum',
+      key: 'a',
+      value: 'two',
+      version: 3,
+      at: log.at,
     });
   });
 

@@ -335,8 +335,19 @@ describe('below the log level of turns and usage', () => {
     const settings = log.ok({ kind: 'configure', attempts: 2 });
     expect([Object.keys(record), Object.keys(record.last ?? {}), Object.keys(settings)]).toEqual([
       [
-        ...['id', 'spec', 'phase', 'order', 'submittedIndex', 'submittedAt', 'attempts', 'failures', 'losses'],
-        ...['approved', 'reason', 'notes', 'last'],
+        'id',
+        'spec',
+        'phase',
+        'order',
+        'submittedIndex',
+        'submittedAt',
+        'attempts',
+        'failures',
+        'losses',
+        'approved',
+        'reason',
+        'notes',
+        'last',
       ],
       ['fence', 'agent', 'outcome', 'startedAt', 'endedAt', 'exitCode', 'output', 'hooks'],
       ['maxActive', 'attempts', 'leaseMs'],

@@ -74,7 +74,10 @@ describe('terms that members announce', () => {
   test('of a pre-vote count for no candidate', () => {
     const { watch, ballots } = watching();
     const preVotes: Message[] = Array.from({ length: 1_000 }, (_, i) => ({
-      ...{ type: 'pre-vote-request', from: B, to: A, term: term(i + 1) },
+      type: 'pre-vote-request',
+      from: B,
+      to: A,
+      term: term(i + 1),
       ...candidacy,
     }));
     expect([watch.observe(B, preVotes), ballots]).toEqual([undefined, []]);

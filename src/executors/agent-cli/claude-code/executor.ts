@@ -55,7 +55,9 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
   const unasked = allowedUnasked(call);
   const model = call.model ?? agent.model[0];
   return [
-    ...['-p', '--output-format=stream-json', '--verbose'],
+    '-p',
+    '--output-format=stream-json',
+    '--verbose',
     session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
     `--append-system-prompt=${preamble}\n\n${agent.body.trim()}`,
     ...(model === undefined || model === 'inherit' ? [] : [`--model=${model}`]),
@@ -155,7 +157,12 @@ export const claudeCode: AgentClient = {
     const settings = await readClaudeSettings(cwd, environment);
     const permissionMode = permissionModeOf(execution, ours, settings);
     const args = clientArguments({
-      ...{ agent, session, maxTurns, model, worktree, settings },
+      agent,
+      session,
+      maxTurns,
+      model,
+      worktree,
+      settings,
       preamble: rulesFor(execution),
       maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
       permissionMode,

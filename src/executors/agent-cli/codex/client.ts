@@ -41,7 +41,10 @@ export const codex: AgentClient = {
     return {
       notices,
       args: [
-        ...['exec', '--json', '--skip-git-repo-check', ...args],
+        'exec',
+        '--json',
+        '--skip-git-repo-check',
+        ...args,
         ...(model === undefined ? [] : [`--model=${model}`]),
         // The flags before `resume` would not hold if they stood after it.
         ...(session.kind === 'new' ? [] : ['resume', session.id]),

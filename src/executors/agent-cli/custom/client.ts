@@ -55,7 +55,10 @@ export function customClient(name: ExecutorName): AgentClient {
       const prompt = promptWithRules(execution, session);
       const promptFile = `${folder}/${PROMPT_FILE}`;
       const values: Record<Placeholder, string> = {
-        ...{ promptFile, folder: execution.cwd, model: modelOf(execution) ?? '', session: session.id },
+        promptFile,
+        folder: execution.cwd,
+        model: modelOf(execution) ?? '',
+        session: session.id,
       };
       const { source, tools } = execution.agent;
       return {

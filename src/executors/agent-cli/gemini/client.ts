@@ -38,11 +38,14 @@ export const gemini: AgentClient = {
     const settings = await readGeminiSettings(execution.cwd, { environment, ours });
     const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, folder);
     return {
-      ...{ files, notices },
+      files,
+      notices,
       environment: settings.sandbox === undefined ? {} : { GEMINI_SANDBOX: settings.sandbox },
       args: [
         // Trusts the folder's files for this call, and does not start the MCP servers that they name.
-        ...['--output-format=stream-json', '--skip-trust', ...args],
+        '--output-format=stream-json',
+        '--skip-trust',
+        ...args,
         ...(model === undefined ? [] : [`--model=${model}`]),
         session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
       ],

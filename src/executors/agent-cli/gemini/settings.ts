@@ -165,8 +165,16 @@ async function restrictionsAt(path: string): Promise<readonly PolicyRule[]> {
 
 /** The tools that a list in `tools.core` may leave out. */
 const CORE_TOOLS = [
-  ...['run_shell_command', 'write_file', 'replace', 'web_fetch', 'google_web_search'],
-  ...['read_file', 'read_many_files', 'grep_search', 'glob', 'list_directory'],
+  'run_shell_command',
+  'write_file',
+  'replace',
+  'web_fetch',
+  'google_web_search',
+  'read_file',
+  'read_many_files',
+  'grep_search',
+  'glob',
+  'list_directory',
 ];
 
 /** With `--skip-trust` the client works in a project without loading its settings. */

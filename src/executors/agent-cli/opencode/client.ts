@@ -38,7 +38,8 @@ export const openCode: AgentClient = {
     const permissions = await openCodePermissions(grantsOf(execution), { environment, execution, query });
     return {
       args: [
-        ...['run', '--format=json'],
+        'run',
+        '--format=json',
         ...(model === undefined ? [] : [`--model=${model}`]),
         ...(session.kind === 'new' ? [] : [`--session=${session.id}`]),
       ],
@@ -129,7 +130,9 @@ class OpenCodeTranscript implements Transcript {
     this.sessionId = sessionID;
     const { cache, input: inputTokens = 0, output: outputTokens = 0 } = part?.tokens ?? {};
     const step = {
-      ...{ turns: 1, inputTokens, outputTokens },
+      turns: 1,
+      inputTokens,
+      outputTokens,
       cacheReadTokens: cache?.read ?? 0,
       cacheWriteTokens: cache?.write ?? 0,
       costMicros: microsOf(part?.cost ?? 0),

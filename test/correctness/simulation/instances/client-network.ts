@@ -224,7 +224,8 @@ class Link {
     this.#options = options;
     this.#requests = new Stream({
       ...options,
-      ...{ from: client.id, to: server },
+      from: client.id,
+      to: server,
       deliver: (requests) => this.#handlers?.onRequests(requests),
       onEnd: () => {
         this.#handlers?.onClosed();
@@ -233,12 +234,14 @@ class Link {
     });
     this.#responses = new Stream({
       ...options,
-      ...{ from: server.id, to: client },
+      from: server.id,
+      to: client,
       deliver: (responses) => this.#onResponses(responses),
       onEnd: () => this.#onClosed(),
     });
     this.client = {
-      ...{ nodeId: server.id, url: how.url },
+      nodeId: server.id,
+      url: how.url,
       request: (kind, body, done) => this.#request(kind, body, done),
       close: async () => {
         this.#requests.end();
@@ -246,7 +249,8 @@ class Link {
       },
     };
     this.connection = {
-      ...{ client: client.id, role: 'member' },
+      client: client.id,
+      role: 'member',
       respond: (requestId, status, body) => this.#responses.send({ requestId, status, body }),
       push: (body) => this.#responses.send({ requestId: PUSH_ID, status: STATUS_OK, body }),
       close: () => this.#responses.end(),

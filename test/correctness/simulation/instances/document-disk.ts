@@ -60,7 +60,8 @@ export class DocumentDisk {
       sync();
     };
     return {
-      ...{ appendedBytes: 0, failure: undefined },
+      appendedBytes: 0,
+      failure: undefined,
       append: (name, update) => {
         queue.push([name, update]);
         sync();

@@ -50,7 +50,14 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     const clock = createNodeClock(time, nodeId(name), { offsetMs: 0, rate: 1 });
     const own = chance.stream(name);
     return new User({
-      ...{ attempts: this.#attempts, book: this.#book, chance: own, clock, count, name, note, onAlarm },
+      attempts: this.#attempts,
+      book: this.#book,
+      chance: own,
+      clock,
+      count,
+      name,
+      note,
+      onAlarm,
       client: new SwarmClient(this.#machines.clientOf({ id: nodeId(name), isAlive: () => true }, clock, own)),
       pauseMs: instances.userPauseMs,
       members: () => swarm().ids,

@@ -13,9 +13,26 @@ function describeFailure({ seed, failure }: SimulationReport): string {
 
 /** Each of these must have occurred, or a green run would prove nothing. */
 const REQUIRED_EVENTS = [
-  ...['attempts', 'attempts that continue', 'reservations of attempts', 'clock jumps', 'snapshots installed'],
-  ...['submit ok', 'look ok', 'claim ok', 'reserve ok', 'weigh ok', 'snapshot ok', 'count ok', 'automate ok'],
-  ...['crash', 'partition', 'pause', 'failed-disk', 'graceful-stop', 'upgrade', 'terms with a leader'],
+  'attempts',
+  'attempts that continue',
+  'reservations of attempts',
+  'clock jumps',
+  'snapshots installed',
+  'submit ok',
+  'look ok',
+  'claim ok',
+  'reserve ok',
+  'weigh ok',
+  'snapshot ok',
+  'count ok',
+  'automate ok',
+  'crash',
+  'partition',
+  'pause',
+  'failed-disk',
+  'graceful-stop',
+  'upgrade',
+  'terms with a leader',
 ];
 
 describe('whole instances under random faults', () => {

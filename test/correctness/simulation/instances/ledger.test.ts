@@ -45,8 +45,13 @@ class Swarm {
 }
 
 const ended: ApplyResult['events'][number] = {
-  ...{ type: 'task', taskId: 'a', from: 'assigned', to: 'queued' },
-  ...{ agent: 'n1', fence: 3, reason: '' },
+  type: 'task',
+  taskId: 'a',
+  from: 'assigned',
+  to: 'queued',
+  agent: 'n1',
+  fence: 3,
+  reason: '',
 } as const;
 
 describe('the ledger detects', () => {

@@ -204,7 +204,11 @@ export class User {
       isLarge: chance.happens(0.05),
     };
     return {
-      ...{ id, title: id, run: JSON.stringify(script), requires: [], env: {} },
+      id,
+      title: id,
+      run: JSON.stringify(script),
+      requires: [],
+      env: {},
       priority: chance.pick(['critical', 'normal', 'low'] as const),
       dependsOn: book.tasks.length > 0 && chance.happens(0.3) ? [chance.pick(book.tasks)] : [],
       ...(chance.happens(0.1) ? { gate: 'a person' } : {}),
@@ -246,7 +250,11 @@ export class User {
     const mode = chance.pick(['exclusive', 'shared'] as const);
     const paths = chance.shuffle(PATHS).slice(0, chance.integer(1, 2));
     const { fence } = await client.execute({
-      ...{ kind: 'reserve', reservationId, holder: name, paths, mode },
+      kind: 'reserve',
+      reservationId,
+      holder: name,
+      paths,
+      mode,
       leaseMs: chance.pick([500, 3_000]),
     });
     await pause(clock, chance.integer(0, 2_000));

@@ -108,7 +108,11 @@ export class WholeInstances {
   /** The options of a client in the process `end`. */
   clientOf(end: End, clock: Clock, chance: Chance): ClientOptions {
     return {
-      ...{ clock, folder: FOLDER, name: end.id, version: VERSION, random: () => chance.fraction() },
+      clock,
+      folder: FOLDER,
+      name: end.id,
+      version: VERSION,
+      random: () => chance.fraction(),
       dialler: {
         addresses: () => chance.shuffle([...this.#urls].filter(([id]) => id !== end.id).map(([, url]) => url)),
         open: (how) => this.#network.dial(end, how),
@@ -150,7 +154,11 @@ export class WholeInstances {
     const end: End = { id, isAlive: () => isAlive };
     const place = this.#placeOf(id);
     const clock = createProcessClock({
-      ...{ id, time, skew: machinePlan.skew, turnMs: plan.turnMs, isAlive: end.isAlive },
+      id,
+      time,
+      skew: machinePlan.skew,
+      turnMs: plan.turnMs,
+      isAlive: end.isAlive,
       wallShiftMs: () => place.wallShiftMs,
     });
     const random = chance.stream(life);
@@ -162,9 +170,19 @@ export class WholeInstances {
     const onTrouble = (error: unknown): void => this.#onTrouble(id, error);
 
     const instance: Instance = new Instance({
-      ...{ ...shared, id, name: id, life, machine, onTrouble, blobStore: place.blobs },
-      ...{ agent: AGENT.name, capabilities: [PROMPT_WORK], capacity: 1 + (this.#starts % 2) },
-      ...{ leaseMs: instances.leaseMs, verifyEveryMs: instances.verifyEveryMs, budget: {} },
+      ...shared,
+      id,
+      name: id,
+      life,
+      machine,
+      onTrouble,
+      blobStore: place.blobs,
+      agent: AGENT.name,
+      capabilities: [PROMPT_WORK],
+      capacity: 1 + (this.#starts % 2),
+      leaseMs: instances.leaseMs,
+      verifyEveryMs: instances.verifyEveryMs,
+      budget: {},
       level: isFormer ? LATEST_LEVEL - 1 : LATEST_LEVEL,
       addresses: {
         onApplied: () => undefined,
@@ -183,9 +201,17 @@ export class WholeInstances {
         return there === undefined ? undefined : new SwarmClient({ ...shared, url: there });
       },
       runAttempt: createAttemptRunner({
-        ...{ instanceId: id, swarmName: 'simulated', swarmRoot: FOLDER.root, life, definition: AGENT, machine },
-        ...{ executor: attempts.executorOf(life, clock), hooks: { kind: 'allowed' } },
-        ...{ workspace: '/', environment: {}, status: () => instance.status() },
+        instanceId: id,
+        swarmName: 'simulated',
+        swarmRoot: FOLDER.root,
+        life,
+        definition: AGENT,
+        machine,
+        executor: attempts.executorOf(life, clock),
+        hooks: { kind: 'allowed' },
+        workspace: '/',
+        environment: {},
+        status: () => instance.status(),
       }),
       plugins: [
         (host) => createQuorumManager({ ...host, changeMembership: (changes) => this.#change(host, changes) }),
@@ -220,19 +246,31 @@ export class WholeInstances {
     };
     const node = createNode<ApplyResult>({
       ...settings,
-      ...{ clock, machine, transport: observed(settings.transport, { clock, instance, self: id }) },
+      clock,
+      machine,
+      transport: observed(settings.transport, { clock, instance, self: id }),
       listener: inTurn(observer, check, instance.listener),
     });
     instance.start(node, url);
     const service = new Service({
-      ...{ node, machine, clock, version: VERSION, blobs: place.blobs, snapshots: settings.storage.snapshots },
-      ...{ watchers: instance.watchers, requests: instance.requests },
+      node,
+      machine,
+      clock,
+      version: VERSION,
+      blobs: place.blobs,
+      snapshots: settings.storage.snapshots,
+      watchers: instance.watchers,
+      requests: instance.requests,
       onQuarantined: (why) =>
         this.#options.onAlarm(new Violation('No false accusation', `${id} is quarantined: ${why}`)),
     });
     this.#network.listen(url, { ...end, accept: (connection) => service.accept(connection) });
     return {
-      ...{ node, machine, url, life, documents: () => documents },
+      node,
+      machine,
+      url,
+      life,
+      documents: () => documents,
       get digest() {
         return machine.stateHash;
       },

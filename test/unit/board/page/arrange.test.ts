@@ -63,7 +63,11 @@ test('tasks that need another one are found through others, also in a loop', () 
 test('files are unfolded as long as they can be drawn at once, and the first one always', () => {
   const line = { kind: '+', from: null, to: 1, text: '' } as const;
   const file = (path: string, length: number): ChangedFile => ({
-    ...{ path, was: null, added: length, removed: 0, omitted: null },
+    path,
+    was: null,
+    added: length,
+    removed: 0,
+    omitted: null,
     hunks: [{ header: '', lines: Array.from({ length }, () => line) }],
   });
   expect([...unfoldedFirst([file('huge', 5000), file('small', 1)])]).toEqual(['huge']);

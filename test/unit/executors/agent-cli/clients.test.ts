@@ -124,7 +124,8 @@ describe('permissions', () => {
   test('a task is parked when the restrictions of the user cannot be read', async () => {
     const setup = setUpClient(OPENCODE.client, [], { OPENCODE_CONFIG_CONTENT: '{"permission":' });
     expect(await setup.execute({ worktree: { verify } })).toMatchObject({
-      ...{ outcome: 'failed', next: 'park' },
+      outcome: 'failed',
+      next: 'park',
       reason: expect.stringContaining('your permissions of OpenCode are unknown'),
     });
   });

@@ -61,7 +61,9 @@ describe('any other agent', () => {
   test('reads it from standard input otherwise, and fails with its exit code', async () => {
     const setup = setUpClient(customClient(`exec: ${CLIENT}`), [{ stderr: 'no roses here\n', exit: 3 }]);
     expect(await setup.execute()).toMatchObject({
-      ...{ outcome: 'failed', exitCode: 3, next: 'retry' },
+      outcome: 'failed',
+      exitCode: 3,
+      next: 'retry',
       reason: expect.stringMatching(/exit code 3: no roses here/),
     });
     expect(setup.calls()[0]?.stdin).toContain('prune the roses');

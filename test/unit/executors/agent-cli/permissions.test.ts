@@ -29,7 +29,10 @@ async function commandOf(client: AgentClient, given: Given, home = ownFolder()):
   return client.command({
     execution: executionOf({ agent: agentWith(...lines), cwd: join(home, 'tree'), worktree: { verify: undefined } }),
     session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
-    ...{ ours, environment: { HOME: home, ...variables }, earlier: NO_USAGE, folder: '/call' },
+    ours,
+    environment: { HOME: home, ...variables },
+    earlier: NO_USAGE,
+    folder: '/call',
     query: async () => JSON.stringify(resolved),
   });
 }
@@ -107,8 +110,11 @@ describe('Codex', () => {
     const files = user({ mcp_servers: { kept: { command: 'a' }, other: { url: 'b' } } });
     const { args, notices } = await commandOf(codex, { files, lines: ['tools: Read, Edit, mcp__kept'] });
     expect(args.slice(5, -2).map((arg) => arg.replace('--config=', ''))).toEqual([
-      ...['sandbox_workspace_write.network_access=false', 'web_search="disabled"', 'agents.enabled=false'],
-      ...['features.apps=false', 'mcp_servers={"other"={enabled=false,url="disabled"}}'],
+      'sandbox_workspace_write.network_access=false',
+      'web_search="disabled"',
+      'agents.enabled=false',
+      'features.apps=false',
+      'mcp_servers={"other"={enabled=false,url="disabled"}}',
     ]);
     expect(notices).toEqual(['Codex has no list of allowed commands; its sandbox limits them instead']);
   });
@@ -277,25 +283,34 @@ describe('restrictions of the main checkout', () => {
     { client: gemini, name: '.geminiignore', content: '# keys\n*.pem\n', harmless: '# none\n\n!a\n' },
     { client: codex, name: '.codex/rules/a.rules', content: ALLOWED + FORBIDDEN, harmless: ALLOWED },
     {
-      ...{ client: codex, name: '.codex/config.toml' },
-      ...{ content: { default_permissions: 'mine' }, harmless: { model: 'm', mcp_servers: { a: { command: 'a' } } } },
+      client: codex,
+      name: '.codex/config.toml',
+      content: { default_permissions: 'mine' },
+      harmless: { model: 'm', mcp_servers: { a: { command: 'a' } } },
     },
     {
-      ...{ client: codex, name: '.codex/config.toml' },
-      ...{ content: { mcp_servers: { a: { disabled_tools: ['b'] } } }, harmless: { features: { a: true } } },
+      client: codex,
+      name: '.codex/config.toml',
+      content: { mcp_servers: { a: { disabled_tools: ['b'] } } },
+      harmless: { features: { a: true } },
     },
     {
-      ...{ client: openCode, name: 'opencode.jsonc' },
-      ...{ content: { permission: { '*': 'ask', edit: 'allow' } }, harmless: { permission: 'allow' } },
+      client: openCode,
+      name: 'opencode.jsonc',
+      content: { permission: { '*': 'ask', edit: 'allow' } },
+      harmless: { permission: 'allow' },
     },
     {
-      ...{ client: openCode, name: '.opencode/opencode.json' },
+      client: openCode,
+      name: '.opencode/opencode.json',
       content: { agent: { build: { permission: { edit: 'deny' } } } },
       harmless: { agent: { review: { permission: { edit: 'deny' } } } },
     },
     {
-      ...{ client: openCode, name: '.opencode/agents/build.md' },
-      ...{ content: '---\npermission:\n  edit: deny\n---\n', harmless: '---\nmodel: a/b\n---\nNote: ask\n---\n' },
+      client: openCode,
+      name: '.opencode/agents/build.md',
+      content: '---\npermission:\n  edit: deny\n---\n',
+      harmless: '---\nmodel: a/b\n---\nNote: ask\n---\n',
     },
   ])('$client.title and $name', ({ client, content, harmless, name }) => {
     const command = (main: Files[string], tree?: Files[string]) =>
@@ -332,7 +347,9 @@ describe('restrictions of the main checkout', () => {
 
   test('OpenCode gets only deny rules, after the commands that the agent may run', async () => {
     const config = {
-      ...{ tools: { write: false, glob: true }, mcp: { 'a.b': { enabled: false } }, plugin: ['run'] },
+      tools: { write: false, glob: true },
+      mcp: { 'a.b': { enabled: false } },
+      plugin: ['run'],
       permission: { bash: { '*': 'allow', 'git push *': 'ask' } },
     };
     const lines = ['tools: Read, Bash(git *)'];
@@ -365,7 +382,9 @@ describe('restrictions of the main checkout', () => {
           ask: ['Bash(git push *)'],
         },
         sandbox: {
-          ...{ enabled: true, autoAllowBashIfSandboxed: false, network: { deniedDomains: [] } },
+          enabled: true,
+          autoAllowBashIfSandboxed: false,
+          network: { deniedDomains: [] },
           filesystem: { denyRead: ['~/.ssh', '/tree/keys', '/main/keys'], denyWrite: [] },
         },
       });

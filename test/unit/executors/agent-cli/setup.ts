@@ -51,7 +51,8 @@ export function setUpClient(client: AgentClient, answers: readonly Answer[], our
     heard += text;
   };
   return {
-    ...{ folder, checkpoint },
+    folder,
+    checkpoint,
     progress: () => heard,
     execute: (changed = {}) =>
       executor.execute(

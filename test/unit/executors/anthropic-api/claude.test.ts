@@ -42,8 +42,14 @@ describe('a task', () => {
     );
     expect(system?.text).toMatch(/You look after roses\.$/);
     expect(request?.body.tools?.map(({ name }) => name)).toEqual([
-      ...['Read', 'Grep', 'Glob'],
-      ...['swarm_status', 'task_submit', 'task_note', 'reserve_files', 'release_files'],
+      'Read',
+      'Grep',
+      'Glob',
+      'swarm_status',
+      'task_submit',
+      'task_note',
+      'reserve_files',
+      'release_files',
     ]);
   });
 

@@ -133,12 +133,10 @@ describe('the cost of a request', () => {
 
   test('is read from the answer, including cached tokens', async () => {
     const usage = {
-      ...{
-        input_tokens: 100,
-        output_tokens: 50,
-        cache_read_input_tokens: 2_000,
-        cache_creation_input_tokens: 300,
-      },
+      input_tokens: 100,
+      output_tokens: 50,
+      cache_read_input_tokens: 2_000,
+      cache_creation_input_tokens: 300,
       inference_geo: 'us',
     };
     const garden = await openGarden([says('done', usage)]);

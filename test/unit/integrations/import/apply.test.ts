@@ -26,7 +26,10 @@ test('a second import changes what has changed, adds what is new, and leaves the
   const second =
     '## A (1/4)\n\n- [ ] T001 Add a model\n- [ ] T002 Test it well\n- [ ] T003 Document it\n- [ ] T004 Release\n';
   expect(await importInto(swarm, second)).toMatchObject({
-    ...{ added: ['T004'], changed: ['T002'], unchanged: ['T003'], completed: ['T001'] },
+    added: ['T004'],
+    changed: ['T002'],
+    unchanged: ['T003'],
+    completed: ['T001'],
   });
   expect(swarm.log.task('T002').spec).toMatchObject({ title: 'Test it well', dependsOn: ['T001'] });
   expect(await importInto(swarm, second)).toMatchObject({ unchanged: ['T002', 'T003', 'T004'], completed: ['T001'] });
@@ -46,7 +49,8 @@ test('two lists with the same numbers become different tasks, also at the next i
   const other = 'specs/002-billing/tasks.md';
   expect(await importInto(swarm, '- [ ] T001 Bills\n', other)).toMatchObject({ added: ['002-billing-T001'] });
   expect(await importInto(swarm, '- [ ] T001 Bills\n- [ ] T002 Taxes\n', other)).toMatchObject({
-    ...{ added: ['002-billing-T002'], unchanged: ['002-billing-T001'] },
+    added: ['002-billing-T002'],
+    unchanged: ['002-billing-T001'],
   });
   expect(swarm.log.task('002-billing-T002').spec.dependsOn).toEqual(['002-billing-T001']);
 });
@@ -116,7 +120,10 @@ test('pruning lets the tasks go on that depended on an item which a person has t
   ]);
   expect(await endGone(swarm.client, plan)).toEqual({ completed: ['T001', 'T002'], cancelled: ['T004'], kept: [] });
   expect([...swarm.log.machine.tasks.values()].map(({ phase }) => phase.state)).toEqual([
-    ...['completed', 'completed', 'queued', 'cancelled'],
+    'completed',
+    'completed',
+    'queued',
+    'cancelled',
   ]);
 });
 

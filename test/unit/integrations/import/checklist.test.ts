@@ -96,7 +96,11 @@ test('user stories may be done beside each other, and what is behind them waits 
 `;
   const { items } = itemsOfChecklist(text, { origin: 'tasks.md', areStoriesParallel: true });
   expect(items.map(({ after, key }) => [key, ...after])).toEqual([
-    ...[['T001'], ['T002', 'T001'], ['T003', 'T002'], ['T004', 'T001'], ['T005', 'T001']],
+    ['T001'],
+    ['T002', 'T001'],
+    ['T003', 'T002'],
+    ['T004', 'T001'],
+    ['T005', 'T001'],
     ['T006', 'T003', 'T004', 'T005'],
   ]);
 });

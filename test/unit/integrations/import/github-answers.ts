@@ -38,12 +38,15 @@ export function ghWith(issues: readonly RecordedIssue[], calls: string[] = []): 
     state = 'OPEN',
     title,
   }: RecordedIssue) => ({
-    ...{ number, title: title ?? `Issue ${number}`, body, state, viewerDidAuthor: isOwn, authorAssociation: 'MEMBER' },
-    ...{
-      author: { __typename: isBot ? 'Bot' : 'User', login: by },
-      blockedBy: relation(blockedBy),
-      subIssues: relation(parts),
-    },
+    number,
+    title: title ?? `Issue ${number}`,
+    body,
+    state,
+    viewerDidAuthor: isOwn,
+    authorAssociation: 'MEMBER',
+    author: { __typename: isBot ? 'Bot' : 'User', login: by },
+    blockedBy: relation(blockedBy),
+    subIssues: relation(parts),
     closedByPullRequestsReferences: {
       nodes: pullRequest === undefined ? [] : [{ number: pullRequest, state: 'OPEN' }],
     },

@@ -50,7 +50,10 @@ test('issues of people who may not write to the repository are imported only whe
 test('asks once for each author of a chosen issue, and not for apps or the user', async () => {
   const calls: string[] = [];
   const issues: readonly RecordedIssue[] = [
-    ...[{ number: 1 }, { number: 2 }, { number: 3, by: 'read' as const }, { number: 4, isBot: true }],
+    { number: 1 },
+    { number: 2 },
+    { number: 3, by: 'read' as const },
+    { number: 4, isBot: true },
     { number: 5, by: 'admin', isOwn: true },
     { number: 6, by: 'none', state: 'CLOSED' },
   ];
@@ -114,7 +117,9 @@ test('looks up issues that have tasks, although they were not asked for', async 
   const issues: readonly RecordedIssue[] = [{ number: 1 }, { number: 2, state: 'CLOSED' }, { number: 3 }];
   const { done, items, others } = await read(ghWith(issues), { numbers: [1] }, ['2', '3']);
   expect({ done: [...done], items: items.map(({ key }) => key), others: [...others] }).toEqual({
-    ...{ done: ['2'], items: ['1'], others: ['3'] },
+    done: ['2'],
+    items: ['1'],
+    others: ['3'],
   });
 });
 

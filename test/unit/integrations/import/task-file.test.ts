@@ -27,12 +27,10 @@ test('a second import updates the file, and keeps what a person has written into
   expect(next).toContain('retries: 0 # of ours\n');
   expect(next).toContain('model: opus # for this one\n');
   expect(parseTaskFile('plan.yaml', next).tasks.map(({ dependsOn, id, title }) => [id, title, ...dependsOn])).toEqual([
-    ...[
-      ['own', 'own'],
-      ['T002', 'B, too'],
-      ['T003', 'C', 'T002'],
-      ['T004', 'D', 'T003'],
-    ],
+    ['own', 'own'],
+    ['T002', 'B, too'],
+    ['T003', 'C', 'T002'],
+    ['T004', 'D', 'T003'],
   ]);
   expect(write('- [x] T001 A\n- [ ] T002 B, too\n- [ ] T003 C\n- [ ] T004 D\n', next).text).toBe(next);
 });

@@ -77,7 +77,11 @@ export class Lab {
     const ownStatus = () => ({ role: 'follower', term: 1, leader: null, applied: 0, working: [] });
     const presence = new Presence({ self: id, ownStatus, now: clock.now, wallMs: () => clock.now() });
     const gossip: Gossip = new Gossip({
-      ...{ self: id, clock, documents, presence, random: this.#chance },
+      self: id,
+      clock,
+      documents,
+      presence,
+      random: this.#chance,
       members: () => this.members,
       ask: (peer, request, how) => this.#carry({ from: id, to: peer, request }, how),
       merge: (updates, done) => {

@@ -50,7 +50,12 @@ function ordersOf(first: number, second: number): boolean[][] {
 }
 
 const row = (perSecond: number, p50Ms: number, more: object = {}) => ({
-  ...{ workload: 'submit', inFlight: 64, ratePerSecond: null, bytes: 256, voters: 3, tls: false },
+  workload: 'submit',
+  inFlight: 64,
+  ratePerSecond: null,
+  bytes: 256,
+  voters: 3,
+  tls: false,
   rounds: [1, 2, 3, 4, 5].map((noise) => ({ perSecond: perSecond + noise, p50Ms: p50Ms + noise / 100, p99Ms: 9 })),
   ...more,
 });

@@ -29,7 +29,8 @@ test('keeps so many requests under way, and never more', async () => {
 test('counts the time that requests could not be sent in while the process stood still', async () => {
   let sent = 0;
   const { latency } = await sendLoad({
-    ...{ warmUpMs: 0, durationMs: 400 },
+    warmUpMs: 0,
+    durationMs: 400,
     pace: { ratePerSecond: 100 },
     async request() {
       sent += 1;

@@ -32,7 +32,11 @@ test('an instance that is down is named, and the rest is told', async () => {
 test('every workload is measured, and leaves no open task, reservation or text behind', async () => {
   const { client } = await stand({ instances: 3, executor: idle });
   const { rows, traces } = await performanceBenchmarker(client).bench({
-    ...{ workloads: WORKLOADS, inFlight: [4], bytes: [64], durationMs: 50, rounds: 1 },
+    workloads: WORKLOADS,
+    inFlight: [4],
+    bytes: [64],
+    durationMs: 50,
+    rounds: 1,
   });
   const answered = rows.filter(({ errors, latencyMs }) => latencyMs !== null && Object.keys(errors).length === 0);
   expect(answered.map(({ workload }) => workload)).toEqual(WORKLOADS);

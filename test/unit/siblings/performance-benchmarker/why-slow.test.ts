@@ -12,8 +12,18 @@ function node(id: string, more: Partial<NodeMeasurement> & { readonly delayMs?: 
   const loopDelay = new Times();
   loopDelay.record(delayMs, 100);
   return {
-    ...{ id, role: 'follower', host: 'here', pid: 1, cpuPercent: 3, memoryBytes: 1, writeMs: 1, lag: 0 },
-    ...{ loopDelay: loopDelay.encoded, phases: {}, links: [], waitingForMerge: [] },
+    id,
+    role: 'follower',
+    host: 'here',
+    pid: 1,
+    cpuPercent: 3,
+    memoryBytes: 1,
+    writeMs: 1,
+    lag: 0,
+    loopDelay: loopDelay.encoded,
+    phases: {},
+    links: [],
+    waitingForMerge: [],
     ...measured,
   };
 }
@@ -42,7 +52,10 @@ describe('a task waits for', () => {
       working: 1,
       waiting: [
         {
-          ...{ cause: 'dependency', tasks: 2, examples: ['api', 'client'], longestMs: 12 * MINUTE },
+          cause: 'dependency',
+          tasks: 2,
+          examples: ['api', 'client'],
+          longestMs: 12 * MINUTE,
           what: 'schema, on which a has worked for 12 min',
         },
       ],
@@ -148,7 +161,9 @@ describe('a part is slow compared with the others', () => {
     { why: 'its disk', kind: 'disk', nodes: [node('a'), node('b', { writeMs: 40 }), node('c')], others: 1 },
     { why: 'its event loop', kind: 'node', nodes: [node('a'), node('b', { delayMs: 30 }), node('c')], others: 1 },
     {
-      ...{ why: 'its link, as the leader sees it', kind: 'link', others: 1 },
+      why: 'its link, as the leader sees it',
+      kind: 'link',
+      others: 1,
       nodes: [
         node('a', {
           links: [
@@ -159,7 +174,9 @@ describe('a part is slow compared with the others', () => {
       ],
     },
     {
-      ...{ why: 'entries that it lacks', kind: 'lag', others: 0 },
+      why: 'entries that it lacks',
+      kind: 'lag',
+      others: 0,
       nodes: [node('a', { links: [{ id: 'b', lag: 5_000, roundTripMs: 1 }] }), node('b')],
     },
   ])('$why', ({ kind, nodes, others }) => {

@@ -203,7 +203,8 @@ const rows: readonly Row[] = [
       leader('a', { domain: 'x' }),
       voter('b', { domain: 'y', writeMs: 40 }),
       voter('c', { domain: 'z', writeMs: 40 }),
-      ...[voter('d', { domain: 'x', writeMs: 1 }), voter('e', { domain: 'y', writeMs: 1 })],
+      voter('d', { domain: 'x', writeMs: 1 }),
+      voter('e', { domain: 'y', writeMs: 1 }),
     ],
     policy: { strategy: 'performance' },
     voters: 'a c e',
@@ -224,8 +225,11 @@ const rows: readonly Row[] = [
   {
     why: 'more voters are wanted and all learners share a host: more losses of members are tolerated',
     members: [
-      ...[leader('a', { domain: 'x' }), voter('b', { domain: 'y' }), voter('c', { domain: 'z' })],
-      ...[learner('d', { domain: 'x' }), learner('e', { domain: 'x' })],
+      leader('a', { domain: 'x' }),
+      voter('b', { domain: 'y' }),
+      voter('c', { domain: 'z' }),
+      learner('d', { domain: 'x' }),
+      learner('e', { domain: 'x' }),
     ],
     policy: five,
     voters: 'a b c d e',
@@ -234,8 +238,11 @@ const rows: readonly Row[] = [
   {
     why: 'a member that never leads votes only as a last resort',
     members: [
-      ...[leader('a'), voter('b', { standing: 'never' }), voter('c', silent(HOUR))],
-      ...[learner('d', { standing: 'never', writeMs: 1 }), learner('e', { standing: 'last-resort', writeMs: 40 })],
+      leader('a'),
+      voter('b', { standing: 'never' }),
+      voter('c', silent(HOUR)),
+      learner('d', { standing: 'never', writeMs: 1 }),
+      learner('e', { standing: 'last-resort', writeMs: 40 }),
     ],
     policy: { strategy: 'performance' },
     voters: 'a b e',
@@ -243,7 +250,7 @@ const rows: readonly Row[] = [
   },
   {
     why: 'a dead voter and more wanted: the replacement comes first',
-    members: [...[leader('a'), voter('b'), voter('c', silent(HOUR))], ...[learner('d'), learner('e'), learner('f')]],
+    members: [leader('a'), voter('b'), voter('c', silent(HOUR)), learner('d'), learner('e'), learner('f')],
     policy: five,
     voters: 'a b d e f',
     steps: ['+d -c', '+e +f'],

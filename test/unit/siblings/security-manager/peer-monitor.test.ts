@@ -133,7 +133,9 @@ describe('a member that votes twice in one term', () => {
   test('is recorded and quarantined', async () => {
     const { swarm, record, stopped, troubles } = await voteTwice();
     expect(record).toMatchObject({
-      ...{ by: FIRST, subject: `member ${THIRD}`, count: 1 },
+      by: FIRST,
+      subject: `member ${THIRD}`,
+      count: 1,
       detail: `${THIRD} has voted for ${FIRST} (seen by ${FIRST}) and for ${SECOND} (seen by ${FIRST}) in term 1000`,
     });
     expect(troubles.map(({ error }) => (error as SwarmError).message)).toContain(record.detail);

@@ -51,7 +51,8 @@ export async function secured({ executor = onlooker, lifeMs }: Securing = {}): P
   const state = (): Promise<SecurityState> => securityState(operator);
   const swarm = {
     ...standing,
-    ...{ operator, refusals },
+    operator,
+    refusals,
     state,
     async untilState(isSo: (now: SecurityState) => boolean) {
       let now = await state();

@@ -33,7 +33,8 @@ describe('the vote ledger', () => {
     const ledger = new VoteLedger();
     ledger.add(vote(a, a));
     expect(ledger.add(vote(b, c))).toEqual({
-      ...{ term: 7, voter: x },
+      term: 7,
+      voter: x,
       first: { candidate: a, witness: a },
       second: { candidate: b, witness: c },
     });
