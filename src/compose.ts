@@ -57,9 +57,6 @@ import type { ClientConnection, ClientHandlers } from './transport/client-connec
 import type { Transport } from './transport/port.ts';
 import { openTransportServer } from './transport/server.ts';
 
-/** Plugins that run inside every instance. */
-const PLUGINS: readonly PluginFactory[] = [monitorPeers, createCrdtSynchronizer, createPerformanceBenchmarker];
-
 export interface ComposeOptions {
   readonly folder: SwarmFolder;
   /** Name of the instance in the roster of `folder`. */
@@ -141,8 +138,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     registry: registryIn(folder, name, life),
     ...workerSettings(definition, executor),
     plugins: [
-      quorumPlugin(roster),
-      ...PLUGINS,
+      ...siblingPlugins(roster),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
@@ -160,25 +156,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   let service: Service | undefined;
   const onClient = (connection: ClientConnection): ClientHandlers =>
     callers.count(connection, started(service, name).accept(connection));
-  const { credentials, links, token } = security;
-  const server = await openTransportServer({
-    identity: { nodeId: memberId, clusterId, version, token, level: LATEST_LEVEL, nonce: life },
-    ...listenerSettings(roster, member),
-    security: links,
-    credentials,
-    resolve: async (peer) => addresses.find(peer),
-    minLevel: () => machine.level,
-    random: Math.random,
-    metrics: () => metrics.read(),
-    onClient,
-    status: (role) => reportStatus(onClient, role),
-    health: () => ({ id: memberId, clusterId, swarm: roster.name, ...healthOf(instance.status(), roster) }),
-    onTrouble,
-    onMisconduct: (misconduct) => instance.noteMisconduct(misconduct),
-    onBallot: (ballot) => instance.noteBallot(ballot),
-    onRevoked: () => security.onRevokedByPeer(),
-  });
-  security.attach(server);
+  const server = await openServer(options, { ...state, instance, life, metrics, onClient });
 
   // The node, which connects all of them.
   const node = log.start({ transport: server.transport, listener: instance.listener, life });
@@ -207,6 +185,41 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   });
   const isStillNeeded = (): boolean => isNeeded(demandOn({ callers, instance, machine }), isOwn);
   return { url: server.url, instance, entered: entry.entered, isNeeded: isStillNeeded, stop };
+}
+
+interface ServerParts extends Awaited<ReturnType<typeof openState>> {
+  readonly instance: Instance;
+  readonly life: string;
+  readonly metrics: NodeMetrics;
+  onClient(connection: ClientConnection): ClientHandlers;
+}
+
+/** Listens for connections from other members and from clients. */
+async function openServer(
+  { onTrouble, version }: ComposeOptions,
+  { addresses, instance, life, machine, member, memberId, metrics, onClient, roster, security }: ServerParts,
+): ReturnType<typeof openTransportServer> {
+  const clusterId = roster.clusterId as ClusterId;
+  const { credentials, links, token } = security;
+  const server = await openTransportServer({
+    identity: { nodeId: memberId, clusterId, version, token, level: LATEST_LEVEL, nonce: life },
+    ...listenerSettings(roster, member),
+    security: links,
+    credentials,
+    resolve: async (peer) => addresses.find(peer),
+    minLevel: () => machine.level,
+    random: Math.random,
+    metrics: () => metrics.read(),
+    onClient,
+    status: (role) => reportStatus(onClient, role),
+    health: () => ({ id: memberId, clusterId, swarm: roster.name, ...healthOf(instance.status(), roster) }),
+    onTrouble,
+    onMisconduct: (misconduct) => instance.noteMisconduct(misconduct),
+    onBallot: (ballot) => instance.noteBallot(ballot),
+    onRevoked: () => security.onRevokedByPeer(),
+  });
+  security.attach(server);
+  return server;
 }
 
 /** Undefined unless the standard variables of OpenTelemetry ask for traces. */
@@ -354,8 +367,9 @@ export async function removeLog({ clusterId, engine }: Pick<Roster, 'clusterId' 
   await removeEtcdLog(accessTo(engine, process.env), clusterId);
 }
 
-function quorumPlugin({ engine }: Roster): PluginFactory {
-  return engine === undefined ? createQuorumManager : refuseQuorumRequests;
+function siblingPlugins({ engine }: Roster): readonly PluginFactory[] {
+  const quorumManager = engine === undefined ? createQuorumManager : refuseQuorumRequests;
+  return [quorumManager, monitorPeers, createCrdtSynchronizer, createPerformanceBenchmarker];
 }
 
 function started(service: Service | undefined, name: NodeId): Service {
@@ -377,7 +391,7 @@ function memberOf(roster: Roster, { folder, id }: Pick<ComposeOptions, 'folder' 
   const member = roster.nodes.find((entry) => entry.id === id);
   if (member !== undefined) return member;
   const names = roster.nodes.map((node) => node.id).join(', ');
-  throw new SwarmError('UNKNOWN_NODE', `${id} is not in ${folder.roster}; it names ${names}`);
+  throw new SwarmError('UNKNOWN_NODE', `${id} is not listed in ${folder.roster}; expected one of ${names}`);
 }
 
 /** @throws SwarmError NO_AGENT_FILE, with which the other instances can still start. */
@@ -386,7 +400,7 @@ async function loadAgent({ agentFile, id }: RosterNode, folder: SwarmFolder): Pr
     return await loadAgentFile(agentFile);
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    const remedy = `Correct it, or name another file for ${id} as "agentFile" in ${folder.roster}`;
+    const remedy = `Fix the file, or change "agentFile" of ${id} in ${folder.roster}`;
     throw new SwarmError('NO_AGENT_FILE', `${error.message}. ${remedy}`, error.details);
   }
 }
@@ -416,10 +430,10 @@ function hasPeers({ nodes, seeds }: Roster): boolean {
 function repairReports(name: NodeId, report: (error: unknown) => void): Pick<WalOptions, 'onSalvaged' | 'onRepaired'> {
   return {
     onSalvaged: ({ damage, floor, kept }) => {
-      const message = `${damage.message.split('. ')[0]}. ${name} does not vote until others have sent it the log up to entry ${floor.index}; what was found is kept (${kept[0]} and beside it)`;
+      const message = `${damage.message.split('. ')[0]}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
       report(new SwarmError('DATA_DAMAGED', message));
     },
-    onRepaired: () => report(new Error(`${name} has all of its log again, and votes`)),
+    onRepaired: () => report(new Error(`${name} has recovered its log and is voting again`)),
   };
 }
 

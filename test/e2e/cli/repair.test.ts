@@ -29,8 +29,8 @@ test('a log that rotted is repaired from the others, and nothing that was acknow
   rot(folder.wal(victim));
   await bringUp(project);
   const log = (): string => readFileSync(folder.nodeLog(victim), 'utf8');
-  await eventually('the repair', () => log().includes('has all of its log again'));
-  expect(log()).toMatch(/wal at byte \d+: .* does not vote until others have sent it the log up to entry \d+/);
+  await eventually('the repair', () => log().includes('has recovered its log'));
+  expect(log()).toMatch(/wal at byte \d+: .* will not vote until it has received the log up to entry \d+/);
   expect(readdirSync(folder.wal(victim)).filter((name) => name.endsWith('.wal.damaged-1'))).not.toEqual([]);
   expect(await allCompleted(folder)).toEqual(expect.arrayContaining([...submitters.acknowledged]));
   const { nodes } = JSON.parse((await project.run(['status', '--json'])).stdout) as {
