@@ -1,5 +1,5 @@
 import type { CommanderError } from 'commander';
-import { type ErrorCode, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
+import { type ErrorCode, isInputError, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
 
 /** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 no quorum, or the swarm cannot be reached. */
 export const EXIT = { ok: 0, failed: 1, usage: 2, unreachable: 3 } as const;
@@ -14,38 +14,11 @@ const UNREACHABLE: ReadonlySet<ErrorCode> = new Set([
   'STOPPED',
 ]);
 
-const WRONG_INPUT: ReadonlySet<ErrorCode> = new Set([
-  'BAD_INPUT',
-  'UNKNOWN_TASK',
-  'DUPLICATE_TASK',
-  'UNKNOWN_DEPENDENCY',
-  'CYCLIC_DEPENDENCY',
-  'UNKNOWN_INSTANCE',
-  'UNKNOWN_NODE',
-  'UNKNOWN_MEMBER',
-  'UNKNOWN_RESERVATION',
-  'UNKNOWN_DOCUMENT',
-  'PROPOSAL_TOO_LARGE',
-  'LIMIT_EXCEEDED',
-  'DATA_LOCKED',
-  'DATA_DAMAGED',
-  'DATA_FOREIGN',
-  'QUARANTINED',
-  'PORT_IN_USE',
-  'ALREADY_RUNNING',
-  'WRONG_CLUSTER',
-  'WRONG_PROTOCOL',
-  'UNAUTHORIZED',
-  'REVOKED',
-  'HOOK_DENIED',
-  'NO_AGENT_FILE',
-]);
-
 export function exitCodeOf(error: unknown): number {
   if (isCommanderError(error)) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   if (!(error instanceof SwarmError)) return EXIT.failed;
   if (UNREACHABLE.has(error.code)) return EXIT.unreachable;
-  return WRONG_INPUT.has(error.code) ? EXIT.usage : EXIT.failed;
+  return isInputError(error) ? EXIT.usage : EXIT.failed;
 }
 
 /** Prints the error to stderr and sets the exit code. A bug keeps its stack. */

@@ -1,4 +1,4 @@
-import type { ClientOptions, SwarmClient } from '../swarm/client/client.ts';
+import type { ClientIdentity, ClientOptions, SwarmClient } from '../swarm/client/client.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
@@ -8,7 +8,12 @@ import { type Column, paintFor, type TableOptions, table } from './view/table.ts
 /** The client name of this process in the swarm. */
 export const OPERATOR = `cli-${process.pid}`;
 
-/** As `folderOfSwarm`. @throws SwarmError NOT_RUNNING at once when the swarm is not up. */
+/** For services that open connections on behalf of a command. */
+export function identityOf({ timeout }: ReachOptions): ClientIdentity {
+  return { name: OPERATOR, version: packageVersion(), timeoutMs: timeout };
+}
+
+/** As `folderOfSwarm`. @throws SwarmError NOT_RUNNING, without waiting, if the swarm is not running. */
 export async function reachableFolder(options: PlaceOptions): Promise<SwarmFolder> {
   const { expectRunning } = await import('../swarm/client/client.ts');
   const folder = await folderOfSwarm(options);
@@ -60,6 +65,10 @@ export function printJson(value: unknown): void {
 
 export function printLine(text: string): void {
   process.stdout.write(`${text}\n`);
+}
+
+export function printWarning(text: string): void {
+  process.stderr.write(`raft-manager: ${text}\n`);
 }
 
 export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[] {

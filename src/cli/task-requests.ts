@@ -25,7 +25,7 @@ export async function textOf(given: string): Promise<string> {
 /** @throws SwarmError UNKNOWN_TASK */
 export async function recordOf(client: SwarmClient, id: string): Promise<TaskDetail> {
   const task = await client.query({ kind: 'task', id });
-  if (task === null) throw new SwarmError('UNKNOWN_TASK', `there is no task ${id}; see "raft-manager task list"`);
+  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist; see "raft-manager task list"`);
   return task;
 }
 
@@ -34,7 +34,7 @@ export interface FenceOptions extends ReachOptions {
 }
 
 export function fenceOption(giver: 'claim' | 'reserve' = 'claim'): Option {
-  return new Option('--fence <n>', `the fence that ${giver} gave`).argParser(parseFence).makeOptionMandatory();
+  return new Option('--fence <n>', `fencing token returned by ${giver}`).argParser(parseFence).makeOptionMandatory();
 }
 
 export const parseFence = parseInteger(1, Number.MAX_SAFE_INTEGER);
@@ -46,6 +46,6 @@ export function claimantName(given: string | undefined): string {
   if (isId(chosen)) return chosen;
   throw new SwarmError(
     'BAD_INPUT',
-    `"${chosen}" cannot be a name: expected 1 to 64 letters, digits, dots, underscores or dashes`,
+    `invalid name "${chosen}": expected 1 to 64 letters, digits, dots, underscores or dashes`,
   );
 }

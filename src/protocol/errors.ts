@@ -162,3 +162,35 @@ export function invariant(condition: boolean, message: string): asserts conditio
 export function unreachable(value: never): never {
   throw new InvariantError(`unreachable case: ${JSON.stringify(value)}`);
 }
+
+const INPUT_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  'BAD_INPUT',
+  'UNKNOWN_TASK',
+  'DUPLICATE_TASK',
+  'UNKNOWN_DEPENDENCY',
+  'CYCLIC_DEPENDENCY',
+  'UNKNOWN_INSTANCE',
+  'UNKNOWN_NODE',
+  'UNKNOWN_MEMBER',
+  'UNKNOWN_RESERVATION',
+  'UNKNOWN_DOCUMENT',
+  'PROPOSAL_TOO_LARGE',
+  'LIMIT_EXCEEDED',
+  'DATA_LOCKED',
+  'DATA_DAMAGED',
+  'DATA_FOREIGN',
+  'QUARANTINED',
+  'PORT_IN_USE',
+  'ALREADY_RUNNING',
+  'WRONG_CLUSTER',
+  'WRONG_PROTOCOL',
+  'UNAUTHORIZED',
+  'REVOKED',
+  'HOOK_DENIED',
+  'NO_AGENT_FILE',
+]);
+
+/** Whether the caller must change its arguments, files or configuration before it tries again. */
+export function isInputError(error: unknown): boolean {
+  return error instanceof SwarmError && INPUT_ERRORS.has(error.code);
+}

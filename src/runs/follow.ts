@@ -1,4 +1,3 @@
-import type { RunDisplay } from '../cli/view/run-display.ts';
 import type { Notifier } from '../integrations/notifications/notify.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { majority } from '../protocol/state.ts';
@@ -8,50 +7,60 @@ import type { RunOrder } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { commandFor, type Decisions } from '../tasks/decision.ts';
-import { isSettled, type TaskJson, type TaskState } from '../tasks/task.ts';
+import type { TaskJson, TaskState } from '../tasks/task.ts';
 import { hasLimits, type UsageLimits } from '../tasks/usage.ts';
+import { canProgress, isActive } from './completion.ts';
+import type { RunListener } from './events.ts';
+import { type Leadership, NO_LEADERSHIP, observeLeader } from './leadership.ts';
 
-interface RunSessionOptions {
+/** Review decisions, and the name of the user who made them. */
+export interface Review {
+  readonly by: string;
+  readonly decisions: Decisions;
+}
+
+interface FollowerOptions {
   readonly client: Pick<SwarmClient, 'execute' | 'query' | 'watch'>;
   readonly order: RunOrder;
-  /** Tasks of a resumed run whose work has changed. */
+  /** Tasks of a resumed run that were edited in the task file. */
   readonly changed?: readonly TaskSpec[];
-  readonly display: RunDisplay;
+  readonly onEvent: RunListener;
   readonly voters: readonly string[];
   /** Voters that must be up. Default: a majority. */
-  readonly needed?: number;
+  readonly quorum?: number;
   /** Applies from now on; an absent limit keeps its value. */
   readonly budget?: UsageLimits;
   readonly notifier?: Pick<Notifier, 'onAccount' | 'onTasks'>;
-  /** True if a person can log in while the run waits. Otherwise it ends when an expired login keeps all tasks waiting. */
+  /** Whether a user can log in while the run waits. Otherwise the run ends when an expired login blocks all tasks. */
   readonly isAttended?: boolean;
-  /** Of a resumed run: what a person has decided. Absent: all failed and parked tasks are tried again. */
-  readonly decided?: { readonly by: string; readonly decisions: Decisions };
+  /** For a resumed run. Absent: all failed and parked tasks are retried. */
+  readonly review?: Review;
 }
 
-/** The first election may take long on a busy machine. */
-const PATIENCE_MS = 60_000;
-/** Time for running tasks to finish after Ctrl-C; then they are handed back. */
-const WIND_DOWN_MS = 5_000;
-/** For other accounts to begin a task, after a login has expired. */
-const LOGIN_PATIENCE_MS = 10_000;
+/** The first election can be slow on a busy machine. */
+const REQUEST_TIMEOUT_MS = 60_000;
+/** How long running tasks may continue after an interrupt before they are released. */
+const DRAIN_TIMEOUT_MS = 5_000;
+/** How long other accounts have to start a task after a login has expired. */
+const LOGIN_TIMEOUT_MS = 10_000;
 
-/** Submits the tasks of a run once, follows them, and ends the run. */
-export class RunSession {
-  /** Resolves when every task has ended. Rejects with NO_QUORUM when too many instances stay down for that. */
+/** Submits the tasks of a run and follows them until none can progress. */
+export class RunFollower {
+  /** Resolves when no task can progress. Rejects with NO_QUORUM when too many voters stay down. */
   readonly settled: Promise<void>;
-  readonly #options: RunSessionOptions;
+  readonly #options: FollowerOptions;
   readonly #states = new Map<string, TaskState>();
   readonly #down = new Set<string>();
-  /** While the latest query of the task list is pending: the tasks of notices that arrived since. */
-  #heard: TaskJson[] | undefined;
-  #phase: 'beginning' | 'following' = 'beginning';
+  /** Task updates received while the latest query of the task list is pending. */
+  #received: TaskJson[] | undefined;
+  #phase: 'submitting' | 'following' = 'submitting';
   #resolveSettled: () => void = () => undefined;
   #rejectSettled: (error: unknown) => void = () => undefined;
-  #idle: (() => void) | undefined;
+  #onIdle: (() => void) | undefined;
   #exhausted: string | undefined;
+  #leadership = NO_LEADERSHIP;
 
-  constructor(options: RunSessionOptions) {
+  constructor(options: FollowerOptions) {
     this.#options = options;
     this.settled = new Promise((resolve, reject) => {
       this.#resolveSettled = resolve;
@@ -61,104 +70,110 @@ export class RunSession {
     this.settled.catch(() => undefined);
   }
 
-  /** Submits the tasks; a resumed run submits them again under the same key, which changes nothing. */
-  async begin(): Promise<void> {
-    const { client, order, budget = {} } = this.#options;
-    await client.watch(PATIENCE_MS);
-    const patience = { timeoutMs: PATIENCE_MS };
+  /** Submits the tasks. A resumed run repeats the submission under the same key, which has no effect. */
+  async start(): Promise<void> {
+    const { client, order, review, budget = {} } = this.#options;
+    await client.watch(REQUEST_TIMEOUT_MS);
+    const timeout = { timeoutMs: REQUEST_TIMEOUT_MS };
     // Before any task can start.
-    if (hasLimits(budget)) await client.execute({ kind: 'configure', ...budget }, patience);
-    const { repeated } = await client.execute({ kind: 'submit', key: order.key, tasks: order.tasks }, patience);
+    if (hasLimits(budget)) await client.execute({ kind: 'configure', ...budget }, timeout);
+    const { repeated } = await client.execute({ kind: 'submit', key: order.key, tasks: order.tasks }, timeout);
     if (repeated) {
       await this.#reviseChanged();
-      if (this.#options.decided === undefined) await this.#retryFailed();
-      else await this.#carryOut(this.#options.decided);
+      if (review === undefined) await this.#retryFailed();
+      else await this.#applyReview(review);
     }
-    await client.execute({ kind: 'resume' }, patience);
-    // Not earlier: in a resumed run all tasks may have ended, some with failures that are retried now.
+    await client.execute({ kind: 'resume' }, timeout);
+    // Not earlier: all tasks of a resumed run may be settled until its failures are retried.
     this.#phase = 'following';
     await this.#catchUp();
   }
 
   onNotice(notice: Notice): void {
-    this.#options.display.onNotice(notice);
+    this.#options.onEvent({ type: 'notice', notice });
+    if (notice.type === 'role') this.#leadership = observeLeader(this.#leadership, notice.status);
     if (notice.type !== 'applied') return;
     for (const event of notice.events) {
       if (event.type === 'budget') this.#exhausted = event.exhausted;
-      // While a resumed swarm starts, it may repeat what was told before.
+      // A resumed swarm replays earlier events while it starts.
       if (event.type === 'account' && this.#phase === 'following') {
         this.#options.notifier?.onAccount(event.account, event.hold);
-        if (event.hold?.code === 'LOGIN') this.#endWithoutLogin();
+        if (event.hold?.code === 'LOGIN') this.#onLoginExpired();
       }
     }
-    this.#heard?.push(...notice.tasks);
-    this.#note(notice.tasks);
-  }
-
-  /** Other accounts may go on; if none does, only a person can change that. */
-  #endWithoutLogin(): void {
-    if (this.#options.isAttended === true) return;
-    setTimeout(() => {
-      if (this.#activeCount() === 0) this.#resolveSettled();
-    }, LOGIN_PATIENCE_MS).unref();
+    this.#received?.push(...notice.tasks);
+    this.#update(notice.tasks);
   }
 
   onSupervisor(event: SupervisorEvent): void {
-    const { display, voters, needed = majority(voters.length) } = this.#options;
-    display.onSupervisor(event);
+    const { onEvent, voters, quorum = majority(voters.length) } = this.#options;
+    onEvent({ type: 'supervisor', event });
     if (event.type !== 'gave-up') return;
     this.#down.add(event.id);
     const down = voters.filter((id) => this.#down.has(id));
-    if (voters.length - down.length >= needed) return;
-    const message = `${down.join(', ')} of ${voters.length} voters stay down, and the others are too few`;
+    if (voters.length - down.length >= quorum) return;
+    const cause = `quorum lost: ${down.length} of ${voters.length} voters could not be restarted (${down.join(', ')})`;
     this.#rejectSettled(
-      new SwarmError('NO_QUORUM', `${message}; "raft-manager run --resume" tries again, with all that was done`),
+      new SwarmError('NO_QUORUM', `${cause}; progress is saved, resume with "raft-manager run --resume"`),
     );
   }
 
-  /** Notices may have been missed while there was no link. */
-  onRelinked(): void {
+  /** Notices may have been missed while the connection was down. */
+  onReconnected(): void {
     this.#catchUp().catch((error: unknown) => this.#rejectSettled(error));
   }
 
-  /** Why the budget allows no new tasks, in words. */
+  /** Why the budget allows no new tasks; undefined if it does. */
   get exhausted(): string | undefined {
     return this.#exhausted;
+  }
+
+  /** From notices rather than status requests, because a node that responds slowly may still be the coordinator. */
+  get leadership(): Leadership {
+    return this.#leadership;
   }
 
   tasks(): Promise<readonly TaskJson[]> {
     return this.#options.client.query({ kind: 'tasks' });
   }
 
-  /** Starts no new tasks, and gives running ones a few seconds to finish. */
-  async windDown(): Promise<void> {
-    const { client, display } = this.#options;
-    display.onStopping();
+  /** Pauses scheduling, and waits a few seconds for running tasks to finish. */
+  async drain(): Promise<void> {
+    const { client, onEvent } = this.#options;
+    onEvent({ type: 'draining' });
     await client.execute({ kind: 'pause', reason: 'the run was interrupted' });
-    if (this.#activeCount() === 0) return;
+    if (this.#isIdle()) return;
     await new Promise<void>((resolve) => {
-      const late = setTimeout(resolve, WIND_DOWN_MS);
-      this.#idle = () => {
-        clearTimeout(late);
+      const timer = setTimeout(resolve, DRAIN_TIMEOUT_MS);
+      this.#onIdle = () => {
+        clearTimeout(timer);
         resolve();
       };
     });
   }
 
+  /** Other accounts may continue. If none does, only a user can unblock the run. */
+  #onLoginExpired(): void {
+    if (this.#options.isAttended === true) return;
+    setTimeout(() => {
+      if (this.#isIdle()) this.#resolveSettled();
+    }, LOGIN_TIMEOUT_MS).unref();
+  }
+
   async #reviseChanged(): Promise<void> {
-    const { changed = [], client, display } = this.#options;
+    const { changed = [], client, onEvent } = this.#options;
     const completed = new Set((await this.tasks()).filter(({ state }) => state === 'completed').map(({ id }) => id));
     for (const task of changed) {
       if (completed.has(task.id)) {
-        display.onChanged(`${task.id} has changed in the task file, and was completed before`);
+        onEvent({ type: 'warning', text: `${task.id} changed in the task file but is already completed` });
         continue;
       }
-      await client.execute({ kind: 'revise', task }, { timeoutMs: PATIENCE_MS });
-      display.onChanged(`${task.id} continues as it is in the task file now`);
+      await client.execute({ kind: 'revise', task }, { timeoutMs: REQUEST_TIMEOUT_MS });
+      onEvent({ type: 'warning', text: `${task.id} was updated from the task file` });
     }
   }
 
-  /** `run --resume` tries failed tasks again, with those that depend on them. */
+  /** Retrying a task also unblocks its dependents. */
   async #retryFailed(): Promise<void> {
     const { client } = this.#options;
     for (const { id, state } of await this.tasks()) {
@@ -166,45 +181,42 @@ export class RunSession {
     }
   }
 
-  async #carryOut({ by, decisions }: NonNullable<RunSessionOptions['decided']>): Promise<void> {
+  async #applyReview({ by, decisions }: Review): Promise<void> {
     for (const [taskId, decision] of decisions) {
-      await this.#options.client.execute(commandFor(taskId, decision, by), { timeoutMs: PATIENCE_MS });
+      await this.#options.client.execute(commandFor(taskId, decision, by), { timeoutMs: REQUEST_TIMEOUT_MS });
     }
   }
 
   async #catchUp(): Promise<void> {
-    const heard: TaskJson[] = [];
-    this.#heard = heard;
+    const received: TaskJson[] = [];
+    this.#received = received;
     const { budget, holds } = await this.#options.client.query({ kind: 'overview' });
     const listed = await this.tasks();
-    // A later query replaces this one: after a reconnection, `heard` has a gap and may be older than the list.
-    if (this.#heard !== heard) return;
-    this.#heard = undefined;
+    // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
+    if (this.#received !== received) return;
+    this.#received = undefined;
     this.#exhausted = budget.exhausted ?? undefined;
-    // Notices may arrive before the list does, and are newer than it.
-    const tasks = [...listed, ...heard];
-    this.#options.display.onTasks(tasks, holds);
-    this.#note(tasks);
+    // Notices that arrive before the list are newer than it.
+    const tasks = [...listed, ...received];
+    this.#options.onEvent({ type: 'tasks', tasks, holds });
+    this.#update(tasks);
   }
 
-  #note(tasks: readonly TaskJson[]): void {
+  #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
     for (const { id, state } of tasks) this.#states.set(id, state);
-    if (this.#phase === 'following' && this.#isOver()) this.#resolveSettled();
-    if (this.#activeCount() === 0) this.#idle?.();
+    if (!this.#isIdle()) return;
+    if (this.#phase === 'following' && !this.#canStartTask()) this.#resolveSettled();
+    this.#onIdle?.();
   }
 
-  /** True when no task is at work and none can begin: all have ended, or need one that waits for a person, or a budget. */
-  #isOver(): boolean {
-    if (this.#activeCount() > 0) return false;
-    if (this.#exhausted !== undefined) return true;
-    const stateOf = (id: string): TaskState => this.#states.get(id) ?? 'queued';
-    return this.#options.order.tasks.every(({ dependsOn, id }) => {
-      return isSettled(stateOf(id)) || dependsOn.some((other) => stateOf(other) !== 'completed');
-    });
+  #canStartTask(): boolean {
+    if (this.#exhausted !== undefined) return false;
+    const { tasks } = this.#options.order;
+    return canProgress(tasks.map(({ dependsOn, id }) => ({ id, dependsOn, state: this.#states.get(id) ?? 'queued' })));
   }
 
-  #activeCount(): number {
-    return [...this.#states.values()].filter((state) => state === 'assigned' || state === 'running').length;
+  #isIdle(): boolean {
+    return ![...this.#states.values()].some(isActive);
   }
 }

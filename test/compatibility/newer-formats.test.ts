@@ -25,7 +25,8 @@ import { findEndpoint, knownAddresses } from '../../src/swarm/data-dir/endpoints
 import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
 import { locateProject, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
-import { findUnfinishedRun, readCosts } from '../../src/swarm/data-dir/run-folder.ts';
+import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
+import { findUnfinishedRun } from '../../src/swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../../src/swarm/data-dir/state-folder.ts';
 import { TaskMachine } from '../../src/tasks/machine.ts';
 import { readRecord } from '../../src/workspace/worktree.ts';

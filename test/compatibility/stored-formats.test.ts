@@ -16,7 +16,8 @@ import { findEndpoint, knownAddresses } from '../../src/swarm/data-dir/endpoints
 import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
-import { readCosts, readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
+import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
+import { readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
 import { readMark } from '../../src/swarm/data-dir/state-mark.ts';
 import { readRecord } from '../../src/workspace/worktree.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';

@@ -63,7 +63,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/e2e\/etcd\//, 'etcd'],
   [/^test\/correctness\/faults\//, 'faults'],
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],
-  [/^test\/e2e\/cli\//, 'process'],
+  [/^test\/e2e\/(cli|runs)\//, 'process'],
   [/^test\/security\/trust\/(state-processes|task-environment|task-leftovers|task-secrets)\.test\.ts$/, 'process'],
 ];
 

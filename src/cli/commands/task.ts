@@ -7,12 +7,11 @@ import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import {
   checkNoWorktrees,
+  planSingleWorktree,
   planWorktrees,
-  type SharedOptions,
-  shareResult,
   taskDefaults,
-  withSteps,
-} from '../../runs/landing.ts';
+  type WorktreeOptions,
+} from '../../runs/worktree-plan.ts';
 import { SwarmClient } from '../../swarm/client/client.ts';
 import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
 import {
@@ -23,7 +22,6 @@ import {
   type SubmitCommand,
   type TaskCommand,
   type TaskSpec,
-  type WorktreeSpec,
 } from '../../tasks/command.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
@@ -40,12 +38,13 @@ import {
   withReach,
 } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
-import { printJson, printLine, printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
+import { printJson, printLine, printResult, printWarning, reachableFolder, tableLines, withSwarm } from '../reach.ts';
 import { claimantName, execute, type FenceOptions, fenceOption, recordOf, textOf } from '../task-requests.ts';
-import { runLine } from '../view/run-display.ts';
-import { endEvents, type RunEvent, RunProgress } from '../view/run-progress.ts';
+import { runLine } from '../view/run-lines.ts';
+import { endEvents, type ProgressEvent, RunProgress } from '../view/run-progress.ts';
 import { type Column, plain } from '../view/table.ts';
 import { recordLines, workLines } from '../view/task-record.ts';
+import { withSteps } from '../worktree-options.ts';
 import { importCommand } from './task-import.ts';
 
 /** Submits, imports, shows, works on, cancels and retries tasks. */
@@ -215,7 +214,7 @@ function onTask(name: string, says: string, example: string): Command {
 
 type SpecOptions = Omit<TaskSpec, 'id' | 'env' | 'envFrom' | 'timeoutMs' | 'maxCostMicros' | 'worktree'>;
 
-interface AddOptions extends ReachOptions, SharedOptions, Partial<SpecOptions> {
+interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions> {
   readonly file?: string;
   readonly taskTimeout?: number;
   readonly env?: readonly string[];
@@ -250,7 +249,12 @@ async function tasksOfFile(path: string, options: AddOptions): Promise<readonly 
   // With its parser of YAML, which single tasks do without.
   const { readTaskFile } = await import('../../swarm/task-file/task-file.ts');
   const file = await readTaskFile(path, { given: taskDefaults(options) });
-  const { taskFile, worktrees } = await planWorktrees(file, { cwd: process.cwd(), agents: 1, options });
+  const { taskFile, worktrees } = await planWorktrees(file, {
+    cwd: process.cwd(),
+    agents: 1,
+    options,
+    warn: printWarning,
+  });
   if (worktrees?.into !== undefined) {
     process.stderr.write(`raft-manager: only "run" takes the merged work into ${worktrees.into}\n`);
   }
@@ -273,26 +277,9 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
     envFrom: envFrom?.map(checkedName),
     timeoutMs: taskTimeout,
     maxCostMicros: maxCostUsd,
-    worktree: workspace === 'worktree' ? await singleWorktree({ remote, setup, verify }) : undefined,
+    worktree: workspace === 'worktree' ? await planSingleWorktree(process.cwd(), options) : undefined,
   });
 }
-
-/** Single tasks share a result. It begins anew where a branch has taken it. */
-async function singleWorktree(
-  steps: Readonly<Record<'remote' | 'setup' | 'verify', string | undefined>>,
-): Promise<WorktreeSpec> {
-  const { checkRepository } = await import('../../workspace/check.ts');
-  const { fetchRun, moveTakenResult } = await import('../../workspace/branches.ts');
-  const { base, repository, root } = await checkRepository(process.cwd());
-  const place = { repository, root, run: SINGLE_TASKS };
-  if (steps.remote !== undefined) await fetchRun(place, steps.remote);
-  await moveTakenResult(place, base);
-  if (steps.remote !== undefined) await shareResult(place, { base, remote: steps.remote });
-  return { run: SINGLE_TASKS, base, ...present({ ...steps }) };
-}
-
-/** Their merged work is on `raft/tasks/result`. */
-const SINGLE_TASKS = 'tasks';
 
 function parseVariable(text: string): [string, string] {
   const at = text.indexOf('=');
@@ -347,7 +334,7 @@ async function watchTasks(id: string | undefined, options: ReachOptions): Promis
     isOver = true;
     end(task);
   };
-  const tell = (event: RunEvent): void => printResult(options, event, runLine(event));
+  const tell = (event: ProgressEvent): void => printResult(options, event, runLine(event));
   // For a task that had ended before the command began to watch.
   const lookBack = (task: TaskJson): void => {
     if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) tell(event);

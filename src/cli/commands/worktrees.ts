@@ -9,24 +9,24 @@ import { plain } from '../view/table.ts';
 export function defineWorktrees(worktrees: Command): void {
   worktrees
     .command('list')
-    .description('what each run has left in this repository, and what would be lost with it')
+    .description('list the worktrees and branches of each run, with their merge status')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager worktrees list')
     .action(list);
   worktrees
     .command('clean')
-    .description('remove the worktrees whose work is merged')
-    .option('--run <run>', 'only this run, which has ended; its branches go, too, when another branch has the result')
-    .option('--force', 'with --run: also remove what is not merged or not committed')
+    .description('remove worktrees whose changes are merged')
+    .option('--run <run>', 'clean only this finished run; also delete its branches if its result is merged')
+    .option('--force', 'with --run, also remove unmerged and uncommitted changes')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       `
-Never removes a worktree that a running swarm uses.
+Worktrees in use by a running swarm are never removed.
 
 Examples:
   raft-manager worktrees clean
-  raft-manager worktrees clean --run r1 --force     removes all of this run, with its result`,
+  raft-manager worktrees clean --run r1 --force     remove the whole run, including its result`,
     )
     .action(clean);
   withExamples(worktrees, 'raft-manager worktrees list');
@@ -44,14 +44,14 @@ async function list(options: PlaceOptions): Promise<void> {
       { title: 'WORK', value: wordFor, style: ({ state }) => (state === 'merged' ? undefined : 'yellow') },
       { title: 'SIZE', value: ({ bytes }) => (bytes === null ? '?' : megabytes(bytes)), align: 'right' },
       { title: 'USED', value: ({ usedAt }) => (usedAt === null ? '' : new Date(usedAt).toISOString().slice(0, 16)) },
-      { title: 'FOLDER', value: ({ path }) => path ?? 'only the branch', least: 20 },
+      { title: 'PATH', value: ({ path }) => path ?? '(branch only)', least: 20 },
     ]);
   });
 }
 
 function wordFor({ state, task, usedBy }: WorktreeEntry): string {
   if (usedBy !== null) return 'in use';
-  return task === null && state === 'unmerged' ? 'not taken' : state;
+  return task === null && state === 'unmerged' ? 'not landed' : state;
 }
 
 function megabytes(bytes: number): string {
@@ -68,14 +68,14 @@ async function clean({ force, run, ...options }: CleanOptions): Promise<void> {
   printResult(options, cleaned, () => linesOf(cleaned));
   const isKept = cleaned.kept.some(({ usedBy }) => usedBy === null);
   if (isKept && !options.json)
-    printLine('To remove such work for good: raft-manager worktrees clean --run RUN --force');
+    printLine('To delete these changes permanently: raft-manager worktrees clean --run RUN --force');
 }
 
 function linesOf({ branches, kept, removed }: Cleaned): readonly string[] {
-  const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `the branch ${branch}`);
+  const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `branch ${branch}`);
   const lines = [
     ...removed.map((entry) => `removed ${nameOf(entry)}`),
-    ...branches.map((branch) => `removed the branch ${plain(branch)}`),
+    ...branches.map((branch) => `deleted branch ${plain(branch)}`),
     ...kept.map((entry) => `kept ${nameOf(entry)}: ${plain(entry.reason)}`),
   ];
   return lines.length === 0 ? ['nothing to remove'] : lines;

@@ -1,28 +1,25 @@
+import { allCompleted } from '../../runs/completion.ts';
+import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
+import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
-import { type CostRow, costRows, endWords, type RunReport, totalOf, wordFor } from './run-report.ts';
 import { dayOf, elapsed, lastLines, momentOf } from './table.ts';
 
-/** A finished run with what it has changed. */
 export interface RunPage extends RunReport {
-  /** Of the task file. */
+  /** The name of the task file. */
   readonly name: string;
-  /** What was merged, by task, as `git diff` prints it. */
-  readonly patches: ReadonlyMap<string, string>;
-  /** Tasks that are left out of `patches`, because there is too much. */
-  readonly omitted: number;
 }
 
 /** Lines of the output of a failed task, and of all changes of one task. */
 const MAX_OUTPUT_LINES = 200;
 const MAX_PATCH_LINES = 3_000;
 
-/** The run as one page, for people who were not there: who worked on what and when, what it cost, and what has changed. */
+/** The report of a run as a self-contained HTML page: timeline, costs, failures and changes. */
 export function runPage(run: RunPage): string {
-  const { coordinator, elections, merged, name, swarm, tasks } = run;
-  const isDone = tasks.every(({ state }) => state === 'completed');
+  const { coordinator, elections, landing, name, swarm, tasks } = run;
+  const isDone = allCompleted(tasks);
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
@@ -31,20 +28,20 @@ export function runPage(run: RunPage): string {
     ...cost,
     `coordinator ${coordinator ?? 'none'}, ${elections === 1 ? '1 election' : `${elections} elections`}`,
   ];
-  const result = (merged?.lines ?? []).map((line) => html`<li>${line}</li>`);
+  const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
   const body = html`<header>
 <h1>${name}</h1>
-<p class="${isDone ? 'good' : 'bad'}"><strong>${endWords(run)}</strong></p>
+<p class="${isDone ? 'good' : 'bad'}"><strong>${summaryOf(run)}</strong></p>
 <p class="muted">${facts.join(' · ')}</p>
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
-${personSection(tasks)}
+${reviewSection(tasks)}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
 ${cost.length === 0 ? undefined : costSection(run)}
 ${failureSection(tasks)}
 ${patchSection(run)}`;
-  return htmlPage({ title: `${name}: ${endWords(run)}`, body, style: STYLE });
+  return htmlPage({ title: `${name}: ${summaryOf(run)}`, body, style: STYLE });
 }
 
 const STYLE = `
@@ -106,23 +103,20 @@ function periodText({ from, to }: Span): string {
 const numbers = new Intl.NumberFormat('en');
 
 /** Tasks that wait for a decision, and what people have told agents. */
-function personSection(tasks: readonly TaskJson[]): Markup {
+function reviewSection(tasks: readonly TaskJson[]): Markup {
   const items = tasks.flatMap((task): readonly Markup[] => {
     const answers = task.notes.filter(({ isAnswer }) => isAnswer === true);
     const told = answers.map(
       ({ agent, text }) =>
-        html`<li><strong>${task.id}</strong>: ${agent} told the agent<blockquote>${text}</blockquote></li>`,
+        html`<li><strong>${task.id}</strong>: ${agent} answered<blockquote>${text}</blockquote></li>`,
     );
     if (task.state === 'failed')
       return [...told, html`<li><strong>${task.id}</strong> <span class="bad">failed</span>: ${task.reason}</li>`];
     if (task.state !== 'parked') return told;
-    return [
-      ...told,
-      html`<li><strong>${task.id}</strong> <span class="wait">waits for a person</span>: ${task.reason}</li>`,
-    ];
+    return [...told, html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}</li>`];
   });
-  return html`<section><h2>What needed a person</h2>
-${items.length === 0 ? html`<p>Nothing.</p>` : html`<ul class="needs">${items}</ul>`}</section>`;
+  return html`<section><h2>Reviews</h2>
+${items.length === 0 ? html`<p>No task needed review.</p>` : html`<ul class="needs">${items}</ul>`}</section>`;
 }
 
 const WIDTH = 1_000;
@@ -154,8 +148,8 @@ function agentSection(tasks: readonly TaskJson[], span: Span): Markup {
       html`<line x1="${round(at(time))}" x2="${round(at(time))}" y1="0" y2="${height - 16}"/><text class="tick" text-anchor="middle" x="${round(at(time))}" y="${height - 3}">${elapsed(time - span.from)}</text>`,
   );
   const names = agents.map((agent, row) => html`<text x="0" y="${row * LANE + 17}">${shortened(agent)}</text>`);
-  return html`<section><h2>Who worked on what</h2>
-<div class="scroll"><svg class="lanes" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="Attempts of each agent over time; the table below has the same">${ticks}${names}${bars}</svg></div>
+  return html`<section><h2>Timeline</h2>
+<div class="scroll"><svg class="lanes" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="Attempts of each agent over time; the task table below contains the same data">${ticks}${names}${bars}</svg></div>
 <p class="legend muted">${LEGEND}</p></section>`;
 }
 
@@ -163,7 +157,7 @@ const LEGEND = (
   [
     ['completed', 'completed'],
     ['failed', 'failed'],
-    ['released', 'handed back'],
+    ['released', 'released'],
     ['lost', 'worker lost'],
     ['waiting', 'waiting'],
   ] as const
@@ -204,11 +198,11 @@ function taskSection(tasks: readonly TaskJson[], span: Span | undefined): Markup
     const times = timesOf(task, byId);
     const agents = [...new Set(history.map(({ agent }) => agent))].join(', ');
     const name = title === id ? html`<strong>${id}</strong>` : html`<strong>${id}</strong><br>${title}`;
-    return html`<tr><td>${name}</td><td class="${STATE_CLASSES[state] ?? 'wait'}">${wordFor(state)}</td><td>${agents}</td>
+    return html`<tr><td>${name}</td><td class="${STATE_CLASSES[state] ?? 'wait'}">${finalState(state)}</td><td>${agents}</td>
 <td class="number">${attempts}</td><td class="number">${timeText(times.waited)}</td><td class="number">${timeText(times.worked)}</td>
 <td class="number">${usage === null ? '' : costText(usage)}</td><td class="when">${span && smallTimeline(task, times.readyAt, span)}</td></tr>`;
   });
-  const heads = ['Task', 'State', 'Agents', 'Attempts', 'Waited', 'Worked', 'Cost', 'When'];
+  const heads = ['Task', 'State', 'Agents', 'Attempts', 'Wait time', 'Run time', 'Cost', 'Timeline'];
   const head = heads.map((name, at) => html`<th${at > 2 && at < 7 ? html` class="number"` : undefined}>${name}</th>`);
   return html`<section><h2>Tasks</h2>
 <div class="scroll"><table><thead><tr>${head}</tr></thead><tbody>${rows}</tbody></table></div></section>`;
@@ -266,21 +260,24 @@ function failureSection(tasks: readonly TaskJson[]): Markup | undefined {
     const text = [...hooks.filter(({ outcome }) => outcome !== 'succeeded').map(({ stderr }) => stderr), output].join(
       '\n',
     );
-    const lines = lastLines(text.trim().split('\n'), MAX_OUTPUT_LINES, 'in the folder of the run').join('\n');
+    const lines = lastLines(text.trim().split('\n'), MAX_OUTPUT_LINES, "the run's output directory").join('\n');
     return html`<details open><summary><strong>${id}</strong>: <span class="bad">${reason}</span></summary>${lines === '' ? undefined : html`<pre>${lines}</pre>`}</details>`;
   });
-  return html`<section><h2>What failed</h2>${items}</section>`;
+  return html`<section><h2>Failures</h2>${items}</section>`;
 }
 
-function patchSection({ omitted, patches, tasks }: RunPage): Markup | undefined {
-  if (patches.size === 0) return undefined;
+function patchSection({ changes, tasks }: RunPage): Markup | undefined {
+  if (changes === undefined || changes.patches.size === 0) return undefined;
+  const { omitted, patches } = changes;
   const items = tasks.flatMap(({ id, title }) => {
     const patch = patches.get(id);
     return patch === undefined ? [] : patchMarkup(title === id ? id : `${id}: ${title}`, patch);
   });
   const rest =
-    omitted === 0 ? undefined : html`<p class="muted">The changes of ${omitted} more tasks are left out.</p>`;
-  return html`<h2>What has changed</h2>${items}${rest}`;
+    omitted === 0
+      ? undefined
+      : html`<p class="muted">The changes of ${omitted} more tasks are omitted because of their size.</p>`;
+  return html`<h2>Changes</h2>${items}${rest}`;
 }
 
 function patchMarkup(name: string, patch: string): Markup {

@@ -1,8 +1,10 @@
+import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
+import { countStates, sumUsage } from '../../runs/report.ts';
 import type { Notice } from '../../swarm/port.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
 import { waitsForSubmission } from '../../tasks/submission.ts';
-import { noTasks, type StateCounts, type TaskJson, type TaskState } from '../../tasks/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
+import type { TaskJson, TaskState } from '../../tasks/task.ts';
+import type { Usage } from '../../tasks/usage.ts';
 import { accountNames, type Hold, holdLines, holdWords } from './status.ts';
 import { lastLines, plainLines } from './table.ts';
 
@@ -19,12 +21,8 @@ interface NamedTask {
 }
 
 /** What the live view of a run shows at one moment. */
-export interface RunView {
+export interface RunView extends Leadership {
   readonly swarm: string;
-  /** `undefined` while there is no coordinator. */
-  readonly coordinator: string | undefined;
-  readonly term: number;
-  readonly elections: number;
   readonly nodes: readonly {
     readonly id: string;
     readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'down';
@@ -43,7 +41,7 @@ export interface RunView {
   readonly phase: 'working' | 'stopping';
 }
 
-export type RunEvent =
+export type ProgressEvent =
   | { readonly type: 'elected'; readonly coordinator: string; readonly term: number }
   | (NamedTask & {
       /** `finished`: completed. */
@@ -77,8 +75,8 @@ type TaskChange = Extract<TaskEvent, { readonly type: 'task' }>;
 export interface RunOrigin {
   readonly swarm: string;
   readonly startedAt: number;
-  /** Tasks without `retries` of their own. */
-  readonly repeated?: ReadonlySet<string>;
+  /** The ids of tasks that do not set `retries`. */
+  readonly withDefaultRetries?: ReadonlySet<string>;
   /** Wall clock in ms. */
   readonly now?: () => number;
 }
@@ -89,29 +87,27 @@ export class RunProgress {
   readonly #startedAt: number;
   readonly #now: () => number;
   readonly #tasks = new Map<string, TaskJson>();
-  #coordinator: string | undefined;
-  #term = 0;
-  #elections = 0;
+  #leadership = NO_LEADERSHIP;
   #nodes: RunView['nodes'] = [];
   #output: readonly OutputLine[] = [];
   /** Output lines of running attempts that were printed already, by task. */
   readonly #heard = new Map<string, Set<string>>();
   #phase: RunView['phase'] = 'working';
   readonly #holds = new Map<string, Hold>();
-  /** Tasks that are repeated by default, until the first of them was. */
-  #repeated: ReadonlySet<string>;
+  /** Tasks with the default number of retries; emptied when the first of them is retried. */
+  #unexplained: ReadonlySet<string>;
 
   /** All times are wall clock in ms, like those of the task records. */
-  constructor({ swarm, startedAt, now = Date.now, repeated = new Set() }: RunOrigin) {
+  constructor({ swarm, startedAt, now = Date.now, withDefaultRetries = new Set() }: RunOrigin) {
     this.#now = now;
-    this.#repeated = repeated;
+    this.#unexplained = withDefaultRetries;
     this.#swarm = swarm;
     this.#startedAt = startedAt;
   }
 
   /** Applies one notice and returns the events to print, in order. */
-  take(notice: Notice): readonly RunEvent[] {
-    if (notice.type === 'role') return this.#takeRole(notice.status);
+  take(notice: Notice): readonly ProgressEvent[] {
+    if (notice.type === 'role') return this.#takeRole(notice);
     if (notice.type === 'restored') return [];
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
     const events = notice.events.flatMap((event) => this.#tell(event));
@@ -148,9 +144,7 @@ export class RunProgress {
     const running = this.tasks.filter(({ state }) => state === 'running');
     return {
       swarm: this.#swarm,
-      coordinator: this.#coordinator,
-      term: this.#term,
-      elections: this.#elections,
+      ...this.#leadership,
       nodes: this.#nodes,
       counts: countStates(this.tasks),
       usage: sumUsage(this.tasks),
@@ -167,18 +161,14 @@ export class RunProgress {
     };
   }
 
-  /** One leader a term: a higher term without one is an election, a lower term is outdated. §5.1 */
-  #takeRole({ term, leaderId }: Extract<Notice, { readonly type: 'role' }>['status']): readonly RunEvent[] {
-    if (term < this.#term || (term === this.#term && this.#coordinator === leaderId)) return [];
-    const isSameTerm = term === this.#term;
-    this.#term = term;
-    this.#coordinator = leaderId ?? (isSameTerm ? this.#coordinator : undefined);
-    if (leaderId === undefined) return [];
-    this.#elections += 1;
-    return [{ type: 'elected', coordinator: leaderId, term }];
+  #takeRole({ status }: Extract<Notice, { readonly type: 'role' }>): readonly ProgressEvent[] {
+    const before = this.#leadership;
+    this.#leadership = observeLeader(before, status);
+    const { coordinator, term } = this.#leadership;
+    return this.#leadership === before || coordinator === undefined ? [] : [{ type: 'elected', coordinator, term }];
   }
 
-  #tell(event: TaskEvent): readonly RunEvent[] {
+  #tell(event: TaskEvent): readonly ProgressEvent[] {
     switch (event.type) {
       case 'task':
         return this.#tellTask(event);
@@ -206,11 +196,11 @@ export class RunProgress {
     if (hold === undefined) this.#holds.delete(account);
     else this.#holds.set(account, { account, ...hold });
     const name = accountNames([account, ...this.#holds.keys()])(account);
-    return hold === undefined ? `${name} may work again` : holdWords(name, hold, this.#now());
+    return hold === undefined ? `${name} is available again` : holdWords(name, hold, this.#now());
   }
 
   /** The output of an ended attempt that was not printed while it ran. */
-  #tellTask(event: TaskChange): readonly RunEvent[] {
+  #tellTask(event: TaskChange): readonly ProgressEvent[] {
     const heard = this.#heard.get(event.taskId);
     this.#heard.delete(event.taskId);
     return taskEvents(event, this.#tasks.get(event.taskId))
@@ -219,13 +209,13 @@ export class RunProgress {
   }
 
   /** The first retry that the user did not ask for names the option: a script may change the outside world twice. */
-  #explainRetry(event: Extract<RunEvent, { readonly reason: string; readonly taskId: string }>): RunEvent {
-    if (!this.#repeated.has(event.taskId)) return event;
-    this.#repeated = new Set();
-    return { ...event, reason: `${event.reason} (--retries 0 turns further attempts off)` };
+  #explainRetry(event: Extract<ProgressEvent, { readonly reason: string; readonly taskId: string }>): ProgressEvent {
+    if (!this.#unexplained.has(event.taskId)) return event;
+    this.#unexplained = new Set();
+    return { ...event, reason: `${event.reason} (disable retries with --retries 0)` };
   }
 
-  #tellOutput({ taskId, text }: Extract<TaskEvent, { readonly type: 'output' }>): readonly RunEvent[] {
+  #tellOutput({ taskId, text }: Extract<TaskEvent, { readonly type: 'output' }>): readonly ProgressEvent[] {
     const heard = this.#heard.get(taskId) ?? new Set();
     this.#heard.set(taskId, heard);
     const lines = plainLines(text).filter((line) => line.trim() !== '');
@@ -234,31 +224,21 @@ export class RunProgress {
   }
 }
 
-export function sumUsage(tasks: readonly TaskJson[]): Usage {
-  return tasks.reduce((sum, { usage }) => (usage === null ? sum : addUsage(sum, usage)), NO_USAGE);
-}
-
-export function countStates(tasks: readonly TaskJson[]): StateCounts {
-  const counts = noTasks();
-  for (const { state } of tasks) counts[state] += 1;
-  return counts;
-}
-
 /** How a task ended whose end was not reported when it happened. */
-export function endEvents(task: TaskJson): readonly RunEvent[] {
+export function endEvents(task: TaskJson): readonly ProgressEvent[] {
   const { id: taskId, reason, state: to } = task;
   const whose = { agent: task.agent ?? undefined, fence: task.fence ?? undefined };
   return taskEvents({ type: 'task', taskId, from: 'running', to, reason, ...whose }, task);
 }
 
 /** The output of an attempt is printed before its result. */
-function taskEvents(change: TaskChange, task: TaskJson | undefined): readonly RunEvent[] {
+function taskEvents(change: TaskChange, task: TaskJson | undefined): readonly ProgressEvent[] {
   const event = taskEvent(change, task);
   const hasEnded = change.from === 'running' && change.to !== 'running' && task !== undefined;
   return [...(hasEnded ? outputOf(task) : []), ...(event === undefined ? [] : [event])];
 }
 
-function taskEvent(change: TaskChange, task: TaskJson | undefined): RunEvent | undefined {
+function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEvent | undefined {
   const { taskId, from, to, reason } = change;
   const named = { taskId, title: task?.title ?? taskId, agent: change.agent ?? '' };
   const { startedAt = null, endedAt = null } = task ?? {};
@@ -285,7 +265,7 @@ function taskEvent(change: TaskChange, task: TaskJson | undefined): RunEvent | u
   }
 }
 
-function outputOf(task: TaskJson): readonly RunEvent[] {
+function outputOf(task: TaskJson): readonly ProgressEvent[] {
   const hook = (name: 'pre' | 'post'): readonly OutputLine[] =>
     task.hooks
       .filter((record) => record.hook === name)

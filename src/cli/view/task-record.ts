@@ -47,7 +47,7 @@ function attemptLines({ history = [] }: TaskDetail): readonly string[] {
   if (history.length < 2) return [];
   return history.map(({ agent, code, endedAt, outcome, startedAt, usage }) => {
     const time = startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)];
-    const words = [outcome ?? 'at work', ...(code === null ? [] : [code]), ...time];
+    const words = [outcome ?? 'running', ...(code === null ? [] : [code]), ...time];
     return [plain(agent), ...words, ...(usage === null ? [] : [costText(usage)])].join(', ');
   });
 }
@@ -70,7 +70,7 @@ function workFacts(task: TaskDetail): readonly (readonly [string, string])[] {
   return [
     ...(code === null ? [] : [['outcome', code] as const]),
     ...(model === null ? [] : [['model', model] as const]),
-    ...(limits.length === 0 ? [] : [['at most', limits.join(', ')] as const]),
+    ...(limits.length === 0 ? [] : [['limits', limits.join(', ')] as const]),
     ...(turn === null || turn === 0 ? [] : [['saved turn', String(turn)] as const]),
     ...(usage === null ? [] : [['usage', usageWords(usage)] as const]),
   ];

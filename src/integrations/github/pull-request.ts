@@ -1,32 +1,35 @@
 import * as z from 'zod';
 import { orElse, SwarmError } from '../../protocol/errors.ts';
-import type { RunOrder } from '../../swarm/data-dir/run-folder.ts';
+import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { findRepository, type Repository, refusalOf } from '../import/github.ts';
 import { keyIn } from '../import/source.ts';
 import type { Tool } from '../import/tool.ts';
 
-/** Where the pull request of a run goes, as found out when the run began. */
-export type PullRequestPlan = NonNullable<NonNullable<RunOrder['worktrees']>['pullRequest']>;
+/** The remote and base branch of a pull request, determined when the run starts. */
+export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
 
 /**
  * Finds the remote and the base branch. Changes nothing.
  *
- * @throws SwarmError BAD_INPUT when there can be no pull request: no remote, no `gh`, no login, no such branch.
+ * @throws SwarmError BAD_INPUT if the remote, `gh`, its login or the base branch is missing.
  */
 export async function planPullRequest(gh: Tool, repository: string, into?: string): Promise<PullRequestPlan> {
   const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
   const remote = remotes.includes('origin') ? 'origin' : remotes[0];
   if (remote === undefined) {
-    throw new SwarmError('BAD_INPUT', '--pr needs a remote on GitHub: gh repo create, or git remote add origin URL');
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
+    );
   }
   const { path } = await findOn(gh);
   if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
-  const asked = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
-  if ((await gitAt({ repository }, asked, { exitCodes: [2], environment: login() })).exitCode === 0)
+  const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
+  if ((await gitAt({ repository }, args, { exitCodes: [2], environment: login() })).exitCode === 0)
     return { remote, base: into };
-  throw new SwarmError('BAD_INPUT', `--pr needs the branch ${into} on ${remote}: git push ${remote} ${into}`);
+  throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
 }
 
 async function findOn(gh: Tool): Promise<Repository> {
@@ -45,7 +48,7 @@ async function defaultBranch(gh: Tool, path: string): Promise<string> {
   return run(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
 }
 
-/** Git asks `gh` for the login, which may have it from these variables. */
+/** Git gets its credentials from `gh`, which may read them from these variables. */
 function login(): Readonly<Record<string, string>> {
   const names = ['GH_TOKEN', 'GITHUB_TOKEN', 'GH_ENTERPRISE_TOKEN', 'GH_HOST', 'GH_CONFIG_DIR'];
   return Object.fromEntries(
@@ -72,7 +75,7 @@ export interface PullRequest {
  * Pushes the result and opens a pull request. If an open one has work that is part of this result, for example of the same
  * run before it was resumed, that one is updated.
  *
- * @throws SwarmError when git or `gh` refuse.
+ * @throws SwarmError if git or `gh` fails.
  */
 export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: PullRequestWork): Promise<PullRequest> {
   const { base, remote } = plan;
@@ -106,7 +109,7 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   };
 }
 
-/** True for the branch of a run whose work the result has. */
+/** Whether the head of a pull request is a result branch that this result contains. */
 async function isContinued(
   place: RunPlace,
   { headRefName, headRefOid }: { readonly headRefName: string; readonly headRefOid: string },
@@ -117,7 +120,7 @@ async function isContinued(
   return isMergedInto(place, headRefOid, `refs/heads/${result}`);
 }
 
-/** With its owner if the remote is a fork. */
+/** Includes the owner if the remote is a fork. */
 async function headOf(
   place: RunPlace,
   { branch, remote, repository }: { readonly branch: string; readonly remote: string; readonly repository: Repository },
@@ -148,7 +151,7 @@ export function titleOf(tasks: readonly TaskJson[]): string {
   return `${title.length > room ? `${title.slice(0, room - 1)}…` : title}${rest}`;
 }
 
-/** Around our part of the text, so that an update keeps what people have written. Invisible on the page. */
+/** Delimits the generated part of the description, so that an update preserves text that users added. */
 const MARK = '<!-- raft-manager -->';
 
 /** `path`: the repository, whose issues are closed by the merge. */
@@ -169,13 +172,15 @@ export function bodyOf({ tasks, verify }: Work, path: string): string {
     '### Tasks',
     ...merged.map(lineOf),
     '',
-    proof === '' ? 'No command has verified this work.' : `Passed for each task, and again after its merge: ${proof}`,
+    proof === ''
+      ? 'These changes were not verified: no `verify` command was set.'
+      : `Passed for each task and after each merge: ${proof}`,
     ...(left.length === 0 ? [] : ['', '### Not included', ...left]),
     MARK,
   ].join('\n');
 }
 
-/** Cannot format, mention people, or close other issues. */
+/** Escapes text so that it cannot add formatting, mention users or close issues. */
 function asText(text: string): string {
   return text
     .replace(/\s+/g, ' ')

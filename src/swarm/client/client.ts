@@ -85,6 +85,9 @@ export interface ClientOptions extends ClientSurroundings {
   onRelinked?(): void;
 }
 
+/** How a client introduces itself, and how long it waits for a response. */
+export type ClientIdentity = Pick<ClientOptions, 'name' | 'timeoutMs' | 'version'>;
+
 /** Dials as a process of the folder, whose roster is read once. */
 function folderDialler({ except, folder, name, only, version }: ClientOptions): Dialler {
   const { clusterId, host = '', nodes, seeds = [] } = loadRoster(folder);

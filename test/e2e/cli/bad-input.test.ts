@@ -75,7 +75,7 @@ describe('options that cannot be met', () => {
     {
       why: 'a proof for tasks that have no branches',
       args: ['--verify', 'npm test'],
-      told: /--verify needs tasks that work on branches: add --workspace worktree/,
+      told: /--verify requires tasks that run in worktrees; add --workspace worktree/,
     },
     {
       why: 'an executor of another version',

@@ -30,16 +30,19 @@ test('a run ends with a task that waits for a person, and goes on with the decis
   const run = await project.run(['run', 'plan.yaml', '--agents', '1'], { cwd });
   expect(run).toMatchObject({
     exitCode: 1,
-    stdout: expect.stringContaining('→ decide, and go on: raft-manager review'),
+    stdout: expect.stringContaining('→ to review and resume: raft-manager review'),
   });
   const waiting = await project.run(['review', '--json'], { cwd });
   expect(JSON.parse(waiting.stdout)).toMatchObject([
     { id: 'weaker', code: 'NEEDS_APPROVAL', swarm: 'stopped', choices: ['approve', 'retry', 'drop'] },
   ]);
   const { exitCode, stdout } = await project.run(['review', 'approve', 'weaker'], { cwd });
-  expect({ exitCode, stdout }).toEqual({ exitCode: 0, stdout: expect.stringContaining('2 of 2 tasks are merged') });
+  expect({ exitCode, stdout }).toEqual({
+    exitCode: 0,
+    stdout: expect.stringContaining('merged 2 of 2 tasks into done'),
+  });
   expect(git('show', 'done:files.txt')).toBe('files.txt\nplan.yaml\n');
-  expect(await project.run(['review'], { cwd })).toMatchObject({ stdout: 'nothing waits for a person\n' });
+  expect(await project.run(['review'], { cwd })).toMatchObject({ stdout: 'no tasks need review\n' });
 });
 
 test('Ctrl-C loses nothing of the work in a worktree, and --resume continues it', async () => {

@@ -109,8 +109,8 @@ tasks:
   fileOf('echo second >>done', 'changed');
   const second = await project.run(['run', '--resume', '--json']);
   expect(JSON.parse(second.stdout).summary).toMatchObject({ completed: 2 });
-  expect(second.stderr).toContain('build has changed in the task file, and was completed before');
-  expect(second.stderr).toContain('deploy continues as it is in the task file now');
+  expect(second.stderr).toContain('build changed in the task file but is already completed');
+  expect(second.stderr).toContain('deploy was updated from the task file');
   expect(project.read('done')).toBe('first\nsecond\n');
 });
 

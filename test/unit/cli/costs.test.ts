@@ -2,10 +2,11 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { costColumns, costRows, costUsdOf, totalOf } from '../../../src/cli/view/run-report.ts';
+import { costColumns } from '../../../src/cli/view/costs.ts';
 import { table } from '../../../src/cli/view/table.ts';
+import { costRows, costUsdOf, totalOf } from '../../../src/runs/cost-rows.ts';
 import { locateProject, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { removedRunCosts, saveRunCosts } from '../../../src/swarm/data-dir/run-folder.ts';
+import { removedRunCosts, saveRunCosts } from '../../../src/swarm/data-dir/run-costs.ts';
 import type { Spending } from '../../../src/tasks/spending.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 

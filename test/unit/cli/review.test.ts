@@ -1,5 +1,7 @@
+import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { askedLines, decidedLines, type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
+import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
+import { decidedLines, headerLines } from '../../../src/cli/view/review.ts';
 import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '../../../src/tasks/decision.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
 import { TASK } from './ended-task.ts';
@@ -22,7 +24,7 @@ const WAITING: TaskDetail = {
   worktree: null,
 };
 
-/** Goes through tasks with a person who types `keys` and `lines`. Returns what was decided and shown. */
+/** Reviews tasks as a user who presses `keys` and types `lines`. */
 async function review(tasks: readonly TaskDetail[], keys: string, lines: readonly string[] = []) {
   const typed = [...keys];
   const answers = [...lines];
@@ -30,19 +32,15 @@ async function review(tasks: readonly TaskDetail[], keys: string, lines: readonl
   const decided: [string, Decision][] = [];
   const terminal: ReviewTerminal = {
     print: (text) => printed.push(...text),
-    key: async (prompt) => {
-      printed.push(prompt);
+    choose: async (message, options) => {
+      printed.push(`${message}: ${options.map(({ key, label }) => `${key} ${label}`).join(', ')}`);
       return typed.shift();
     },
-    line: async () => answers.shift(),
+    ask: async () => answers.shift(),
   };
-  const end = await reviewTasks(terminal, {
-    async next(seen) {
-      const [task, ...others] = tasks.filter(({ id }) => !seen.has(id));
-      return task && { task, others: others.length };
-    },
-    show: async ({ task }) => void printed.push(`shown ${task.id}`),
-    async decide(task, decision) {
+  const end = await reviewTasks<{ task: TaskDetail }>(terminal, Readable.from(tasks.map((task) => ({ task }))), {
+    show: ({ task }) => void printed.push(`shown ${task.id}`),
+    async decide({ task }, decision) {
       decided.push([task.id, decision]);
       return [`${decision.choice} ${task.id}`];
     },
@@ -64,7 +62,7 @@ describe('a person who reviews', () => {
     });
     expect(printed.slice(0, 3)).toEqual([
       'shown one',
-      'one: [a]pprove  a[n]swer  [r]etry  [d]rop  [s]kip  [v]iew again  [q]uit  [?] ',
+      'Review one: v view, a approve, n answer, r retry, d drop, s skip, q quit',
       'approve one',
     ]);
   });
@@ -72,7 +70,7 @@ describe('a person who reviews', () => {
   test.each([
     { why: 'quits', keys: 'rq', end: 'quit', ids: ['one'] },
     { why: 'presses Ctrl-C', keys: 'r', end: 'interrupted', ids: ['one'] },
-    { why: 'looks again and asks for help first', keys: 'v?rq', end: 'quit', ids: ['one'] },
+    { why: 'views the task again first', keys: 'vrq', end: 'quit', ids: ['one'] },
   ])('$why', async ({ keys, end, ids }) => {
     const result = await review(tasks, keys);
     expect({ end: result.end, ids: result.decided.map(([id]) => id) }).toEqual({ end, ids });
@@ -111,18 +109,18 @@ test.each([
 });
 
 test('a task is shown with what was asked, and why it waits', () => {
-  expect(askedLines({ ...WAITING, source: 'acme/app#7' }, 2)).toEqual([
+  expect(headerLines({ ...WAITING, source: 'acme/app#7' }, 2)).toEqual([
     '',
-    'pack: Pack it (2 more wait)',
+    'pack: Pack it (2 more to review)',
     '',
-    'asked',
+    'task',
     '  Pack it well',
     '  (from acme/app#7)',
     '',
-    'waits: NEEDS_APPROVAL',
+    'needs review: NEEDS_APPROVAL',
     '  a test was deleted',
     '',
-    'changes, commit b8da8c332caf',
+    'changes in commit b8da8c332caf',
   ]);
 });
 
@@ -133,7 +131,7 @@ test('a task is shown with its last note that is not an answer', () => {
     { ...note, text: 'Ignored by git: lib/a.js' },
     { ...note, text: 'try again', isAnswer: true as const },
   ];
-  expect(askedLines({ ...WAITING, notes }, 0).join('\n')).toContain('last note\n  Ignored by git: lib/a.js\n');
+  expect(headerLines({ ...WAITING, notes }, 0).join('\n')).toContain('last note\n  Ignored by git: lib/a.js\n');
 });
 
 test('who drops a task learns what stays, what does not run, and how to delete the work', () => {
@@ -142,9 +140,9 @@ test('who drops a task learns what stays, what does not run, and how to delete t
   const dependents = dependentsOf('pack', [WAITING, last, later]);
   const work = { repository: "/r's", folder: '/w/pack', start: 'a', commit: 'b' };
   expect(decidedLines(WAITING, { choice: 'drop' }, { dependents, work })).toEqual([
-    'pack is dropped',
-    'what depends on it will not run: later, last',
-    'its work stays in /w/pack; to delete it:',
+    'dropped pack',
+    'dependent tasks will not run: later, last',
+    'its changes are kept in /w/pack; to delete them:',
     "  git -C '/r'\\''s' worktree remove --force /w/pack",
     "  git -C '/r'\\''s' branch -D b",
   ]);

@@ -59,9 +59,11 @@ const page = runPage({
   exhausted: null,
   tasks: TASKS,
   durationMs: 90_000,
-  omitted: 2,
-  merged: { result: 'r', into: null, lines: [`1 of 4 tasks is merged${EVIL}`] },
-  patches: new Map([['build', `diff --git a/x b/x\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-old\n+new${EVIL}\n`]]),
+  landing: { result: 'r', into: null, lines: [`1 of 4 tasks is merged${EVIL}`] },
+  changes: {
+    omitted: 2,
+    patches: new Map([['build', `diff --git a/x b/x\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-old\n+new${EVIL}\n`]]),
+  },
 });
 
 /** What a person reads, without markup. */
@@ -78,13 +80,13 @@ test('nothing that users, models or programs have written becomes markup', () =>
 
 test.each([
   { why: 'how it ended', says: /2 completed, 1 failed, 1 parked in 1:30/ },
-  { why: 'what a person has answered', says: /What needed a person build : me.* told the agent the red one/ },
-  { why: 'what waits for a person', says: /publish waits for a person : who approves\?/ },
+  { why: 'what a person has answered', says: /Reviews build : me.* answered the red one/ },
+  { why: 'what waits for a person', says: /publish needs review : who approves\?/ },
   { why: 'what each task took: waiting, work and cost', says: /test completed .*, n1 1 25s 25s \$1\.50/ },
   { why: 'what agents and models have cost', says: /Model Cost Tokens large.* \$3\.00 2,000/ },
-  { why: 'why a task has failed', says: /What failed deploy : exit code 3.* no route/ },
+  { why: 'why a task has failed', says: /Failures deploy : exit code 3.* no route/ },
   { why: 'what has changed', says: /build: Build it.* 1 file \+1 −1 diff --git a\/x b\/x .* -old \+new/ },
-  { why: 'what is left out', says: /The changes of 2 more tasks are left out/ },
+  { why: 'what is left out', says: /The changes of 2 more tasks are omitted/ },
 ])('the page says $why', ({ says }) => {
   expect(text).toMatch(says);
 });
@@ -101,5 +103,5 @@ test('a run without any attempt has no timeline', () => {
     omitted: 0,
     patches: new Map(),
   };
-  expect(runPage({ ...empty, tasks: [idle], durationMs: 5 })).not.toContain('Who worked on what');
+  expect(runPage({ ...empty, tasks: [idle], durationMs: 5 })).not.toContain('<h2>Timeline');
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { reportJson, reportLines } from '../../../src/cli/view/run-report.ts';
+import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { recordLines } from '../../../src/cli/view/task-record.ts';
+import { reportJson } from '../../../src/runs/report.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { HOOK, TASK } from './ended-task.ts';
@@ -24,7 +25,7 @@ test('the report says what was used up, and what to do when there is no budget l
   const lines = reportLines(report, SHOWN);
   expect(lines).toContain('used 2 turns, 100 tokens, $0.5000');
   expect(lines).toContain(
-    'the budget is used up ($0.5000 of $0.5000 are spent): raise it with --budget-usd or --budget-tokens',
+    'budget exhausted ($0.5000 of $0.5000 are spent); raise it with --budget-usd or --budget-tokens',
   );
   expect(reportJson(report)).toMatchObject({ usage, budgetExhausted: '$0.5000 of $0.5000 are spent' });
 });
@@ -52,7 +53,7 @@ test('the record of a task that was tried again has every attempt', () => {
   const last = { ...first, fence: 2, agent: 'n2', outcome: null, endedAt: null, code: null, usage: null };
   const linesOf = (history: readonly (typeof first | typeof last)[]): string =>
     recordLines({ ...TASK, ...limits, prompt: null, run: 'true', history }).join('\n');
-  expect(linesOf([first, last])).toContain('\n\nattempts\n  n1, failed, OVERLOADED, 4.0s, $1.50\n  n2, at work\n');
+  expect(linesOf([first, last])).toContain('\n\nattempts\n  n1, failed, OVERLOADED, 4.0s, $1.50\n  n2, running\n');
   expect(linesOf([last])).not.toContain('\nattempts\n');
 });
 
@@ -106,7 +107,7 @@ describe('the report', () => {
       'pack failed: exit code 1',
       '  no disk',
       '',
-      `→ when the cause is mended, go on with the rest: ${resume}`,
+      `→ fix the cause, then resume: ${resume}`,
     ]);
   });
 
@@ -131,16 +132,16 @@ describe('the report', () => {
       '',
       '1 completed, 1 interrupted, 2 queued in 12s (coordinator n2, term 3)',
       '',
-      `→ go on with what is left: ${resume}`,
+      `→ to resume: ${resume}`,
     ]);
   });
 
   test.each([
-    { why: 'stopped by a person', task: { state: 'queued' }, hint: `→ go on with what is left: ${resume}` },
+    { why: 'stopped by a person', task: { state: 'queued' }, hint: `→ to resume: ${resume}` },
     {
       why: 'parked',
       task: { state: 'parked', reason: 'lost five workers' },
-      hint: '→ pack waits for a person: lost five workers',
+      hint: '→ pack needs review: lost five workers',
     },
   ] as const)('of a run that was $why', ({ task, hint }) => {
     expect(reportLines({ ...run, coordinator: null, tasks: [{ ...TASK, ...task }] }, { ...SHOWN, resume })).toContain(
@@ -155,9 +156,9 @@ describe('the report', () => {
     const reason = `"npm test" did not pass: ${'1 of 90 tests failed; '.repeat(9)}`;
     const red = { ...TASK, id: 'red', state: 'parked' as const, reason };
     const later = { ...TASK, id: 'later', state: 'queued' as const, agent: null, dependsOn: ['red'] };
-    const lines = ['5 of 7 tasks are merged, on the branch raft/r1/result', 'take it: git merge raft/r1/result'];
-    const merged = { result: 'raft/r1/result', into: null, lines };
-    const report = reportLines({ ...run, tasks: [...done, red, later], merged }, { ...SHOWN, columns: 80, resume });
+    const lines = ['merged 5 of 7 tasks into raft/r1/result', 'to merge the result: git merge raft/r1/result'];
+    const landing = { result: 'raft/r1/result', into: null, lines };
+    const report = reportLines({ ...run, tasks: [...done, red, later], landing }, { ...SHOWN, columns: 80, resume });
     for (const line of report) expect(line.length).toBeLessThanOrEqual(80);
     expect(report.slice(9)).toEqual([
       '5 completed, 1 parked, 1 queued in 12s (coordinator n2, term 3)',
@@ -165,8 +166,8 @@ describe('the report', () => {
       '  coder-1 $1.25 · coder-2 $1.25 · coder-3 $1.25 · coder-4 $1.25 · coder-5 $1.25',
       ...lines,
       '',
-      '→ red waits for a person: "npm test" did not pass: 1 of 90 tests failed; 1 of 9…',
-      '→ decide, and go on: raft-manager review',
+      '→ red needs review: "npm test" did not pass: 1 of 90 tests failed; 1 of 90 test…',
+      '→ to review and resume: raft-manager review',
     ]);
   });
 

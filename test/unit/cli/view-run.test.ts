@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { runFrame, runLine } from '../../../src/cli/view/run-display.ts';
-import { type RunEvent, RunProgress, type RunView } from '../../../src/cli/view/run-progress.ts';
+import { runFrame } from '../../../src/cli/view/run-frame.ts';
+import { runLine } from '../../../src/cli/view/run-lines.ts';
+import { type ProgressEvent, RunProgress, type RunView } from '../../../src/cli/view/run-progress.ts';
 import { colours, noColours, plain, width } from '../../../src/cli/view/table.ts';
 import type { NodeStatus } from '../../../src/node/port.ts';
 import { nodeId, term } from '../../../src/protocol/ids.ts';
@@ -64,7 +65,7 @@ describe('the live view', () => {
       noColours,
     );
     expect(head).toBe(
-      'release · electing a coordinator · term 3, 2 elections · 12s · stopping, Ctrl-C again to stop at once',
+      'release · electing a coordinator · term 3, 2 elections · 12s · stopping, press Ctrl-C again to force',
     );
   });
 
@@ -130,13 +131,13 @@ describe('the live view', () => {
 describe('the plain lines', () => {
   const task = { taskId: 'pack', title: 'Pack it', agent: 'n1' };
 
-  test.each<{ event: RunEvent; line: string }>([
+  test.each<{ event: ProgressEvent; line: string }>([
     {
       event: { type: 'elected', coordinator: 'n2', term: 4 },
       line: 'elected    n2 is the coordinator in term 4',
     },
-    { event: { type: 'node', id: 'n3', change: 'registered' }, line: 'joined     n3 is ready to work' },
-    { event: { type: 'node', id: 'n3', change: 'gone' }, line: 'left       n3 has gone' },
+    { event: { type: 'node', id: 'n3', change: 'registered' }, line: 'joined     n3 is ready' },
+    { event: { type: 'node', id: 'n3', change: 'gone' }, line: 'left       n3 is no longer available' },
     { event: { ...task, type: 'assigned', elapsedMs: undefined }, line: 'assigned   pack (Pack it), n1' },
     { event: { ...task, type: 'running', title: 'pack', elapsedMs: undefined }, line: 'running    pack, n1' },
     { event: { ...task, type: 'finished', elapsedMs: 1_500 }, line: 'completed  pack (Pack it), n1, 1.5s' },
@@ -162,10 +163,10 @@ describe('the plain lines', () => {
       line: 'output     pack pre | hello',
     },
     { event: { type: 'paused', reason: 'lunch' }, line: 'paused     no new assignments: lunch' },
-    { event: { type: 'resumed' }, line: 'resumed    tasks are assigned again' },
+    { event: { type: 'resumed' }, line: 'resumed    scheduling resumed' },
     {
       event: { type: 'stopping' },
-      line: 'stopping   running tasks are brought to an end; Ctrl-C again to stop at once',
+      line: 'stopping   waiting for running tasks; press Ctrl-C again to force',
     },
   ])('$line', ({ event, line }) => {
     expect(runLine(event)).toBe(line);
@@ -196,12 +197,12 @@ describe('an account that waits is told in the time of the person', () => {
     expect(told(['claude-code@mac', until])).toEqual([`account    claude-code waits until ${shown}: limit reached`]);
   });
 
-  test('with the host only if there are several, and when it may work again', () => {
+  test('with the host only if there are several, and when it is available again', () => {
     const until = new Date(2030, 4, 6, 14, 0);
     expect(told(['codex@a', until], ['codex@b', until], ['codex@a', undefined])).toEqual([
       'account    codex waits until 14:00: limit reached',
       'account    codex@b waits until 14:00: limit reached',
-      'account    codex@a may work again',
+      'account    codex@a is available again',
     ]);
   });
 });
@@ -298,9 +299,9 @@ describe('what the log says, told to people', () => {
   test.each([
     {
       exhausted: '12 of 10 tokens are used up',
-      line: /^budget {5}used up, no new assignments: 12 of 10 tokens/,
+      line: /^budget {5}exhausted, no new assignments: 12 of 10 tokens/,
     },
-    { exhausted: undefined, line: /^budget {5}there is some again/ },
+    { exhausted: undefined, line: /^budget {5}available again/ },
   ])('the budget: $exhausted', ({ exhausted, line }) => {
     const { told } = follow({
       type: 'applied',

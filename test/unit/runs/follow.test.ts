@@ -1,22 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { RunDisplay } from '../../../src/cli/view/run-display.ts';
-import { RunSession } from '../../../src/runs/follow.ts';
+import { RunFollower } from '../../../src/runs/follow.ts';
 import type { SwarmClient } from '../../../src/swarm/client/client.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import type { TaskJson, TaskState } from '../../../src/tasks/task.ts';
-
-const silentDisplay: RunDisplay = {
-  leadership: { coordinator: undefined, term: 0, elections: 0 },
-  wantsStatus: false,
-  onNotice: () => undefined,
-  onTasks: () => undefined,
-  onSupervisor: () => undefined,
-  onStatus: () => undefined,
-  onChanged: () => undefined,
-  onStopping: () => undefined,
-  close: () => undefined,
-};
 
 function task(id: string, state: TaskState): TaskJson {
   return {
@@ -68,10 +55,10 @@ const TASKS = [
 
 /** A session whose list of tasks is answered by `answer`, which may let notices overtake it. */
 function sessionWith(
-  answer: (session: RunSession) => readonly TaskJson[] | Promise<readonly TaskJson[]>,
+  answer: (session: RunFollower) => readonly TaskJson[] | Promise<readonly TaskJson[]>,
   tasks: readonly Partial<TaskJson>[] = TASKS,
   more: { readonly isAttended?: boolean } = {},
-): RunSession {
+): RunFollower {
   const client: Pick<SwarmClient, 'execute' | 'query' | 'watch'> = {
     watch: async () => undefined,
     execute: async () => ({ repeated: false }) as never,
@@ -82,7 +69,7 @@ function sessionWith(
     taskFile: 'tasks.yaml',
     tasks: tasks as never,
   };
-  const session: RunSession = new RunSession({ client, order, display: silentDisplay, voters: ['n1'], ...more });
+  const session: RunFollower = new RunFollower({ client, order, onEvent: () => undefined, voters: ['n1'], ...more });
   return session;
 }
 
@@ -97,7 +84,7 @@ test('a notice that overtakes the list it belongs behind is not undone by it', a
   void session.settled.then(() => {
     isSettled = true;
   });
-  await session.begin();
+  await session.start();
   await Promise.resolve();
   expect(isSettled).toBe(true);
 });
@@ -109,7 +96,7 @@ test('a notice from before a reconnection does not undo the list from after it',
     if (isReconnected) return list;
     isReconnected = true;
     self.onNotice({ type: 'applied', index: 3, events: [], tasks: [task('one', 'running')] });
-    self.onRelinked();
+    self.onReconnected();
     // The first query is repeated after a pause, so the second is answered before it.
     await turn();
     return list;
@@ -118,7 +105,7 @@ test('a notice from before a reconnection does not undo the list from after it',
   void session.settled.then(() => {
     isSettled = true;
   });
-  await session.begin();
+  await session.start();
   session.onNotice(completed('two'));
   await turn();
   expect(isSettled).toBe(true);
@@ -130,7 +117,7 @@ test('a run is not over before its last task is', async () => {
   void session.settled.then(() => {
     isSettled = true;
   });
-  await session.begin();
+  await session.start();
   await Promise.resolve();
   expect(isSettled).toBe(false);
   session.onNotice(completed('two'));
@@ -143,7 +130,7 @@ test('a run whose budget is used up is over when nothing is at work any more', a
   void session.settled.then(() => {
     isSettled = true;
   });
-  await session.begin();
+  await session.start();
   const events = [{ type: 'budget', exhausted: 'all is spent' }] as const;
   session.onNotice({ type: 'applied', index: 8, events, tasks: [] });
   await Promise.resolve();
@@ -163,7 +150,7 @@ test('a run is over when all that is left needs a task that waits for a person',
   void session.settled.then(() => {
     isSettled = true;
   });
-  await session.begin();
+  await session.start();
   await Promise.resolve();
   expect(isSettled).toBe(false);
   session.onNotice({ type: 'applied', index: 9, events: [], tasks: [task('one', 'parked')] });
@@ -191,7 +178,7 @@ describe('when a login has expired and no task can begin', () => {
     void session.settled.then(() => {
       isSettled = true;
     });
-    await session.begin();
+    await session.start();
     session.onNotice(expired);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(isSettled).toBe(ends);

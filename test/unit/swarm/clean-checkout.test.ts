@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { endWorktrees } from '../../../src/runs/landing.ts';
+import { landRun } from '../../../src/runs/landing.ts';
 import { toJson } from '../../../src/tasks/task.ts';
 import { cleanWorktrees } from '../../../src/workspace/clean-up.ts';
 import { read, write } from '../../support/workspace/repository.ts';
@@ -23,9 +23,12 @@ const worktreeOf = ({ repository }: WorktreeSwarm, id: string): string => join(r
 /** As `run` ends with `into: main`. */
 function end({ log, repository }: WorktreeSwarm) {
   const records = [...log.machine.tasks.values()];
-  const order = { tasks: records.map(({ spec }) => spec) };
+  const specs = records.map(({ spec }) => spec);
   const { signal } = new AbortController();
-  return endWorktrees(order, { ...repository.place, into: 'main' }, { signal, tasks: records.map(toJson) });
+  return landRun(
+    { ...repository.place, into: 'main' },
+    { signal, specs, tasks: records.map(toJson), onEvent: () => undefined },
+  );
 }
 
 describe('work that needs a file which git ignores', () => {
@@ -56,7 +59,7 @@ describe('work that needs a file which git ignores', () => {
       expect.stringContaining('were not committed: src/lib/util.sh\n'),
     ]);
     await swarm.stop('agent-1');
-    expect(await end(swarm)).toMatchObject({ into: 'main', lines: ['1 of 1 tasks are merged, and main has them'] });
+    expect(await end(swarm)).toMatchObject({ into: 'main', lines: ['merged 1 of 1 tasks into main'] });
     expect(read(swarm.repository.top, 'src/lib/util.sh')).toBe('true\n');
     expect(existsSync(worktreeOf(swarm, 'fix'))).toBe(false);
   });

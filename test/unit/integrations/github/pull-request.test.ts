@@ -103,7 +103,7 @@ test('before a run begins it is clear that there can be no pull request', async 
   expect(await plan(gh, 'main')).toEqual({ remote: 'origin', base: 'main' });
   repository.git('remote', 'remove', 'origin');
   calls.length = 0;
-  await expect(plan(gh)).rejects.toThrow('--pr needs a remote');
+  await expect(plan(gh)).rejects.toThrow('--pr requires a GitHub remote');
   expect(calls).toEqual([]);
 });
 
@@ -119,7 +119,7 @@ test('the text names tasks, proof and issues, and mentions no one', () => {
     '- Reject \\*commas\\*, says @\u200Bann in #\u200B9 (`pack`) Closes #12',
     '- docs',
     '',
-    'Passed for each task, and again after its merge: `npm test`',
+    'Passed for each task and after each merge: `npm test`',
     '',
     '### Not included',
     '- `red`: parked, tests fail',

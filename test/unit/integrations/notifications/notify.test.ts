@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Message, Notifier, openNotifier, senderTo } from '../../../../src/integrations/notifications/notify.ts';
+import type { Message } from '../../../../src/integrations/notifications/message.ts';
+import { Notifier, openNotifier } from '../../../../src/integrations/notifications/notify.ts';
+import { senderTo } from '../../../../src/integrations/notifications/senders.ts';
 import { TASK } from '../../cli/ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;
@@ -13,7 +15,7 @@ function notifier(send?: (message: Message) => Promise<void>) {
   const deliver = async (message: Message): Promise<void> => void sent.push(message);
   const options = {
     run: 'r1',
-    begunAt: 5_000,
+    startedAt: 5_000,
     send: send ?? deliver,
     warn: (line: string) => void warnings.push(line),
   };
@@ -33,9 +35,9 @@ test('each change is told once, and all that come together as one message', asyn
     {
       title: 'raft-manager: r1',
       text: [
-        'pack waits for you: tests fail',
+        'pack needs review: tests fail',
         'codex waits until 2100-01-02 14:00: limit reached',
-        'the run has ended: 1 parked in 3s',
+        'run finished: 1 parked in 3s',
       ].join('\n'),
       events: [
         { type: 'task-waits', task: 'pack', title: 'Pack it', code: 'VERIFY_FAILED', reason: 'tests fail' },
@@ -91,7 +93,7 @@ test('a URL gets one JSON document', async () => {
   const warnings: string[] = [];
   await openNotifier(url, { run: 'r1', warn: (line) => void warnings.push(line) })?.end('over');
   const events = [{ type: 'run-ended', summary: 'over' }];
-  const body = { title: 'raft-manager: r1', text: 'the run has ended: over', events };
+  const body = { title: 'raft-manager: r1', text: 'run finished: over', events };
   expect({ got, warnings }).toEqual({ got: [{ method: 'POST', url: '/hook?key=secret', body }], warnings: [] });
 });
 
@@ -104,10 +106,12 @@ test.each([302, 500])(
     await told.end('over');
     await told.end('over');
     expect(got).toHaveLength(2);
-    expect(warnings).toEqual([expect.stringMatching(`^--notify does not work: 127.0.0.1:\\d+ answers ${status}$`)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(`^failed to send a notification: 127.0.0.1:\\d+ returned HTTP ${status}$`),
+    ]);
   },
 );
 
 test('a machine without desktop notifications says so', () => {
-  expect(senderTo('desktop', '/nowhere')).toMatch(/^there will be no notifications: \S+ was not found\. Install it/);
+  expect(senderTo('desktop', '/nowhere')).toMatch(/^notifications are disabled: \S+ was not found; install it/);
 });

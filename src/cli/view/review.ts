@@ -1,0 +1,91 @@
+/** The output of `review`. */
+import { shellWord } from '../../shell/processes.ts';
+import { choicesOf, type Decision } from '../../tasks/decision.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
+import type { TaskChanges } from '../../workspace/task-diff.ts';
+import type { ShownWork } from '../../workspace/task-work.ts';
+import { lastLines, noColours, type Paint, plain, plainLines } from './table.ts';
+import { section } from './task-record.ts';
+
+const MAX_PROMPT_LINES = 20;
+const MAX_OUTPUT_LINES = 15;
+const MAX_DIFF_LINES = 200;
+
+/** Prints the whole prompt and output. */
+const SHOW_ALL = 'raft-manager review --json';
+
+/** The task and why it needs review. `remaining`: the number of tasks after this one. */
+export function headerLines(task: TaskDetail, remaining: number, paint: Paint = noColours): readonly string[] {
+  const { code, commit, id, notes, prompt, run, source, title } = task;
+  const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
+  const name = title === id ? plain(id) : `${plain(id)}: ${plain(title)}`;
+  const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
+  return [
+    '',
+    `${paint('bold', name)}${more}`,
+    ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
+    ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
+    ...section('last note', plainLines(notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '')),
+    ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
+  ];
+}
+
+/** A task with its changes and the commands that decide on it, for output without a terminal. */
+export function listedLines(task: TaskDetail, changes: TaskChanges | undefined): readonly string[] {
+  const commands = choicesOf(task).map(
+    (choice) => `raft-manager review ${choice} ${task.id}${choice === 'answer' ? ' TEXT' : ''}`,
+  );
+  return [...headerLines(task, 0), ...diffLines(changes), ...outputLines(task), ...section('next steps', commands)];
+}
+
+function diffLines(changes: TaskChanges | undefined): readonly string[] {
+  if (changes === undefined) return [];
+  const { command, text } = changes;
+  return text === undefined ? [`to show them: ${command}`] : firstLines(plainLines(text), MAX_DIFF_LINES, command);
+}
+
+function firstLines(lines: readonly string[], limit: number, command: string): readonly string[] {
+  const omitted = lines.length - limit;
+  return omitted > 0 ? [...lines.slice(0, limit), `… ${omitted} more lines; see ${command}`] : lines;
+}
+
+/** The end of the output of the latest attempt. */
+export function outputLines({ output }: TaskDetail): readonly string[] {
+  return section('last output', lastLines(plainLines(output), MAX_OUTPUT_LINES, SHOW_ALL));
+}
+
+export function reasonOf({ reason, state }: TaskDetail): string {
+  return reason === '' ? state : plain(reason);
+}
+
+/** The effects of a decision. `dependents`: the ids of the tasks that depend on this one. */
+export function decidedLines(
+  { branch, commit, id }: TaskDetail,
+  { choice }: Decision,
+  { dependents, work }: { readonly dependents: readonly string[]; readonly work: ShownWork | undefined },
+): readonly string[] {
+  switch (choice) {
+    case 'approve':
+      return [`approved ${id}; ${commit === null ? 'it can now run' : 'it will be merged if it passes verification'}`];
+    case 'answer':
+      return [`resuming ${id} with your answer`];
+    case 'retry':
+      return [`retrying ${id}`];
+    case 'drop': {
+      const blocked = dependents.length === 0 ? [] : [`dependent tasks will not run: ${dependents.join(', ')}`];
+      return [`dropped ${id}`, ...blocked, ...keptLines(work, branch)];
+    }
+  }
+}
+
+function keptLines(work: ShownWork | undefined, branch: string | null): readonly string[] {
+  if (work === undefined || (work.folder === null && branch === null)) return [];
+  const { folder, repository } = work;
+  const git = `git -C ${shellWord(repository)}`;
+  const commands = [
+    ...(folder === null ? [] : [`${git} worktree remove --force ${shellWord(folder)}`]),
+    ...(branch === null ? [] : [`${git} branch -D ${branch}`]),
+  ];
+  const location = folder === null ? `on branch ${branch}` : `in ${plain(folder)}`;
+  return [`its changes are kept ${location}; to delete them:`, ...commands.map((command) => `  ${plain(command)}`)];
+}

@@ -1,0 +1,41 @@
+import type { ProgressEvent } from './run-progress.ts';
+import { elapsed, plain } from './table.ts';
+
+/** One event as one line without colours, for logs, pipes and CI. */
+export function runLine(event: ProgressEvent): string {
+  switch (event.type) {
+    case 'elected':
+      return `elected    ${plain(event.coordinator)} is the coordinator in term ${event.term}`;
+    case 'node':
+      return event.change === 'registered'
+        ? `joined     ${plain(event.id)} is ready`
+        : `left       ${plain(event.id)} is no longer available`;
+    case 'output':
+      return `output     ${plain(event.taskId)} ${event.source} | ${plain(event.text)}`;
+    case 'paused':
+      return `paused     no new assignments: ${plain(event.reason)}`;
+    case 'budget':
+      return event.exhausted === undefined
+        ? 'budget     available again, scheduling resumed'
+        : `budget     exhausted, no new assignments: ${plain(event.exhausted)}`;
+    case 'account':
+      return `account    ${plain(event.words)}`;
+    case 'resumed':
+      return 'resumed    scheduling resumed';
+    case 'stopping':
+      return 'stopping   waiting for running tasks; press Ctrl-C again to force';
+    default:
+      return taskLine(event);
+  }
+}
+
+type TaskProgress = Extract<ProgressEvent, { readonly title: string }>;
+
+function taskLine(event: TaskProgress): string {
+  const { type, taskId, title, agent } = event;
+  const verb = type === 'finished' ? 'completed' : type;
+  const what = title === taskId ? plain(taskId) : `${plain(taskId)} (${plain(title)})`;
+  const head = `${verb.padEnd(10)} ${what}${agent === '' ? '' : `, ${plain(agent)}`}`;
+  if ('reason' in event) return event.reason === '' ? head : `${head}: ${plain(event.reason)}`;
+  return event.elapsedMs === undefined ? head : `${head}, ${elapsed(event.elapsedMs)}`;
+}

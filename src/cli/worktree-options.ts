@@ -1,0 +1,32 @@
+/** The flags of `WorktreeOptions`. */
+import { type Command, Option } from 'commander';
+import { WORKSPACES } from '../swarm/task-file/fields.ts';
+import { parseInteger } from './options.ts';
+
+const MAX_VERIFY_JOBS = 64;
+
+/** Adds the flags that set defaults for tasks. */
+export function withSteps(command: Command): Command {
+  return command
+    .addOption(
+      new Option('--workspace <kind>', 'run tasks in the shared project directory, or each in a git worktree').choices(
+        WORKSPACES,
+      ),
+    )
+    .option('--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"')
+    .option('--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"');
+}
+
+/** Adds the flags of `withSteps`, and those that apply to a whole run. */
+export function withWorktrees(command: Command): Command {
+  command
+    .option('--into <branch>', 'merge the result into this branch (default: leave it on the result branch)')
+    .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+    .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')
+    .option(
+      '--verify-jobs <n>',
+      'number of tasks to verify concurrently (default: 1)',
+      parseInteger(1, MAX_VERIFY_JOBS),
+    );
+  return withSteps(command);
+}

@@ -1,0 +1,60 @@
+/** Groups and sums model usage. */
+import { dayOf } from '../cli/view/table.ts';
+import type { Spending } from '../tasks/spending.ts';
+import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
+
+/** The usage of one swarm. */
+export interface SwarmCosts {
+  /** The name of the swarm or run. */
+  readonly swarm: string;
+  readonly spending: readonly Spending[];
+}
+
+export const GROUPINGS = ['day', 'agent', 'model', 'task'] as const;
+export type Grouping = (typeof GROUPINGS)[number];
+
+export interface CostRow {
+  /** Null if it is unknown or no longer retained. */
+  readonly name: string | null;
+  /** Set for tasks, whose ids are unique only within a swarm. */
+  readonly swarm: string | null;
+  readonly usage: Usage;
+}
+
+/** Days are in chronological order; other groups are sorted by cost, highest first. */
+export function costRows(costs: readonly SwarmCosts[], by: Grouping): readonly CostRow[] {
+  const rows = new Map<string, CostRow>();
+  for (const { spending, swarm } of costs) {
+    for (const entry of spending) {
+      const day = entry.at === null ? null : dayOf(entry.at);
+      const name = by === 'day' ? day : entry[by];
+      const scope = by === 'task' ? swarm : null;
+      const key = JSON.stringify([name, scope]);
+      const usage = addUsage(rows.get(key)?.usage ?? NO_USAGE, entry.usage);
+      rows.set(key, { name, swarm: scope, usage });
+    }
+  }
+  const byDay = (a: CostRow, b: CostRow): number => ((a.name ?? '') < (b.name ?? '') ? -1 : 1);
+  const byCost = (a: CostRow, b: CostRow): number =>
+    b.usage.costMicros - a.usage.costMicros || tokensOf(b.usage) - tokensOf(a.usage);
+  return [...rows.values()].sort(by === 'day' ? byDay : byCost);
+}
+
+/** Keeps the attempts that ended in the last `days` calendar days, including today, in the local time zone. */
+export function lastDays(costs: readonly SwarmCosts[], days: number): readonly SwarmCosts[] {
+  const first = new Date();
+  first.setDate(first.getDate() - days + 1);
+  const from = dayOf(first.getTime());
+  const isRecent = ({ at }: Spending): boolean => at !== null && dayOf(at) >= from;
+  return costs.map(({ spending, swarm }) => ({ swarm, spending: spending.filter(isRecent) }));
+}
+
+export function totalOf(costs: readonly SwarmCosts[]): Usage {
+  return costs.flatMap(({ spending }) => spending).reduce((sum, { usage }) => addUsage(sum, usage), NO_USAGE);
+}
+
+/** In US dollars; null if the price of any part is unknown. */
+export function costUsdOf(usage: Usage): number | null {
+  const { costMicros, unpricedTokens } = withUnpriced(usage);
+  return unpricedTokens === undefined ? usdOf(costMicros) : null;
+}

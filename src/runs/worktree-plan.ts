@@ -1,0 +1,130 @@
+/** Assigns branches to tasks that run in worktrees, before they are submitted. */
+import { basename, extname } from 'node:path';
+import { toolNamed } from '../integrations/import/tool.ts';
+import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
+import type { TaskDefaults, Workspace } from '../swarm/task-file/fields.ts';
+import type { TaskFile } from '../swarm/task-file/task-file.ts';
+import type { WorktreeSpec } from '../tasks/command.ts';
+import { checkBranchName, fetchRun, moveTakenResult, pushResult } from '../workspace/branches.ts';
+import { checkRepository } from '../workspace/check.ts';
+import { commitOf, resultBranch } from '../workspace/place.ts';
+
+/** Each option has the name of its command-line flag. */
+export interface WorktreeOptions {
+  /** `workspace`, `setup` and `verify` are defaults for tasks that do not set them. */
+  readonly workspace?: Workspace;
+  readonly setup?: string;
+  readonly verify?: string;
+  /** The git remote through which instances on several machines share branches. */
+  readonly remote?: string;
+  /** The branch to merge the result into, or the base of the pull request. */
+  readonly into?: string;
+  /** Open a pull request for the result. */
+  readonly pr?: true;
+  /** The parent directory of the worktrees. */
+  readonly worktrees?: string;
+}
+
+interface WorktreeRequest {
+  /** A directory inside the repository. */
+  readonly cwd: string;
+  /** The number of agents that work concurrently; used to check the free disk space. */
+  readonly agents: number;
+  readonly options: WorktreeOptions;
+  warn(text: string): void;
+}
+
+/** The options that correspond to keys of the task file. */
+export function taskDefaults(options: WorktreeOptions & { readonly retries?: number }): TaskDefaults {
+  const { retries, setup, verify, workspace } = options;
+  return present({ retries, setup, verify, workspace });
+}
+
+/** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
+export function checkNoWorktrees(options: WorktreeOptions): void {
+  const unused = (['pr', 'verify', 'setup', 'into', 'remote'] as const).find((name) => options[name] !== undefined);
+  if (unused === undefined) return;
+  throw new SwarmError('BAD_INPUT', `--${unused} requires tasks that run in worktrees; add --workspace worktree`);
+}
+
+/**
+ * Checks the repository and assigns branches to the tasks of a file. With `remote`, pushes the base commit.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ */
+export async function planWorktrees(
+  file: TaskFile,
+  { agents, cwd, options, warn }: WorktreeRequest,
+): Promise<{ readonly taskFile: TaskFile; readonly worktrees?: RunWorktrees }> {
+  const { inWorktrees, needsWorktrees } = await import('../swarm/task-file/task-file.ts');
+  if (!needsWorktrees(file)) {
+    checkNoWorktrees(options);
+    return { taskFile: file };
+  }
+  // The extra worktree is for merging.
+  const { base, notes, repository, root } = await checkRepository(cwd, {
+    count: agents + 1,
+    worktrees: options.worktrees,
+  });
+  for (const note of notes) warn(note);
+  const { remote } = options;
+  const into = options.into ?? file.into;
+  if (into !== undefined) await checkBranchName({ repository }, into);
+  const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
+  const run = await unusedRunName(repository, runName(file.origin.name, new Date()));
+  if (remote !== undefined) await pushResult({ repository, root, run }, remote, { commit: base });
+  return {
+    taskFile: inWorktrees(file, { run, base, ...present({ remote }) }),
+    worktrees: { repository, root, run, ...present({ into, pullRequest }) },
+  };
+}
+
+/** Tasks that are added one at a time are merged into `raft/tasks/result`. */
+const SINGLE_TASKS = 'tasks';
+
+/**
+ * Assigns a branch to a task that is added without a file. Such tasks share a result branch, which is reset to HEAD once it
+ * has been merged.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ */
+export async function planSingleWorktree(cwd: string, options: WorktreeOptions): Promise<WorktreeSpec> {
+  const { remote, setup, verify } = options;
+  const { base, repository, root } = await checkRepository(cwd);
+  const place = { repository, root, run: SINGLE_TASKS };
+  if (remote !== undefined) await fetchRun(place, remote);
+  await moveTakenResult(place, base);
+  if (remote !== undefined) await pushResult(place, remote, { commit: base });
+  return { run: SINGLE_TASKS, base, ...present({ remote, setup, verify }) };
+}
+
+/** Checks that a pull request can be opened before any agent starts. @throws SwarmError BAD_INPUT */
+export async function findPullRequestTarget(
+  repository: string,
+  into: string | undefined,
+): Promise<NonNullable<RunWorktrees['pullRequest']>> {
+  const { planPullRequest } = await import('../integrations/github/pull-request.ts');
+  return planPullRequest(toolNamed('gh'), repository, into);
+}
+
+/** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
+function runName(file: string, now: Date): string {
+  const stem = basename(file, extname(file))
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-|-$/g, '')
+    .slice(0, 30);
+  const two = (part: number): string => String(part).padStart(2, '0');
+  const time = `${two(now.getMonth() + 1)}${two(now.getDate())}-${two(now.getHours())}${two(now.getMinutes())}`;
+  return `${stem === '' ? 'run' : stem}-${time}`;
+}
+
+/** `name`, `name-2`, `name-3`, …: the first that has no result branch. */
+async function unusedRunName(repository: string, name: string): Promise<string> {
+  for (let number = 1; ; number += 1) {
+    const run = number === 1 ? name : `${name}-${number}`;
+    if ((await commitOf({ repository }, `refs/heads/${resultBranch(run)}`)) === undefined) return run;
+  }
+}

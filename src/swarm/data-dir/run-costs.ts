@@ -1,0 +1,64 @@
+/** The cost files of runs. They outlive the directory of a run, which is removed when its tasks are completed. */
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import * as z from 'zod/mini';
+import { SwarmError } from '../../protocol/errors.ts';
+import { rmSync } from '../../shell/files.ts';
+import type { Spending } from '../../tasks/spending.ts';
+import { soundJson } from './checked-json.ts';
+import { readIfThere, writeWhole } from './files.ts';
+import type { ProjectPlace, SwarmFolder } from './layout.ts';
+
+export interface RunCosts {
+  readonly run: string;
+  readonly spending: readonly Spending[];
+}
+
+/** Several years of daily runs. The oldest files are removed first. */
+const MAX_COST_FILES = 2_000;
+
+export function saveRunCosts({ root }: SwarmFolder, spending: readonly Spending[]): void {
+  if (spending.length === 0) return;
+  const folder = join(dirname(dirname(root)), 'costs');
+  writeWhole(join(folder, `${basename(root)}.json`), JSON.stringify({ format: 1, spending }), 0o600);
+  for (const name of costFiles(folder).slice(0, -MAX_COST_FILES)) rmSync(join(folder, name), { force: true });
+}
+
+/** The costs of runs whose directories were removed, oldest first. @throws SwarmError DATA_FOREIGN, DATA_DAMAGED */
+export function removedRunCosts({ costs, runs }: Pick<ProjectPlace, 'costs' | 'runs'>): readonly RunCosts[] {
+  const removed = costFiles(costs).filter((name) => !existsSync(join(runs, basename(name, '.json'))));
+  return removed.map((name) => ({ run: basename(name, '.json'), spending: readCosts(join(costs, name)) }));
+}
+
+/** Oldest first, because each name starts with the time of its run. */
+function costFiles(folder: string): readonly string[] {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  return names.filter((name) => name.endsWith('.json')).sort();
+}
+
+const costsSchema = z.object({
+  spending: z.array(
+    z.object({
+      task: z.nullable(z.string()),
+      agent: z.nullable(z.string()),
+      model: z.nullable(z.string()),
+      at: z.nullable(z.number()),
+      usage: z.object({
+        turns: z.number(),
+        inputTokens: z.number(),
+        outputTokens: z.number(),
+        cacheReadTokens: z.number(),
+        cacheWriteTokens: z.number(),
+        costMicros: z.number(),
+        unpricedTokens: z.exactOptional(z.number()),
+        model: z.exactOptional(z.string()),
+      }),
+    }),
+  ),
+});
+
+export function readCosts(path: string): readonly Spending[] {
+  const found = soundJson(readIfThere(path) ?? '', costsSchema, path);
+  if (found === undefined) throw new SwarmError('DATA_DAMAGED', `${path} is corrupt; delete it`);
+  return found.spending;
+}

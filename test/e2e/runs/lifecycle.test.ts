@@ -1,0 +1,63 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { RunEvent } from '../../../src/runs/events.ts';
+import { executeRun } from '../../../src/runs/lifecycle.ts';
+import { type PlannedRun, planRun } from '../../../src/runs/plan.ts';
+import { hasSucceeded } from '../../../src/runs/report.ts';
+import { planResume } from '../../../src/runs/resume.ts';
+import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
+import { eventually, openProject, ROOT } from '../../support/process/harness.ts';
+
+const OPTIONS = { budget: {}, keep: false, withPatches: false, isAttended: false };
+
+async function execute(run: PlannedRun, signal: AbortSignal) {
+  const events: RunEvent['type'][] = [];
+  const report = await executeRun(run, OPTIONS, {
+    version: '0.0.0',
+    nodeCommand: [process.execPath, join(ROOT, 'bin/raft-manager'), 'node'],
+    signal,
+    haltSignal: new AbortController().signal,
+    onEvent: ({ type }) => void (type === 'notice' || type === 'supervisor' || events.push(type)),
+    removeLog: () => Promise.reject(new Error('the log is not in etcd')),
+  });
+  return { events, report };
+}
+
+test('a run is planned, interrupted by a signal and resumed without the command line', async () => {
+  const files = openProject();
+  const path = (name: string): string => join(files.folder, name);
+  const wait = `echo x > ${path('started')}; until [ -e ${path('go')} ]; do sleep 0.05; done`;
+  const write = (last: string): unknown =>
+    files.write(
+      'tasks.json',
+      JSON.stringify({
+        tasks: [
+          { id: 'a', run: wait },
+          { id: 'b', run: last, dependsOn: ['a'] },
+        ],
+      }),
+    );
+  const project = await takeOverProject({ dir: path('.raft-manager') });
+  const context = { project, cwd: files.folder, environment: process.env, warn: expect.unreachable };
+
+  write('echo before');
+  const planned = await planRun(path('tasks.json'), { agents: 1, port: 0, lease: 300_000 }, context);
+  const interrupt = new AbortController();
+  const running = execute(planned, interrupt.signal);
+  await eventually('the first task to start', () => files.read('started') !== '');
+  interrupt.abort();
+  const interrupted = await running;
+  expect(interrupted.events).toEqual(expect.arrayContaining(['launched', 'draining', 'stopping', 'stopped']));
+  expect(hasSucceeded(interrupted.report)).toBe(false);
+
+  write('echo after');
+  files.write('go', '');
+  const resumed = await execute(await planResume({}, context), new AbortController().signal);
+  expect(resumed.report.tasks).toMatchObject([
+    { id: 'a', state: 'completed' },
+    { id: 'b', state: 'completed', output: 'after\n' },
+  ]);
+  expect(resumed.events).not.toContain('draining');
+  expect(existsSync(planned.folder.root)).toBe(false);
+});
