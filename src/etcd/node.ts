@@ -26,7 +26,8 @@ import { Election } from './election.ts';
 import { LogFollower } from './follower.ts';
 import type { EtcdGateway } from './gateway.ts';
 import type { EtcdNodeStatus } from './port.ts';
-import type { EtcdStore, LogState, Revision } from './store.ts';
+import { ReadBarriers } from './reads.ts';
+import type { EtcdStore, LogState } from './store.ts';
 import { Upkeep } from './upkeep.ts';
 
 export interface EtcdNodeOptions<Result> {
@@ -69,13 +70,6 @@ const LEARNER_MS: Millis = 2_000;
 
 const REPLACED = 'a snapshot replaced the part of the log in which the command may be';
 
-interface Read {
-  readonly done: (outcome: Outcome<LogIndex>) => void;
-  readonly deadline: Millis;
-  /** What must be applied here first; undefined until etcd has said so. */
-  revision?: Revision;
-}
-
 /**
  * A member of a swarm whose log is in etcd. Commands of one turn are written as one value, one value at a time, so that
  * those of a member keep their order. They are answered when the member has applied them itself.
@@ -87,13 +81,12 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   readonly #election: Election;
   readonly #log: LogFollower<Result>;
   readonly #proposals = new Proposals<Result>(1);
-  #reads: Read[] = [];
+  readonly #reads: ReadBarriers;
   /** Values that may be in the log and were not seen there yet, each with its batch of proposals. */
   readonly #sent = new Map<string, number>();
   #values = 0;
   #restorations = 0;
   #isSending = false;
-  #isAsking = false;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
   #copying: Promise<void> = Promise.resolve();
   #standing = '';
@@ -128,8 +121,14 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
         this.#sent.delete(name);
       },
       onApplied: (entry, result) => this.#proposals.onApplied(entry, result),
-      onAdvanced: () => this.#serveReads(),
+      onAdvanced: () => this.#reads.serve(),
       onRestored: () => this.#onRestored(),
+    });
+    this.#reads = new ReadBarriers({
+      ...shared,
+      retryMs: RETRY_MS,
+      applied: () => this.#log.state,
+      run: (work) => this.#run(work),
     });
     this.#upkeep = new Upkeep(shared);
     this.#run(() => this.#log.follow());
@@ -150,11 +149,8 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   readBarrier(done: (outcome: Outcome<LogIndex>) => void): void {
     const error = this.#stoppedError;
     if (error !== undefined) return done({ ok: false, error });
-    this.#reads.push({ done, deadline: this.#deadline() });
+    this.#reads.add(done, this.#deadline());
     this.#arm();
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.#clock.defer(() => this.#run(() => this.#askForReads()));
   }
 
   changeMembership(changes: readonly MembershipChange[], done: (outcome: Outcome<Configuration>) => void): void {
@@ -251,7 +247,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.#upkeep.stop();
     const error = new SwarmError('STOPPED', `node ${this.id} has stopped`);
     this.#proposals.stop(error.message);
-    for (const { done } of this.#reads.splice(0)) done({ ok: false, error });
+    this.#reads.failAll(error);
   }
 
   /** Stops because of an error that would only come again. */
@@ -415,48 +411,20 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.#sent.clear();
   }
 
-  /** Asks etcd how far the log goes, for all reads that came before. */
-  async #askForReads(): Promise<void> {
-    for (;;) {
-      const asking = this.#reads.filter(({ revision }) => revision === undefined);
-      if (asking.length === 0 || this.#isStopped) break;
-      try {
-        const revision = await this.#options.store.head();
-        for (const read of asking) read.revision = revision;
-        this.#serveReads();
-      } catch (error) {
-        this.#onTrouble(error);
-        await pause(this.#clock, RETRY_MS);
-      }
-    }
-    this.#isAsking = false;
-  }
-
-  #serveReads(): void {
-    const { index, revision: applied } = this.#log.state;
-    const isServed = ({ revision }: Read): boolean => revision !== undefined && revision <= applied;
-    const served = this.#reads.filter(isServed);
-    if (served.length === 0) return;
-    this.#reads = this.#reads.filter((read) => !isServed(read));
-    for (const { done } of served) done({ ok: true, value: index });
-  }
-
   #deadline(): Millis {
     return this.#clock.now() + (this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
   }
 
   /** Sets the timer of the oldest request. */
   #arm(): void {
-    const at = Math.min(this.#proposals.deadline(), this.#reads[0]?.deadline ?? Number.POSITIVE_INFINITY);
+    const at = Math.min(this.#proposals.deadline(), this.#reads.deadline);
     if (this.#isStopped || this.#timer !== undefined || at === Number.POSITIVE_INFINITY) return;
     const expire = (): void => {
       this.#timer = undefined;
       const now = this.#clock.now();
       this.#proposals.expire(now, { hasLeader: false });
-      const late = this.#reads.filter(({ deadline }) => deadline <= now);
-      this.#reads = this.#reads.filter(({ deadline }) => deadline > now);
       const error = new SwarmError('NO_QUORUM', 'the read was not confirmed in time');
-      for (const { done } of late) done(this.#explained({ ok: false, error }));
+      for (const { done } of this.#reads.takeExpired(now)) done(this.#explained({ ok: false, error }));
       this.#log.wake();
       this.#arm();
     };

@@ -19,7 +19,8 @@ import type { Applied, Clock, NodeListener, NodeStatus, StateMachine } from './p
 import { busy, ProposalQueue, refusalOfCommand } from './proposal-queue.ts';
 import { ReadBarriers } from './reads.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
-import { AppliedState, Snapshots } from './state-machine.ts';
+import { Snapshots } from './snapshots.ts';
+import { AppliedState } from './state-machine.ts';
 import { leaderOf, roleChanged, roleView, statusOf } from './status.ts';
 
 interface NodeOptions<Result> {

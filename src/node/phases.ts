@@ -1,6 +1,6 @@
 import type { LogIndex, Millis } from '../protocol/ids.ts';
 import type { Core } from '../raft/core.ts';
-import { quorumValue } from '../raft/membership.ts';
+import { quorumValue } from '../raft/quorum.ts';
 import type { Clock } from './port.ts';
 
 /**

@@ -5,7 +5,7 @@ import { isRegularCandidate } from './candidacy.ts';
 import { type Campaign, type Core, castVote, currentWriteSequence, enterTerm, isRepairing } from './core.ts';
 import { becomeFollower, drawRoundTimeout } from './election.ts';
 import { becomeLeader } from './leader.ts';
-import { voteResult } from './membership.ts';
+import { voteResult } from './quorum.ts';
 
 /** Asks whether an election could be won, without disturbing a working leader. Thesis §9.6 */
 export function startPreVote(core: Core): void {

@@ -3,7 +3,7 @@ import type { VoteRequest } from '../protocol/message.ts';
 import { mayCampaign, recordOutdatedCandidate } from './candidacy.ts';
 import type { RaftConfig } from './config.ts';
 import { type Core, castVote, enterTerm, envelope, type Follower, isRepairing, writeLatency } from './core.ts';
-import { voteResult } from './membership.ts';
+import { voteResult } from './quorum.ts';
 
 /** Follows `leaderId` (undefined: not known yet) in `term`, which may be the current one. §5.1 */
 export function becomeFollower(core: Core, term: Term, leaderId: NodeId | undefined): void {

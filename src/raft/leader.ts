@@ -4,9 +4,9 @@ import { type Entry, entrySize, NO_DATA } from '../protocol/state.ts';
 import { isInterimLeader } from './candidacy.ts';
 import { type Core, type Leader, smoothed } from './core.ts';
 import { becomeFollower } from './election.ts';
-import { quorumValue } from './membership.ts';
 import { removalDeadline, trackMembers } from './membership-change.ts';
 import { onAccepted, onHeartbeatAnswered, onRejected, toProbe, toUnverified } from './progress.ts';
+import { quorumValue } from './quorum.ts';
 import { dropReadsOf, releaseReads } from './reads.ts';
 import {
   appendAsLeader,

@@ -3,7 +3,7 @@ import type { ReadRequest, ReadResponse } from '../protocol/message.ts';
 import { type Core, envelope, hasCommittedInTerm, type Leader } from './core.ts';
 import type { ReadTrust } from './effects.ts';
 import { endPatience } from './election.ts';
-import { quorumValue } from './membership.ts';
+import { quorumValue } from './quorum.ts';
 import { broadcastHeartbeat, endRest } from './replication.ts';
 
 interface ReadWanted {

@@ -7,10 +7,12 @@ import type { Entry, HardState, LogPosition, SnapshotMeta } from '../protocol/st
 import { rename, syncFolder, withFile } from '../shell/files.ts';
 import { measureSpace, reserveOf } from './disk-space.ts';
 import { holderOf } from './folder-lock.ts';
+import { lastPosition, type ReplayedLog, reconcile, usablePart } from './reconcile.ts';
 import { isDamage } from './salvage.ts';
 import { SnapshotDecoder } from './snapshot-file.ts';
 import { findSnapshot, type StoredSnapshot, searchSnapshots, streamSnapshot } from './snapshot-folder.ts';
 import { openWal } from './wal.ts';
+import { findRecord, isCleanEnd, isReused, isTornTail } from './wal-damage.ts';
 import { readSegments } from './wal-file.ts';
 import {
   decodeRecord,
@@ -20,18 +22,7 @@ import {
   RECORD_HEADER_BYTES,
   type WalRecord,
 } from './wal-record.ts';
-import {
-  findRecord,
-  isCleanEnd,
-  isReused,
-  isTornTail,
-  lastPosition,
-  type ReplayedLog,
-  reconcile,
-  replayPrefix,
-  replaySegments,
-  usablePart,
-} from './wal-replay.ts';
+import { replayPrefix, replaySegments } from './wal-replay.ts';
 import { type LogExtent, readWatermark, truncationOf } from './wal-watermark.ts';
 
 const SEGMENT_NAME = /^\d{8}\.wal$/;

@@ -7,19 +7,12 @@ import type { LogIndex, NodeId, Term } from '../protocol/ids.ts';
 import { type Entry, entrySize, type HardState, isBefore, type LogPosition } from '../protocol/state.ts';
 import { parseStored } from '../protocol/stored-format.ts';
 import { rename, rm, syncFolder, unlink } from '../shell/files.ts';
+import { type ReplayedLog, usablePart } from './reconcile.ts';
 import { searchSnapshots } from './snapshot-folder.ts';
+import { damaged, isCleanEnd, isReused, isTornTail } from './wal-damage.ts';
 import { openWalFile, readSegments, segmentPath, writeDurably } from './wal-file.ts';
 import { decodeRecord, isKnown, type Owner, type SegmentStart, type WalRecord } from './wal-record.ts';
-import {
-  damaged,
-  isCleanEnd,
-  isReused,
-  isTornTail,
-  type ReplayedLog,
-  replayPrefix,
-  type Segment,
-  usablePart,
-} from './wal-replay.ts';
+import { replayPrefix, type Segment } from './wal-replay.ts';
 import { SegmentWriter, type SegmentWriterOptions } from './wal-segment.ts';
 import { type RecoveredWatermark, readWatermark, WATERMARK_NAME } from './wal-watermark.ts';
 

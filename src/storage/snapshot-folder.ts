@@ -6,9 +6,9 @@ import { MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits.ts';
 import type { LogPosition, SnapshotMeta } from '../protocol/state.ts';
 import { rm, withFile } from '../shell/files.ts';
 import type { SnapshotSource } from './port.ts';
+import { type ReplayedLog, termAt } from './reconcile.ts';
 import { GrowingFile, SnapshotDecoder, type SnapshotReading } from './snapshot-file.ts';
 import type { OpenWalFile } from './wal-file.ts';
-import { type ReplayedLog, termAt } from './wal-replay.ts';
 
 /** A complete snapshot file. */
 export interface StoredSnapshot {

@@ -1,21 +1,15 @@
 import { type LogIndex, TERM_ZERO } from '../protocol/ids.ts';
 import type { LogWrite } from '../protocol/state.ts';
 import type { RecoveredLog } from './port.ts';
+import { lastPosition, type ReplayedLog, reconcile } from './reconcile.ts';
 import { checkFloor, finishSalvage, isDamage, readSalvageNote, type Salvaged, salvage } from './salvage.ts';
 import { cleanSnapshots, findSnapshot } from './snapshot-folder.ts';
 import { SnapshotFiles } from './snapshot-store.ts';
+import { damaged } from './wal-damage.ts';
 import { cutFile, readSegments, removeSegment, removeSpares } from './wal-file.ts';
 import { type SegmentStart, WAL_VERSION } from './wal-record.ts';
-import {
-  damaged,
-  type LogEnd,
-  lastPosition,
-  type ReplayedLog,
-  reconcile,
-  replaySegments,
-  type Segment,
-  type SegmentRetention,
-} from './wal-replay.ts';
+import { type LogEnd, replaySegments, type Segment } from './wal-replay.ts';
+import type { SegmentRetention } from './wal-retention.ts';
 import { SegmentWriter, type SegmentWriterOptions } from './wal-segment.ts';
 import { DurableWatermark, readWatermark, truncationOf, type WatermarkOptions } from './wal-watermark.ts';
 

@@ -1,19 +1,19 @@
-import { invariant, SwarmError, unreachable } from '../protocol/errors.ts';
+import { SwarmError, unreachable } from '../protocol/errors.ts';
 import { type LogIndex, TERM_ZERO } from '../protocol/ids.ts';
-import type { Entry, HardState, LogPosition, LogWrite, SnapshotMeta } from '../protocol/state.ts';
+import type { Entry, HardState, LogPosition } from '../protocol/state.ts';
 import { checkFormat } from '../protocol/stored-format.ts';
-import type { RecoveredLog } from './port.ts';
+import { LOG_START, lastPosition, type ReplayedLog } from './reconcile.ts';
+import { damaged, isCleanEnd, isReused, isTornTail } from './wal-damage.ts';
 import {
   decodeRecord,
-  groupAt,
   isKnown,
   type Owner,
   type PlacedRecord,
-  RECORD_HEADER_BYTES,
   REUSED_VERSION,
   WAL_VERSION,
   type WalRecord,
 } from './wal-record.ts';
+import { SegmentRetention } from './wal-retention.ts';
 
 export interface Segment {
   readonly number: number;
@@ -276,212 +276,7 @@ function isSamePlace(at: LogPosition, last: LogPosition): boolean {
   return at.index === last.index && (at.term === last.term || !isKnown(at));
 }
 
-// A log and its newest snapshot.
-
-/** Position before the first entry of a log that was never compacted. */
-export const LOG_START: LogPosition = { index: 0 as LogIndex, term: TERM_ZERO };
-
-/** A log as read from its segments, without the snapshot. */
-export type ReplayedLog = Omit<RecoveredLog, 'snapshot'>;
-
-/**
- * Combines the log with the newest snapshot. Entries that contradict the snapshot were never committed, and a log
- * that ends before it would leave a gap. In both cases the log restarts after the snapshot. §7
- */
-export function reconcile(log: ReplayedLog, snapshot: SnapshotMeta | undefined): RecoveredLog {
-  if (snapshot === undefined) {
-    invariant(log.base.index === 0, 'entries are only let go of when a snapshot covers them');
-    return { ...log, snapshot };
-  }
-  const { index, term } = snapshot;
-  invariant(log.base.index <= index, 'entries are only let go of when a snapshot covers them');
-  if (termAt(log, index) === term) return { ...log, snapshot };
-  return { hardState: log.hardState, snapshot, base: { index, term }, entries: [] };
-}
-
-/** The same for the readable part of a damaged log: entries after a gap cannot be used. */
-export function usablePart(log: ReplayedLog, snapshot: SnapshotMeta | undefined) {
-  if (isKnown(log.base) && log.base.index <= (snapshot?.index ?? 0)) return reconcile(log, snapshot);
-  return { base: snapshot ?? LOG_START, entries: [] };
-}
-
-/** The term at `index`; undefined before the base and after the end. */
-export function termAt({ base, entries }: ReplayedLog, index: LogIndex): LogPosition['term'] | undefined {
-  return index === base.index ? base.term : entries[index - base.index - 1]?.term;
-}
-
-/** Position of the last entry, or the base without one. */
-export function lastPosition({ base, entries }: Pick<ReplayedLog, 'base' | 'entries'>): LogPosition {
-  const last = entries.at(-1);
-  return last === undefined ? base : { index: last.index, term: last.term };
-}
-
-/**
- * How far the log can be compacted while `pending` writes are not durable: a truncation needs the entry before it on
- * disk. A node's snapshot may be ahead of its own disk.
- */
-export function compactableTo(index: LogIndex, pending: readonly LogWrite[]): LogIndex {
-  let limit: number = index;
-  for (const { truncateFrom } of pending) {
-    if (truncateFrom !== undefined) limit = Math.min(limit, truncateFrom - 1);
-  }
-  return limit as LogIndex;
-}
-
-/** The recovered state, which is only available before the storage is started. */
-export function requireRecovered(recovered: RecoveredLog | undefined): RecoveredLog {
-  invariant(recovered !== undefined, 'what was recovered is asked for before the storage is started');
-  return recovered;
-}
-
-// Interrupted writes and damage.
-
-/** The smallest unit that a disk writes. After a crash whole sectors are missing. */
-const SECTOR_BYTES = 512;
-
-/** The largest header group: three records, two names of at most 64 characters with a length, and a vote. */
-const MAX_SEGMENT_HEADER_BYTES = 3 * RECORD_HEADER_BYTES + 1 + 64 + 64 + 64;
-
-interface UnreadableTail {
-  /** Position of the unreadable record. */
-  readonly offset: number;
-  /** The group it should belong to. */
-  readonly openGroup: number;
-  /** End of the last complete write before it. */
-  readonly validBytes: number;
-}
-
-/**
- * Distinguishes a write that a crash interrupted from later damage. A torn group was never acknowledged, so it can be
- * removed. The record at `offset` is unreadable and should be the next one of `openGroup`.
- *
- * - A later group follows: this one had been synced. Damage.
- * - A later record of the same group follows: the sectors of one sync reach the disk in any order. Missing ones are
- *   still zero; without any, all were written, and one has changed since. Damage. In a file that was used again, missing
- *   ones have what was there before, so only the watermark tells damage of the last group.
- * - Nothing follows: the write was interrupted.
- */
-export function isTornTail(bytes: Buffer, { offset, openGroup, validBytes }: UnreadableTail): boolean {
-  const next = findRecord(bytes, offset + 1, openGroup);
-  // Nothing is written to a segment before its header is durable, and no header is longer than this.
-  if (validBytes === 0) return next === undefined && bytes.length <= MAX_SEGMENT_HEADER_BYTES;
-  if (next === undefined) return true;
-  if (next.group > openGroup) return false;
-  if (!isReused(bytes) && !hasMissingSector(bytes, offset, next.at)) return false;
-  return findRecord(bytes, next.at, openGroup + 1) === undefined;
-}
-
-/** Whether the file had belonged to an earlier segment. */
-export function isReused(bytes: Buffer): boolean {
-  const first = decodeRecord(bytes, 0)?.record;
-  return first?.kind === 'segment' && first.version === REUSED_VERSION;
-}
-
 /** A record of an earlier segment in the same file, behind the last one of group `latest`. */
 function isFormer({ group }: Pick<PlacedRecord, 'group'>, latest: number, version: number): boolean {
   return version === REUSED_VERSION && group < latest;
-}
-
-/** True when only preallocated zeros follow. */
-export function isCleanEnd(bytes: Buffer, offset: number): boolean {
-  return isZero(bytes, offset, bytes.length);
-}
-
-export function damaged(path: string, offset: number, what: string): SwarmError {
-  return new SwarmError(
-    'DATA_DAMAGED',
-    `${path} at byte ${offset}: ${what}. Restore this folder from a copy, or keep it away from the swarm`,
-    { path, offset },
-  );
-}
-
-/** The first valid record from `from` on with at least this group number. */
-export function findRecord(
-  bytes: Buffer,
-  from: number,
-  group: number,
-): { readonly at: number; readonly group: number } | undefined {
-  const lastAt = bytes.length - RECORD_HEADER_BYTES;
-  const most = group + MAX_GROUPS_AHEAD;
-  const top = Math.floor(group / TWO_32);
-  const highest = top === Math.floor(most / TWO_32) ? Buffer.from([top % 256, top >>> 8]) : undefined;
-  for (let at = from; at <= lastAt; at += 1) {
-    // Most positions are in zeros or in the middle of a record.
-    if (bytes[at + 8] === 0) continue;
-    at = nextWith(highest, bytes, at);
-    const found = at > lastAt ? 0 : groupAt(bytes, at);
-    if (found >= group && found < most && decodeRecord(bytes, at) !== undefined) return { at, group: found };
-  }
-  return undefined;
-}
-
-/** The next place from `at` on where a group would have these two highest bytes. `indexOf` is far quicker than a loop. */
-function nextWith(highest: Buffer | undefined, bytes: Buffer, at: number): number {
-  if (highest === undefined || (bytes[at + 14] === highest[0] && bytes[at + 15] === highest[1])) return at;
-  const next = bytes.indexOf(highest, at + 15);
-  return next === -1 ? bytes.length : next - 14;
-}
-
-/** More groups than one segment can contain. */
-const MAX_GROUPS_AHEAD = 2 ** 24;
-const TWO_32 = 2 ** 32;
-
-/** True when `[from, to)` contains a sector of zeros. The first sector starts at `from`. */
-function hasMissingSector(bytes: Buffer, from: number, to: number): boolean {
-  for (let start = from; ; ) {
-    const end = (Math.floor(start / SECTOR_BYTES) + 1) * SECTOR_BYTES;
-    if (end > to) return false;
-    if (isZero(bytes, start, end)) return true;
-    start = end;
-  }
-}
-
-function isZero(bytes: Buffer, from: number, to: number): boolean {
-  for (let at = from; at < to; at += 1) if (bytes[at] !== 0) return false;
-  return true;
-}
-
-interface KeptSegment {
-  readonly number: number;
-  /**
-   * Once a snapshot covers this index, the log can be read from this segment on. Undefined if it cannot: the entry
-   * there was truncated later, or the segment has no start position.
-   */
-  start: LogIndex | undefined;
-}
-
-/** Determines which segments can be deleted: those before the last one that can be the first. */
-export class SegmentRetention {
-  readonly #segments: KeptSegment[] = [];
-
-  begin(number: number, start?: LogIndex): void {
-    this.#segments.push({ number, start });
-  }
-
-  setStart(index: LogIndex): void {
-    const current = this.#segments.at(-1);
-    if (current !== undefined) current.start = index;
-  }
-
-  /** Applies a durable write of the last segment. */
-  apply({ restartAt, truncateFrom }: Pick<LogWrite, 'restartAt' | 'truncateFrom'>): void {
-    // A restart makes all earlier segments obsolete.
-    if (restartAt !== undefined) this.setStart(restartAt.index);
-    if (truncateFrom === undefined) return;
-    for (const segment of this.#segments) {
-      // Read from here, the log would be truncated before its first entry, and the term of that entry would be
-      // unknown.
-      if (segment.start !== undefined && segment.start >= truncateFrom) segment.start = undefined;
-    }
-  }
-
-  /** The next segment to delete when a durable snapshot covers everything up to `index`. */
-  oldestFree(index: LogIndex): number | undefined {
-    const first = this.#segments.findLastIndex(({ start }) => start !== undefined && start <= index);
-    return first > 0 ? this.#segments[0]?.number : undefined;
-  }
-
-  removeOldest(): void {
-    this.#segments.shift();
-  }
 }

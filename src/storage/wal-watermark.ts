@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { ifMissing, type SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { damaged } from './wal-damage.ts';
 import { type OpenWalFile, openWalFile, segmentPath, type WalFile, writeDurably } from './wal-file.ts';
 import { decodeSegmentHeader, encodeSegmentHeader, type Owner, type SegmentStart } from './wal-record.ts';
-import { damaged } from './wal-replay.ts';
 
 /** How far a log extends. */
 export interface LogExtent {

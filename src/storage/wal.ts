@@ -5,6 +5,7 @@ import { isBefore, type LogPosition, type LogWrite } from '../protocol/state.ts'
 import { unlink } from '../shell/files.ts';
 import { DiskSpace, diskFailed, diskNearlyFull, retryWhenFull, type SpaceOptions } from './disk-space.ts';
 import type { LogStorage, RecoveredLog, StorageListener } from './port.ts';
+import { compactableTo, requireRecovered } from './reconcile.ts';
 import { removeSalvageNote, type Salvaged } from './salvage.ts';
 import type { SnapshotFiles } from './snapshot-store.ts';
 import {
@@ -19,7 +20,7 @@ import {
 } from './wal-file.ts';
 import { isKnown } from './wal-record.ts';
 import { type LogTail, type Recovery, type RecoveryOptions, recoverLog, tailAfter } from './wal-recovery.ts';
-import { compactableTo, requireRecovered, type SegmentRetention } from './wal-replay.ts';
+import type { SegmentRetention } from './wal-retention.ts';
 import type { SegmentWriter } from './wal-segment.ts';
 import type { DurableWatermark, WatermarkOptions } from './wal-watermark.ts';
 

@@ -3,9 +3,9 @@ import { accept, type Change, refuse, unknownTask } from './change.ts';
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from './command.ts';
 import { nextRoomAt, roomOf, swarmExhaustion } from './controls.ts';
 import { grantLease } from './lease.ts';
+import { compareSlots, type Slot } from './ordered-set.ts';
 import type { Instance, MachineState } from './state.ts';
 import { isPrompt, type Lease, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task.ts';
-import { compareSlots, type Slot } from './task-index.ts';
 
 // Planning only reads the state. The coordinator proposes the plan, and `assign` applies it.
 

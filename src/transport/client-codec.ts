@@ -2,7 +2,7 @@ import type { WebSocket } from 'ws';
 import { invariant, type Outcome, SwarmError } from '../protocol/errors.ts';
 import { MAX_FRAME_BYTES } from '../protocol/limits.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
-import { SEQUENCE_BYTES } from './hello.ts';
+import { SEQUENCE_BYTES } from './sequence.ts';
 
 /** Bodies are opaque at this layer; the service above defines kinds and encodings. */
 export interface ClientRequest {

@@ -12,8 +12,8 @@ import {
 } from './client-codec.ts';
 import { closeWith } from './closing.ts';
 import type { EstablishedLink } from './handshake.ts';
-import { takeNumber } from './hello.ts';
 import type { LinkRole } from './port.ts';
+import { takeNumber } from './sequence.ts';
 
 /** A connected client, as the service above sees it. */
 export interface ClientConnection {

@@ -13,8 +13,9 @@ import {
 } from './client-codec.ts';
 import { closeWith, errorOfClose } from './closing.ts';
 import { dial, type EstablishedLink } from './handshake.ts';
-import { type Identity, takeNumber } from './hello.ts';
+import type { Identity } from './hello.ts';
 import type { LinkCredentials } from './port.ts';
+import { takeNumber } from './sequence.ts';
 
 export interface ClientLinkOptions {
   /** `ws://host:port` of any node. */

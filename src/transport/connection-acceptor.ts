@@ -12,9 +12,10 @@ import type { AddressLimits, PendingConnections } from './connection-limits.ts';
 import { acceptHandshake, type EstablishedLink, LINK_PATHS, SOCKET_OPTIONS } from './handshake.ts';
 import type { Expected, Hello, Identity, LinkKind } from './hello.ts';
 import { type Guard, refuseUpgrade } from './http.ts';
+import { createLinkRegistry } from './link-registry.ts';
 import type { PeerNetwork } from './peer-network.ts';
-import { bearerToken, type Claim, type LinkReport, type LinkRole, type LinkSecurity } from './port.ts';
-import { fingerprintOf, type PeerCredentials, peerCredentialsOf } from './tls.ts';
+import { bearerToken, type Claim, type LinkRole, type LinkSecurity } from './port.ts';
+import { type PeerCredentials, peerCredentialsOf } from './tls.ts';
 
 interface ConnectionAcceptorOptions extends Omit<ClientConnectionOptions, 'link' | 'role' | 'onFault'> {
   readonly identity: Identity;
@@ -58,27 +59,10 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
   const { identity, guard, network, security, pending, limits, onTrouble, onMisconduct } = options;
   const sockets = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true, clientTracking: false });
   const ungreeted = new Set<WebSocket>();
-  const clients = new Set<WebSocket>();
+  const clients = createClientPool(options);
   const expectations = expectationsOf(options);
   let isOpen = true;
 
-  const admitClient = (link: EstablishedLink, role: LinkRole, from: string | undefined): void => {
-    const { socket } = link;
-    if (clients.size >= MAX_CLIENT_LINKS) {
-      closeWith(socket, FULL);
-      return;
-    }
-    clients.add(socket);
-    socket.once('close', () => clients.delete(socket));
-    const { nodeId } = link.hello;
-    const subject = `address ${remoteAddressOf(from)}`;
-    serveClient({
-      ...options,
-      link,
-      role,
-      onFault: (fault, { message }) => onMisconduct({ kind: fault, subject, detail: `client ${nodeId}: ${message}` }),
-    });
-  };
   /** Refusals while this node starts or stops are expected, and the sender dials again. */
   const report = (error: SwarmError): void => {
     if (network.isUp) onTrouble(error);
@@ -113,7 +97,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
       // A newcomer's token is used up by its first request, so a recheck would close its link too early.
       if (role !== 'newcomer') registry.add(socket, claimOf(hello, kind, presented), presented.cipher);
       if (kind === 'peer') network.accept(outcome.value);
-      else admitClient(outcome.value, role, remoteAddress);
+      else clients.admit(outcome.value, role, remoteAddress);
     });
   };
   sockets.on('wsClientError', (error, socket) => refuseUpgrade(socket, 400, error.message));
@@ -145,7 +129,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     /** Refuses new links and closes all but those of peers. */
     async close(): Promise<void> {
       isOpen = false;
-      await Promise.all([...ungreeted, ...clients].map((socket) => closeWith(socket, STOPPING)));
+      await Promise.all([...ungreeted, ...clients.sockets].map((socket) => closeWith(socket, STOPPING)));
     },
   };
 }
@@ -164,33 +148,30 @@ function authenticator(
   };
 }
 
-/** Open inbound links with the identity they were accepted for, so that they can be authorized again. */
-function createLinkRegistry(security: LinkSecurity, onClosed: (error: SwarmError) => void) {
-  const links = new Map<WebSocket, { readonly claim: Claim; readonly cipher: string | undefined }>();
+/** The open client connections, limited to `MAX_CLIENT_LINKS`. */
+function createClientPool(options: ConnectionAcceptorOptions) {
+  const { onMisconduct } = options;
+  const sockets = new Set<WebSocket>();
   return {
-    /** Registers a link until it closes. */
-    add(socket: WebSocket, claim: Claim, cipher: string | undefined): void {
-      links.set(socket, { claim, cipher });
-      socket.once('close', () => links.delete(socket));
-    },
-    /** Authorizes every link again and closes those that are refused now. */
-    recheck(): void {
-      for (const [socket, { claim }] of [...links]) {
-        const verdict = security.authorize(claim);
-        if (verdict.ok) continue;
-        onClosed(verdict.error);
-        // Closing may take a while; frames that arrive meanwhile are not read.
-        socket.removeAllListeners('message');
-        closeWith(socket, verdict.error);
+    sockets,
+    /** Serves an authenticated client, or closes its connection when the pool is full. */
+    admit(link: EstablishedLink, role: LinkRole, from: string | undefined): void {
+      const { socket } = link;
+      if (sockets.size >= MAX_CLIENT_LINKS) {
+        closeWith(socket, FULL);
+        return;
       }
+      sockets.add(socket);
+      socket.once('close', () => sockets.delete(socket));
+      const { nodeId } = link.hello;
+      const subject = `address ${remoteAddressOf(from)}`;
+      serveClient({
+        ...options,
+        link,
+        role,
+        onFault: (fault, { message }) => onMisconduct({ kind: fault, subject, detail: `client ${nodeId}: ${message}` }),
+      });
     },
-    links: (): readonly LinkReport[] =>
-      [...links.values()].map(({ claim, cipher }) => ({
-        peer: claim.nodeId,
-        direction: 'in',
-        cipher: cipher ?? null,
-        certificate: fingerprintOf(claim.certificate),
-      })),
   };
 }
 

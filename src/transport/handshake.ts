@@ -14,13 +14,10 @@ import {
   type Hello,
   type Identity,
   type LinkKind,
-  NUMBERED_SINCE,
   refusalOf,
-  SEQUENCE_BYTES,
-  type Sequences,
-  sequencesOf,
 } from './hello.ts';
 import { certifiedIdentity, type LinkCredentials } from './port.ts';
+import { NUMBERED_SINCE, SEQUENCE_BYTES, type Sequences, sequencesOf } from './sequence.ts';
 import { dialOptions, errorOfTls, identityMismatch, type PeerCredentials, peerCredentialsOf } from './tls.ts';
 
 /** Our own sender uses one fragment, proxies may split it; more would let an unknown sender occupy memory slowly. */

@@ -5,6 +5,7 @@ import { MAX_HELLO_BYTES } from '../protocol/limits.ts';
 import type { Message } from '../protocol/message.ts';
 import { present } from '../protocol/present.ts';
 import { parseJson } from '../protocol/stored-format.ts';
+import { NUMBERED_SINCE } from './sequence.ts';
 
 /** Wire protocol versions, both included. */
 export interface ProtocolRange {
@@ -221,49 +222,4 @@ function highestCommon(left: ProtocolRange, right: ProtocolRange): number | unde
 /** As text: `1`, or `1 to 2`. */
 export function rangeText({ min, max }: ProtocolRange): string {
   return min === max ? `${min}` : `${min} to ${max}`;
-}
-
-/** The first protocol version in which frames are numbered. */
-export const NUMBERED_SINCE = 4;
-
-/** Size of a frame's number. */
-export const SEQUENCE_BYTES = 8;
-
-/** The next frame number in one direction of a link. */
-export interface Sequence {
-  next: number;
-}
-
-/** Both directions, from one end's view. */
-export interface Sequences {
-  readonly outgoing: Sequence;
-  readonly incoming: Sequence;
-}
-
-/** The nonces that the two ends exchanged in their hellos. */
-interface LinkNonces {
-  readonly dialler: string;
-  readonly listener: string;
-}
-
-/**
- * The first number of each direction, derived from both hellos: one of 2^48. A replayed frame, or one of another link
- * or direction, therefore has an unexpected number, and a single comparison detects it.
- *
- * Without TLS an eavesdropper reads both hellos and can compute the numbers; see docs/security.md.
- */
-export function sequencesOf(nonces: LinkNonces, end: 'dialler' | 'listener'): Sequences {
-  const other = end === 'dialler' ? 'listener' : 'dialler';
-  return { outgoing: startOf(nonces, other), incoming: startOf(nonces, end) };
-}
-
-function startOf({ dialler, listener }: LinkNonces, to: string): Sequence {
-  return { next: digest(JSON.stringify([to, dialler, listener])).readUIntLE(0, 6) };
-}
-
-/** The number of the next frame; undefined on a link without numbers. */
-export function takeNumber(sequence: Sequence | undefined): number | undefined {
-  if (sequence === undefined) return undefined;
-  sequence.next += 1;
-  return sequence.next - 1;
 }

@@ -10,8 +10,8 @@ import {
 } from '../protocol/limits.ts';
 import type { Ballot, Message, Misconduct, MisconductKind } from '../protocol/message.ts';
 import { misconductOf } from './bytes.ts';
-import { type Sequence, takeNumber } from './hello.ts';
 import { decodeMessages } from './message-codec.ts';
+import { type Sequence, takeNumber } from './sequence.ts';
 
 export interface InboundFilterOptions {
   readonly self: NodeId;

@@ -4,7 +4,7 @@ import { MAX_SNAPSHOT_CHUNK_BYTES } from '../protocol/limits.ts';
 import type { AppendRequest, AppendResponse, Envelope, Message, SnapshotChunk } from '../protocol/message.ts';
 import type { Entry, EntryKind } from '../protocol/state.ts';
 import { type ByteReader, ByteWriter, readAll } from './bytes.ts';
-import { SEQUENCE_BYTES } from './hello.ts';
+import { SEQUENCE_BYTES } from './sequence.ts';
 
 /**
  * Numbers of the peer protocol; `docs/wire.md` describes the frames. A number never gets another meaning: what an

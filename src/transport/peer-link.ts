@@ -5,9 +5,10 @@ import { MAX_FRAME_BYTES } from '../protocol/limits.ts';
 import type { Message } from '../protocol/message.ts';
 import { closeWith } from './closing.ts';
 import { type DialledLink, type DialOptions, dial } from './handshake.ts';
-import { type Expected, type Hello, type Identity, isSupportedAt, type Sequence, takeNumber } from './hello.ts';
+import { type Expected, type Hello, type Identity, isSupportedAt } from './hello.ts';
 import { encodeMessages } from './message-codec.ts';
 import type { LinkCredentials } from './port.ts';
+import { type Sequence, takeNumber } from './sequence.ts';
 
 export interface PeerLinkOptions {
   readonly peer: NodeId;

@@ -70,7 +70,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     id: 'snapshot-ahead-of-state',
     bug: 'a snapshot taken during a backlog names the commit index, and its state ends before',
-    file: 'node/state-machine.ts',
+    file: 'node/snapshots.ts',
     find: 'const { index, pieces } = state.capture();',
     replace: 'const { pieces } = state.capture();\n    const index = core.log.commitIndex;',
     killedBy: 'unit/node/snapshots.test.ts',
@@ -78,7 +78,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     id: 'snapshot-of-other-configuration',
     bug: 'a snapshot holds the latest members instead of those at its index',
-    file: 'node/state-machine.ts',
+    file: 'node/snapshots.ts',
     find: 'configuration: core.configurations.at(index)',
     replace: 'configuration: core.configurations.latest',
     killedBy: 'unit/node/snapshots.test.ts',
@@ -86,7 +86,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     id: 'snapshot-of-other-term',
     bug: "a snapshot names the node's term instead of that of its last entry",
-    file: 'node/state-machine.ts',
+    file: 'node/snapshots.ts',
     find: 'const term = core.log.termAt(index);',
     replace: 'const term = core.log.termAt(index) && core.term;',
     killedBy: 'unit/node/snapshots.test.ts',
@@ -94,7 +94,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     id: 'snapshot-request-answered-early',
     bug: 'who asks for a snapshot gets one that was begun before, without the latest entries',
-    file: 'node/state-machine.ts',
+    file: 'node/snapshots.ts',
     find: 'this.#waiting.push(done);',
     replace: '(this.#saving ? this.#current : this.#waiting).push(done);',
     killedBy: 'unit/node/snapshots.test.ts',

@@ -298,7 +298,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     id: 'one-half-commits',
     bug: 'in a joint phase a majority of the new voters alone commits',
-    file: 'raft/membership.ts',
+    file: 'raft/quorum.ts',
     find: 'return Math.min(majorityValue(config.voters, reached), majorityValue(config.votersOutgoing, reached));',
     replace: 'return majorityValue(config.voters, reached);',
     killedBy: 'unit/raft/change.test.ts',
@@ -306,7 +306,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     id: 'one-half-elects',
     bug: 'in a joint phase a majority of the new voters alone elects',
-    file: 'raft/membership.ts',
+    file: 'raft/quorum.ts',
     find: '[majorityVote(config.voters, votes), majorityVote(config.votersOutgoing, votes)]',
     replace: '[majorityVote(config.voters, votes)]',
     killedBy: 'correctness/scenarios/scenarios.test.ts',

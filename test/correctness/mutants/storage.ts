@@ -44,7 +44,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'damage-taken-for-torn-tail',
     bug: 'a log is cut at the first unreadable record, although acknowledged ones follow it',
-    file: 'storage/wal-replay.ts',
+    file: 'storage/wal-damage.ts',
     find: 'if (next.group > openGroup) return false;\n  if (!isReused(bytes) && !hasMissingSector(bytes, offset, next.at)) return false;',
     replace: '',
     killedBy: 'unit/storage/wal-damage.test.ts',
@@ -68,7 +68,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'compacted-below-truncation',
     bug: 'the entry before a truncation that is still being written is deleted',
-    file: 'storage/wal-replay.ts',
+    file: 'storage/reconcile.ts',
     find: 'if (truncateFrom !== undefined) limit = Math.min(limit, truncateFrom - 1);',
     replace: '',
     killedBy: 'unit/storage/wal-compaction.test.ts',
@@ -76,7 +76,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'segment-kept-from-truncated-entry',
     bug: 'the log is let begin at a segment whose first entries were truncated later',
-    file: 'storage/wal-replay.ts',
+    file: 'storage/wal-retention.ts',
     find: 'if (segment.start !== undefined && segment.start >= truncateFrom) segment.start = undefined;',
     replace: '',
     killedBy: 'unit/storage/wal-compaction.test.ts',
@@ -84,7 +84,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     id: 'log-contradicts-snapshot',
     bug: 'after a crash a log is kept whose entries contradict the snapshot beside it',
-    file: 'storage/wal-replay.ts',
+    file: 'storage/reconcile.ts',
     find: 'if (termAt(log, index) === term) return { ...log, snapshot };',
     replace: 'if (termAt(log, index) !== undefined) return { ...log, snapshot };',
     killedBy: 'unit/storage/snapshot-store.test.ts',

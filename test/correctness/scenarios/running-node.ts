@@ -1,4 +1,5 @@
-import { AppliedState, Snapshots } from '../../../src/node/state-machine.ts';
+import { Snapshots } from '../../../src/node/snapshots.ts';
+import { AppliedState } from '../../../src/node/state-machine.ts';
 import { type Outcome, SwarmError } from '../../../src/protocol/errors.ts';
 import type { LogIndex, Millis, NodeId } from '../../../src/protocol/ids.ts';
 import type { Message } from '../../../src/protocol/message.ts';

@@ -3,8 +3,8 @@ import type { LogIndex, NodeId, Term } from '../../../src/protocol/ids.ts';
 import { entrySize, isVoter, members } from '../../../src/protocol/state.ts';
 import { mayCampaign } from '../../../src/raft/candidacy.ts';
 import { type Core, hasCommittedInTerm, type Leader, type Role } from '../../../src/raft/core.ts';
-import { quorumValue } from '../../../src/raft/membership.ts';
 import type { Progress } from '../../../src/raft/progress.ts';
+import { quorumValue } from '../../../src/raft/quorum.ts';
 
 /**
  * Invariants of one node between two steps. Walks the whole log: for tests and simulations only.

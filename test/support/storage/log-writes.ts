@@ -9,7 +9,7 @@ import {
   type SnapshotMeta,
 } from '../../../src/protocol/state.ts';
 import type { LogStorage } from '../../../src/storage/port.ts';
-import type { ReplayedLog } from '../../../src/storage/wal-replay.ts';
+import type { ReplayedLog } from '../../../src/storage/reconcile.ts';
 
 export const OWNER = { clusterId: clusterId('cluster-a'), nodeId: nodeId('n1') };
 

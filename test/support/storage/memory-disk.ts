@@ -9,7 +9,7 @@ import {
   type SnapshotMeta,
 } from '../../../src/protocol/state.ts';
 import type { RecoveredLog } from '../../../src/storage/port.ts';
-import { LOG_START, lastPosition, reconcile } from '../../../src/storage/wal-replay.ts';
+import { LOG_START, lastPosition, reconcile } from '../../../src/storage/reconcile.ts';
 
 interface SavedSnapshot {
   readonly meta: SnapshotMeta;

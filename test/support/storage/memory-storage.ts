@@ -2,7 +2,7 @@ import { invariant, type SwarmError } from '../../../src/protocol/errors.ts';
 import type { LogIndex } from '../../../src/protocol/ids.ts';
 import type { LogWrite } from '../../../src/protocol/state.ts';
 import type { LogStorage, RecoveredLog, StorageListener } from '../../../src/storage/port.ts';
-import { compactableTo, requireRecovered } from '../../../src/storage/wal-replay.ts';
+import { compactableTo, requireRecovered } from '../../../src/storage/reconcile.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type NodeId, nodeId } from '../../../src/protocol/ids.ts';
 import { configuration } from '../../../src/protocol/state.ts';
-import { quorumValue, voteResult } from '../../../src/raft/membership.ts';
+import { quorumValue, voteResult } from '../../../src/raft/quorum.ts';
 
 /** One command of a vector file with the last line of its expected output. */
 interface Vector {

@@ -4,7 +4,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { logIndex } from '../../../src/protocol/ids.ts';
 import { readStretches } from '../../../src/storage/offline-log.ts';
 import { openWal } from '../../../src/storage/wal.ts';
-import { isReused } from '../../../src/storage/wal-replay.ts';
+import { isReused } from '../../../src/storage/wal-damage.ts';
 import { Chance } from '../../support/simulation/chance.ts';
 import { entries, entry, OWNER, snapshotAt, startWriter, type Writer } from '../../support/storage/log-writes.ts';
 import { got, pieces, save } from '../../support/storage/snapshots.ts';

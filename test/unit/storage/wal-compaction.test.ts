@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { logIndex } from '../../../src/protocol/ids.ts';
 import type { LogStorage } from '../../../src/storage/port.ts';
+import { compactableTo } from '../../../src/storage/reconcile.ts';
 import { openWal, type WalOptions } from '../../../src/storage/wal.ts';
-import { compactableTo } from '../../../src/storage/wal-replay.ts';
 import {
   entries,
   entry,

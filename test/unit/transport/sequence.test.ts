@@ -6,8 +6,9 @@ import { authorize } from '../../../src/siblings/security-manager/authorization.
 import { readRecords } from '../../../src/siblings/security-manager/records.ts';
 import { encodeRequests } from '../../../src/transport/client-codec.ts';
 import type { ClientHandlers } from '../../../src/transport/client-connection.ts';
-import { encodeHello, type Identity, type Sequences, sequencesOf, takeNumber } from '../../../src/transport/hello.ts';
+import { encodeHello, type Identity } from '../../../src/transport/hello.ts';
 import { encodeMessages } from '../../../src/transport/message-codec.ts';
+import { type Sequences, sequencesOf, takeNumber } from '../../../src/transport/sequence.ts';
 import { authority, certify, trustIn } from '../../support/siblings/security-manager/pki.ts';
 import { heartbeat } from '../../support/transport/messages.ts';
 import { Recorder, TransportRecorder } from '../../support/transport/recorder.ts';
