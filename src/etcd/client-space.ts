@@ -35,7 +35,7 @@ export async function readSpace(access: EtcdAccess, signal: AbortSignal): Promis
   const spaces = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   const [fullest] = spaces.sort((a, b) => shareOfQuota(b) - shareOfQuota(a));
   if (fullest === undefined) {
-    throw signal.aborted ? new SwarmError('TIMEOUT', `${members[0]?.place} did not answer in time`) : errors[0];
+    throw signal.aborted ? new SwarmError('TIMEOUT', `request to ${members[0]?.place} timed out`) : errors[0];
   }
   return { ...fullest, noSpace: spaces.some(({ noSpace }) => noSpace) };
 }
@@ -53,7 +53,7 @@ async function spaceOf(member: EtcdGateway): Promise<EtcdSpace> {
   };
   const sizeBytes = read(status?.dbSize, 'etcd_mvcc_db_total_size_in_bytes');
   if (sizeBytes === undefined) {
-    throw new SwarmError('UNAUTHORIZED', `${member.place} shows this user neither its status nor its /metrics`);
+    throw new SwarmError('UNAUTHORIZED', `${member.place} denies this user access to both its status and /metrics`);
   }
   const quota = read(status?.dbSizeQuota, 'etcd_server_quota_backend_bytes');
   const quotaBytes = quota === undefined || quota === 0 ? DEFAULT_QUOTA_BYTES : quota;

@@ -26,7 +26,8 @@ export function parseEngine(text: string): { readonly engine: string; readonly u
   const scheme = SCHEME.exec(text)?.[1]?.toLowerCase();
   if (scheme === undefined) throw unreadable(text);
   if (text.includes('@')) {
-    const message = 'the engine is stored, so it takes no password: set ETCDCTL_USER and ETCDCTL_PASSWORD instead';
+    const message =
+      'the engine URL is stored on disk and must not contain credentials; set ETCDCTL_USER and ETCDCTL_PASSWORD instead';
     throw new SwarmError('BAD_INPUT', message);
   }
   const hosts = text.split(',').map((one) => {
@@ -42,7 +43,7 @@ export function parseEngine(text: string): { readonly engine: string; readonly u
 }
 
 function unreadable(text: string): SwarmError {
-  const message = `an engine is written as etcd://host:2379, or etcds://host:2379,other:2379 with TLS, not "${text}"`;
+  const message = `invalid engine "${text}": expected etcd://host:2379, or etcds://host:2379,other:2379 for TLS`;
   return new SwarmError('BAD_INPUT', message);
 }
 
@@ -57,7 +58,7 @@ export function accessTo(engine: string, environment: Readonly<Record<string, st
   const [name = '', ...rest] = ETCDCTL_USER.split(':');
   const password = rest.length > 0 ? rest.join(':') : ETCDCTL_PASSWORD;
   if (name !== '' && password === undefined) {
-    throw new SwarmError('BAD_INPUT', `ETCDCTL_USER is ${name}, and ETCDCTL_PASSWORD is not set`);
+    throw new SwarmError('BAD_INPUT', `ETCDCTL_USER is set to ${name}, but ETCDCTL_PASSWORD is not set`);
   }
   return {
     urls,
@@ -73,6 +74,6 @@ function readNamed(field: 'ca' | 'cert' | 'key', variable: string, path: string 
   try {
     return { [field]: readFileSync(path) };
   } catch (error) {
-    throw new SwarmError('BAD_INPUT', `cannot read the file that ${variable} names: ${messageOf(error)}`);
+    throw new SwarmError('BAD_INPUT', `cannot read the file specified by ${variable}: ${messageOf(error)}`);
   }
 }

@@ -160,7 +160,7 @@ export class LogFollower<Result> {
     const { listener, machine, onRestored, store } = this.#options;
     const { revision, segment, snapshot } = await store.look(this.#state.revision);
     if (revision < this.#state.revision)
-      throw fatal('etcd has gone back to an earlier state, as after a restored backup');
+      throw fatal('the etcd revision decreased; etcd may have been restored from a backup');
     if (snapshot !== undefined) {
       // The stream does not repeat the start of the snapshot's segment, should the rest of this fail.
       this.#mustRead = true;
@@ -201,7 +201,7 @@ export class LogFollower<Result> {
         this.#mustRead = true;
         return;
       }
-      if (canceled) throw new SwarmError('NOT_READY', `${gateway.place} ended the stream: ${cancel_reason}`);
+      if (canceled) throw new SwarmError('NOT_READY', `${gateway.place} cancelled the watch: ${cancel_reason}`);
       onTrouble(undefined);
       if (watch_id === CONTROL) for (const { kv, type } of events) election.onEvent(kv, type === 'DELETE');
       else for (const { kv } of events) await this.#onLogKey(kv);

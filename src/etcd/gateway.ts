@@ -221,7 +221,7 @@ export class EtcdGateway {
           isUnsure = true;
         });
       });
-      const late = isStream && setTimeout(() => request.destroy(new Error('no answer in time')), STREAM_TIMEOUT_MS);
+      const late = isStream && setTimeout(() => request.destroy(new Error('request timed out')), STREAM_TIMEOUT_MS);
       for (const event of ['response', 'close']) request.once(event, () => clearTimeout(late || undefined));
       request.on('error', (error) => resolve({ error, isUnsure: isUnsure && !isAboutCertificates(error) }));
       request.end(body);
@@ -231,30 +231,30 @@ export class EtcdGateway {
   #lost(cause: unknown): SwarmError {
     // A member that expects TLS only closes the connection.
     const isPlain = !this.#hasAnswered && this.#access.urls[0]?.startsWith('http:');
-    const advice = isPlain ? '; if it speaks TLS, write etcds:// instead of etcd://' : '';
-    return new SwarmError('OUTCOME_UNKNOWN', `${this.place} did not answer: ${reasonOf(cause)}${advice}`);
+    const advice = isPlain ? '; if it requires TLS, use etcds:// instead of etcd://' : '';
+    return new SwarmError('OUTCOME_UNKNOWN', `${this.place} did not respond: ${reasonOf(cause)}${advice}`);
   }
 
   #unreached(cause: unknown): SwarmError {
     const reason = reasonOf(cause);
     if (/alert/i.test(reason)) {
-      const message = `${this.place} refuses the certificate of this client (${reason}): set ETCDCTL_CERT and ETCDCTL_KEY`;
+      const message = `${this.place} rejected the client certificate (${reason}); set ETCDCTL_CERT and ETCDCTL_KEY`;
       return new SwarmError('UNAUTHORIZED', message);
     }
     if (isAboutCertificates(cause)) {
-      const message = `the certificate of ${this.place} is not trusted (${reason}): name its authority with ETCDCTL_CACERT`;
+      const message = `the certificate of ${this.place} is not trusted (${reason}); set ETCDCTL_CACERT to its CA certificate`;
       return new SwarmError('UNAUTHORIZED', message);
     }
     return new SwarmError(
       'NOT_RUNNING',
-      `${this.place} does not answer (${reason}); is it up, and is that its address?`,
+      `${this.place} is unreachable (${reason}); check that it is running and that the address is correct`,
     );
   }
 
   #refused({ code, error, message }: Refusal): SwarmError {
     const inner = typeof error === 'string' ? { message: error } : error;
     const reason = (message ?? inner?.message ?? 'no reason given').replace(/^etcdserver: /, '');
-    const who = this.#access.user?.name ?? 'a client without user';
+    const who = this.#access.user?.name ?? 'an anonymous client';
     for (const [pattern, refusal, advice] of REFUSALS) {
       if (!pattern.test(reason)) continue;
       const pause = refusal === 'UNAUTHORIZED' ? {} : { retryAfterMs: BUSY_RETRY_AFTER_MS };
@@ -273,13 +273,17 @@ const OLD_TOKEN = /invalid auth token|revision of auth store is old/;
 
 /** Texts of etcd (`rpctypes/error.go` in its source), what they mean here, and what to do. */
 const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
-  [OLD_TOKEN, 'UNAUTHORIZED', 'does not know the token that it has given out'],
-  [/authentication failed/, 'UNAUTHORIZED', 'refuses {user}: check ETCDCTL_USER and ETCDCTL_PASSWORD'],
-  [/user name is empty/, 'UNAUTHORIZED', 'asks for a user: set ETCDCTL_USER and ETCDCTL_PASSWORD'],
-  [/permission denied/, 'UNAUTHORIZED', 'does not let {user} read and write the keys that begin with raft-manager/'],
-  [/space exceeded/, 'DISK_FULL', 'is full: compact and defragment it, then disarm its alarm, as docs/etcd.md says'],
-  [/too many requests/, 'BUSY', 'has too much to do'],
-  [/request is too large/, 'PROPOSAL_TOO_LARGE', 'takes only smaller requests: raise its --max-request-bytes'],
+  [OLD_TOKEN, 'UNAUTHORIZED', 'no longer accepts the auth token that it issued'],
+  [/authentication failed/, 'UNAUTHORIZED', 'failed to authenticate {user}; check ETCDCTL_USER and ETCDCTL_PASSWORD'],
+  [/user name is empty/, 'UNAUTHORIZED', 'requires authentication; set ETCDCTL_USER and ETCDCTL_PASSWORD'],
+  [/permission denied/, 'UNAUTHORIZED', 'denies {user} read and write access to the key prefix raft-manager/'],
+  [
+    /space exceeded/,
+    'DISK_FULL',
+    'is out of space; compact and defragment it, then disarm the alarm, as described in docs/etcd.md',
+  ],
+  [/too many requests/, 'BUSY', 'is overloaded'],
+  [/request is too large/, 'PROPOSAL_TOO_LARGE', 'rejected the request as too large; increase its --max-request-bytes'],
 ];
 
 function reasonOf(cause: unknown): string {

@@ -68,7 +68,7 @@ const WAIT_PER_RANK_MS: Millis = 20;
 const LAST_RESORT_MS: Millis = 1_000;
 const LEARNER_MS: Millis = 2_000;
 
-const REPLACED = 'a snapshot replaced the part of the log in which the command may be';
+const REPLACED = 'a snapshot replaced the log entries that may contain the command';
 
 /**
  * A member of a swarm whose log is in etcd. Commands of one turn are written as one value, one value at a time, so that
@@ -108,7 +108,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       presence: () => ({ life, level, waitMs: this.#waitMs }),
       onChanged: () => this.#onStanding(),
       onReplaced: () => {
-        const message = `another process runs as ${id}, from a copy of its folder it seems: remove one of them`;
+        const message = `another process is running as ${id}, probably from a copy of its data directory; remove one of them`;
         this.#fail(new SwarmError('DATA_LOCKED', message));
       },
     });
@@ -177,9 +177,9 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     if (!this.#election.isLeading) return done({ ok: false, error: this.#notLeader() });
     const fail = (why: string): void => done({ ok: false, error: new SwarmError('TRANSFER_FAILED', why) });
     const next = target ?? this.#election.successor?.id;
-    if (next === undefined) return fail('no other member is present that may lead');
+    if (next === undefined) return fail('no other connected member is eligible to become leader');
     this.#election.transfer(next).then(
-      (isDone) => (isDone ? done({ ok: true, value: next }) : fail(`${next} is not present`)),
+      (isDone) => (isDone ? done({ ok: true, value: next }) : fail(`${next} is not connected to etcd`)),
       (error: unknown) => fail(messageOf(error)),
     );
   }
@@ -267,7 +267,8 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
 
   #notLeader(): SwarmError {
     const leaderId = this.#election.leader?.id;
-    return new SwarmError('NOT_LEADER', `${this.id} does not lead; ask ${leaderId ?? 'again in a moment'}`, {
+    const advice = leaderId === undefined ? 'try again shortly' : `send the request to ${leaderId}`;
+    return new SwarmError('NOT_LEADER', `${this.id} is not the leader; ${advice}`, {
       leaderId,
     });
   }
@@ -423,7 +424,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       this.#timer = undefined;
       const now = this.#clock.now();
       this.#proposals.expire(now, { hasLeader: false });
-      const error = new SwarmError('NO_QUORUM', 'the read was not confirmed in time');
+      const error = new SwarmError('NO_QUORUM', 'the read timed out');
       for (const { done } of this.#reads.takeExpired(now)) done(this.#explained({ ok: false, error }));
       this.#log.wake();
       this.#arm();
@@ -434,9 +435,9 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   /** Names etcd, as there is no majority of instances that a user could look for. */
   #explained<T>(outcome: Outcome<T>): Outcome<T> {
     if (outcome.ok || !hasCode(outcome.error, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) return outcome;
-    const why = this.#trouble?.message ?? `${this.#options.gateway.place} did not answer in time`;
+    const why = this.#trouble?.message ?? `request to ${this.#options.gateway.place} timed out`;
     const { code } = outcome.error;
-    const what = code === 'NO_QUORUM' ? 'nothing is decided now' : 'whether the command was written is not known';
+    const what = code === 'NO_QUORUM' ? 'the log is unavailable' : 'the command may or may not have been written';
     return { ok: false, error: new SwarmError(code, `${what}: ${why}`) };
   }
 

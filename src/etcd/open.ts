@@ -95,7 +95,8 @@ async function findLog(
   if (found === undefined && origin === undefined && isFounder) {
     return store.found(randomUUID(), await initialState?.());
   }
-  const what = found === undefined ? 'does not hold the log of this swarm' : 'holds another log than before';
-  const advice = 'Is it another cluster, or was it emptied? Restore it from a snapshot of etcd, or begin a new swarm';
+  const what = found === undefined ? 'does not contain the log of this swarm' : 'contains a different log than before';
+  const advice =
+    'It may be a different cluster, or its data was deleted. Restore it from an etcd snapshot, or create a new swarm';
   throw new SwarmError('DATA_FOREIGN', `${place} ${what}. ${advice}`);
 }

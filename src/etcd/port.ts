@@ -53,9 +53,9 @@ const PREVENT = 'start etcd with --auto-compaction-retention=1h or a larger --qu
 export function healthOf({ compaction, space }: EtcdReport): EtcdHealth {
   const warnings = space === null ? [] : spaceWarnings(space);
   if (compaction?.error != null) {
-    const message = `etcd's history is not compacted: ${compaction.error}`;
+    const message = `failed to compact etcd's history: ${compaction.error}`;
     const advice =
-      'start etcd with --auto-compaction-retention=1h and the swarm with --compact-etcd off, or use a user with the role root';
+      'start etcd with --auto-compaction-retention=1h and the swarm with --compact-etcd off, or connect as a user with the root role';
     warnings.push({ code: 'COMPACTION_FAILED', message, advice });
   }
   return { space, compaction, warnings };
@@ -71,7 +71,7 @@ function spaceWarnings(space: EtcdSpace): EtcdWarning[] {
   const percent = Math.floor(shareOfQuota(space) * 100);
   const quota =
     quotaBytes === null ? '' : `, ${percent}% of its ${isQuotaAssumed ? 'assumed ' : ''}quota of ${mib(quotaBytes)}`;
-  const size = `its database has ${mib(sizeBytes)}${quota} (${mib(inUseBytes)} in use)`;
+  const size = `its database size is ${mib(sizeBytes)}${quota} (${mib(inUseBytes)} in use)`;
   if (noSpace) {
     const message = `etcd has raised its NOSPACE alarm and rejects all writes: ${size}`;
     return [

@@ -201,7 +201,7 @@ export class EtcdStore {
       parts += 1;
     }
     if (parts !== snapshot.parts) {
-      const message = `the snapshot of the swarm in ${this.#gateway.place} has ${parts} of ${snapshot.parts} parts`;
+      const message = `the snapshot of the swarm in ${this.#gateway.place} is incomplete: expected ${snapshot.parts} parts, found ${parts}`;
       throw new SwarmError('DATA_DAMAGED', message);
     }
     const { index, revision, term } = snapshot;

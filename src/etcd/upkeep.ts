@@ -118,7 +118,8 @@ export class Upkeep {
       return null;
     } catch (error) {
       if (!(error instanceof SwarmError)) throw error;
-      if (isRefusal(error, REASON.denied)) return `${gateway.place} lets only root compact (permission denied)`;
+      if (isRefusal(error, REASON.denied))
+        return `${gateway.place} requires the root role for compaction (permission denied)`;
       // An outage is reported elsewhere, and the next try follows.
       return OUTAGE.includes(error.code) ? this.#compactionError : error.message;
     }

@@ -60,7 +60,7 @@ export class LeadershipTransfer {
     if (this.#waiting.length === 0) return;
     const late = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.filter(({ deadline }) => deadline > now);
-    const error = new SwarmError('TRANSFER_FAILED', 'no other node took over leadership in time');
+    const error = new SwarmError('TRANSFER_FAILED', 'leadership transfer timed out: no other node became leader');
     for (const { done } of late) done({ ok: false, error });
   }
 

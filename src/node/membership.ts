@@ -84,7 +84,10 @@ export class MembershipWatch {
   /** The next leader completes the change, or never received it. */
   onLeadershipLost(): void {
     this.fail(
-      new SwarmError('OUTCOME_UNKNOWN', 'leadership changed before the change was committed; look at the members'),
+      new SwarmError(
+        'OUTCOME_UNKNOWN',
+        'the leader changed before the membership change was committed; check the member list',
+      ),
     );
   }
 
@@ -96,7 +99,10 @@ export class MembershipWatch {
     if (this.#waiting.length === 0) return;
     const late = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.filter(({ deadline }) => deadline > now);
-    const error = new SwarmError('OUTCOME_UNKNOWN', 'the change was not committed in time; is a majority up?');
+    const error = new SwarmError(
+      'OUTCOME_UNKNOWN',
+      'timed out waiting for the membership change to commit; check that a quorum of voters is running',
+    );
     for (const { done } of late) done({ ok: false, error });
   }
 

@@ -191,7 +191,7 @@ class Node<Result> implements ReplicatedLog<Result> {
   readBarrier(done: (outcome: Outcome<LogIndex>) => void, trust: ReadTrust = 'quorum'): void {
     const { size } = this.#reads;
     if (this.#stopped) return done({ ok: false, error: stoppedError(this.id) });
-    if (size >= MAX_WAITING_READS) return done({ ok: false, error: busy(`${size} reads are under way`) });
+    if (size >= MAX_WAITING_READS) return done({ ok: false, error: busy(`${size} reads are pending`) });
     this.#reads.add({ done, deadline: this.#requestDeadline(), trust });
     this.#scheduleTurn();
   }
@@ -324,7 +324,7 @@ class Node<Result> implements ReplicatedLog<Result> {
   /** Processes one event and returns its effects, for callers that need the reply. */
   #step(event: Event): Effects | undefined {
     if (this.#stopped) return undefined;
-    invariant(!this.#isStepping, 'a step ends before the next one begins');
+    invariant(!this.#isStepping, 'steps must not be nested');
     const before = roleView(this.#raft.core);
     this.#isStepping = true;
     try {

@@ -65,7 +65,7 @@ export class ProposalQueue<Result> {
 
   /** Unlike a busy leader, a full disk does not pass in a moment, so callers are told instead of retrying. */
   #onRefusal({ batch, code }: ProposalRefusal): void {
-    const message = 'the disk of the leader is nearly full; free some of it, then try again';
+    const message = "the leader's disk is nearly full; free disk space, then try again";
     this.pending.fail(this.pending.takeForwarded(batch), code, message);
   }
 
@@ -99,9 +99,9 @@ export class ProposalQueue<Result> {
     if (reply?.kind === 'appended') {
       this.pending.place(proposals, reply.firstIndex, this.#options.core.term);
     } else if (reply?.code === 'BUSY') {
-      this.pending.fail(proposals, 'BUSY', 'too much is uncommitted; try again in a moment');
+      this.pending.fail(proposals, 'BUSY', 'too many uncommitted entries; try again shortly');
     } else if (reply?.code === 'DISK_FULL') {
-      this.pending.fail(proposals, 'DISK_FULL', 'the disk is nearly full; free some of it, then try again');
+      this.pending.fail(proposals, 'DISK_FULL', 'the disk is nearly full; free disk space, then try again');
     } else this.#tryLater(proposals);
   }
 
@@ -286,7 +286,7 @@ export class Proposals<Result> {
       if (term === entry.term && entry.kind === 'command') {
         this.#settle(proposal, { ok: true, value: { index: entry.index, result: result as Result } });
       } else {
-        const message = `another leader's entry was committed at index ${entry.index}; propose again`;
+        const message = `another leader's entry was committed at index ${entry.index}; retry the command`;
         this.fail([proposal], 'PROPOSAL_DROPPED', message);
       }
     }
@@ -311,7 +311,7 @@ export class Proposals<Result> {
   onLeaderChanged(leader: NodeId | undefined): void {
     for (const [batch, forwarded] of this.#forwarded) {
       if (forwarded.leader === leader) continue;
-      const message = `leader ${forwarded.leader} was lost before it answered`;
+      const message = `leader ${forwarded.leader} became unavailable before it responded`;
       this.fail(this.takeForwarded(batch), 'OUTCOME_UNKNOWN', message);
     }
   }
@@ -328,12 +328,14 @@ export class Proposals<Result> {
       const [oldest] = this.#byAge;
       if (oldest === undefined) return;
       if (oldest.stage === 'waiting') {
-        if (hasLeader) this.fail([oldest], 'BUSY', 'the leader accepted no command in time; try again later');
+        if (hasLeader)
+          this.fail([oldest], 'BUSY', 'timed out waiting for the leader to accept the command; try again later');
         else {
-          const message = 'no leader was known in time; nothing was proposed. Check that a majority is up';
+          const message =
+            'timed out waiting for a leader; the command was not proposed. Check that a quorum of voters is running';
           this.fail([oldest], 'NO_QUORUM', message);
         }
-      } else this.fail([oldest], 'OUTCOME_UNKNOWN', 'the command was not committed in time');
+      } else this.fail([oldest], 'OUTCOME_UNKNOWN', 'timed out waiting for the command to commit');
     }
     this.#waiting = this.#waiting.filter(({ stage }) => stage !== 'settled');
   }
@@ -341,7 +343,7 @@ export class Proposals<Result> {
   /** The node stops. Only commands that were never sent are certain not to be applied. */
   stop(message: string): void {
     this.fail(this.#waiting, 'STOPPED', message);
-    this.fail(this.#byAge, 'OUTCOME_UNKNOWN', `${message} before the command was settled`);
+    this.fail(this.#byAge, 'OUTCOME_UNKNOWN', `${message}; the outcome of the command is unknown`);
     this.#waiting = [];
     this.#forwarded.clear();
     this.#placed.clear();
@@ -375,14 +377,14 @@ export function refusalOfCommand(
   underWay: { readonly size: number; readonly bytes: number },
 ): SwarmError | undefined {
   if (command.byteLength > MAX_COMMAND_BYTES) {
-    const message = `a command may have ${MAX_COMMAND_BYTES} bytes, this one has ${command.byteLength}`;
+    const message = `command is too large: ${command.byteLength} bytes, the limit is ${MAX_COMMAND_BYTES}`;
     return new SwarmError('PROPOSAL_TOO_LARGE', message);
   }
   const { size, bytes } = underWay;
   if (size < MAX_PENDING_PROPOSALS && bytes < MAX_PENDING_PROPOSAL_BYTES) return undefined;
-  return busy(`${size} commands of ${bytes} bytes are under way`);
+  return busy(`${size} commands (${bytes} bytes) are pending`);
 }
 
 export function busy(why: string): SwarmError {
-  return new SwarmError('BUSY', `${why}; try again in a moment`, { retryAfterMs: BUSY_RETRY_AFTER_MS });
+  return new SwarmError('BUSY', `${why}; try again shortly`, { retryAfterMs: BUSY_RETRY_AFTER_MS });
 }

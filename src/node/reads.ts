@@ -114,7 +114,13 @@ export class ReadBarriers {
     });
     if (late.length === 0) return;
     this.#size -= late.length;
-    end(late, new SwarmError('NO_QUORUM', 'no leader confirmed the read in time. Check that a majority is up'));
+    end(
+      late,
+      new SwarmError(
+        'NO_QUORUM',
+        'timed out waiting for a leader to confirm the read. Check that a quorum of voters is running',
+      ),
+    );
   }
 
   failAll(error: SwarmError): void {

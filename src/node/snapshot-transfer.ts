@@ -202,7 +202,7 @@ export class SnapshotReceiver {
     if (receipt === undefined || phase === 'opening' || phase === 'appending') return;
     if (phase === 'idle' && chunk.data.length > 0 && chunk.offset === receipt.heldBytes) {
       if (crc32(chunk.data) === chunk.crc) return this.#append(transfer, receipt, chunk);
-      this.#options.onTrouble(new SwarmError('MALFORMED', `a piece of the snapshot from ${chunk.from} is damaged`));
+      this.#options.onTrouble(new SwarmError('MALFORMED', `received a corrupt snapshot chunk from ${chunk.from}`));
     }
     this.#answer(chunk, 'receiving', receipt.heldBytes);
   }

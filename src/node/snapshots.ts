@@ -64,7 +64,7 @@ export class Snapshots {
 
   /** The core has replaced the log by the received snapshot; now replaces the state. */
   finishRestoration(index: LogIndex): void {
-    invariant(this.#restoration !== undefined, 'the core restores only a received snapshot');
+    invariant(this.#restoration !== undefined, 'cannot restore a snapshot that was not received');
     this.#state.restore(this.#restoration, index);
     this.taker.onRestored();
   }
@@ -142,13 +142,13 @@ class SnapshotTaker {
     this.#current = this.#waiting;
     this.#waiting = [];
     if (state.index === 0) {
-      const error = new SwarmError('NOT_READY', 'there is nothing to snapshot yet');
+      const error = new SwarmError('NOT_READY', 'cannot take a snapshot: no entries have been applied yet');
       return this.#answer({ ok: false, error });
     }
     if (core.snapshot?.index === state.index) return this.#answer({ ok: true, value: core.snapshot });
     const { index, pieces } = state.capture();
     const term = core.log.termAt(index);
-    invariant(term !== undefined, 'the log is compacted only behind a snapshot of what is applied');
+    invariant(term !== undefined, 'the log must not be compacted past the applied index');
     const snapshot = { index, term, configuration: core.configurations.at(index) };
     this.#saving = true;
     this.#takenAt = core.now;

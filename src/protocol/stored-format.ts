@@ -10,10 +10,10 @@ import { hasCode, SwarmError } from './errors.ts';
  */
 export function checkFormat(what: string, version: unknown, latest = 1): void {
   if (typeof version !== 'number' || (version >= 1 && version <= latest)) return;
-  if (version < 1) throw new SwarmError('DATA_FOREIGN', `${what} has format ${version}, which no release writes`);
+  if (version < 1) throw new SwarmError('DATA_FOREIGN', `${what} has invalid format version ${version}`);
   throw new SwarmError(
     'DATA_FOREIGN',
-    `${what} was made by a newer release of raft-manager: its format is ${version}, and this release reads up to ${latest}. Upgrade raft-manager on this machine`,
+    `${what} was written by a newer release of raft-manager: its format version is ${version}, but this release supports up to ${latest}. Upgrade raft-manager on this machine`,
     { newerFormat: version },
   );
 }

@@ -51,15 +51,16 @@ const schema = z
     maxPendingReads: count.default(MAX_PENDING_READS),
   })
   .refine((c) => c.electionTimeoutMinMs > 2 * c.heartbeatIntervalMs, {
-    message: 'electionTimeoutMinMs must exceed two heartbeatIntervalMs, or healthy leaders are deposed',
+    message:
+      'electionTimeoutMinMs must be greater than twice heartbeatIntervalMs, to avoid elections while the leader is healthy',
     path: ['electionTimeoutMinMs'],
   })
   .refine((c) => c.electionTimeoutMaxMs > c.electionTimeoutMinMs, {
-    message: 'electionTimeoutMaxMs must exceed electionTimeoutMinMs, or votes split for ever',
+    message: 'electionTimeoutMaxMs must be greater than electionTimeoutMinMs, to avoid repeated split votes',
     path: ['electionTimeoutMaxMs'],
   })
   .refine((c) => c.fastElectionTimeoutMaxMs > c.fastElectionTimeoutMinMs, {
-    message: 'fastElectionTimeoutMaxMs must exceed fastElectionTimeoutMinMs, or votes split for ever',
+    message: 'fastElectionTimeoutMaxMs must be greater than fastElectionTimeoutMinMs, to avoid repeated split votes',
     path: ['fastElectionTimeoutMaxMs'],
   });
 
@@ -75,5 +76,5 @@ export function raftConfig(overrides: RaftConfigOverrides = {}): RaftConfig {
   const parsed = schema.safeParse(overrides);
   if (parsed.success) return parsed.data;
   const problems = parsed.error.issues.map((issue) => `${issue.path.join('.') || 'config'}: ${issue.message}`);
-  throw new SwarmError('BAD_INPUT', `raft configuration: ${problems.join('; ')}`, { problems });
+  throw new SwarmError('BAD_INPUT', `invalid Raft configuration: ${problems.join('; ')}`, { problems });
 }

@@ -286,7 +286,7 @@ export function envelope(core: Core, to: NodeId): Envelope {
 
 /** Enters a new term without a vote. §5.1 */
 export function enterTerm(core: Core, term: Term): void {
-  invariant(term > core.term, 'terms only rise');
+  invariant(term > core.term, 'the term must increase');
   core.term = term;
   core.votedFor = undefined;
   core.out.hardStateChanged = true;
@@ -294,7 +294,7 @@ export function enterTerm(core: Core, term: Term): void {
 
 /** Casts the vote of this term; it cannot be changed. §5.2 */
 export function castVote(core: Core, candidate: NodeId): void {
-  invariant(core.votedFor === undefined || core.votedFor === candidate, 'one vote a term');
+  invariant(core.votedFor === undefined || core.votedFor === candidate, 'a node must not vote twice in one term');
   if (core.votedFor === candidate) return;
   core.votedFor = candidate;
   core.out.hardStateChanged = true;
@@ -308,7 +308,7 @@ export function appendToLog(core: Core, entries: readonly Entry[]): void {
 
 /** Truncates the log. Writes in progress no longer count for the removed entries. */
 export function truncateLog(core: Core, from: LogIndex): void {
-  invariant(core.out.appended.length === 0, 'a step cuts before it appends');
+  invariant(core.out.appended.length === 0, 'a step must truncate the log before it appends');
   core.log.truncate(from);
   core.configurations.truncate(from);
   core.out.truncateFrom = from;
@@ -321,7 +321,10 @@ export function truncateLog(core: Core, from: LogIndex): void {
 /** Replaces the whole log by a durable snapshot. §7 */
 export function restartLog(core: Core, snapshot: SnapshotMeta): void {
   const { durability, out } = core;
-  invariant(out.appended.length === 0 && out.truncateFrom === undefined, 'a step restarts the log before all else');
+  invariant(
+    out.appended.length === 0 && out.truncateFrom === undefined,
+    'a step must reset the log before it truncates or appends',
+  );
   core.log.restart(snapshot);
   core.configurations.restart(snapshot.index, snapshot.configuration);
   core.snapshot = snapshot;
@@ -338,7 +341,7 @@ export function hasCommittedInTerm(core: Core): boolean {
 
 export function recordDurable(core: Core, sequence: number): void {
   const { durability } = core;
-  invariant(sequence <= durability.issued, 'the disk completes only what it was given');
+  invariant(sequence <= durability.issued, 'storage completed a write that was never issued');
   durability.completed = Math.max(durability.completed, sequence);
   while (durability.pending[0] !== undefined && durability.pending[0].sequence <= sequence) {
     durability.durableIndex = durability.pending[0].lastIndex;

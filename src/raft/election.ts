@@ -48,7 +48,7 @@ function dropLeadership(core: Core): void {
     core.out.transfer = {
       kind: 'failed',
       code: 'TRANSFER_FAILED',
-      reason: 'leadership was lost while the target caught up',
+      reason: 'leadership was lost while the transfer target was catching up',
     };
   }
 }

@@ -8,7 +8,7 @@ import { becomeFollower, bePatient, reachesQuorum, recordLeaderContact, shortenE
 /** Only the term's leader sends such messages: candidates step back, followers restart their timeout. §5.2 */
 export function acknowledgeLeader(core: Core, leaderId: NodeId): void {
   const { role } = core;
-  invariant(role.kind !== 'leader', `${core.id} and ${leaderId} both lead term ${core.term}`);
+  invariant(role.kind !== 'leader', `${core.id} and ${leaderId} are both leaders in term ${core.term}`);
   if (role.kind === 'follower' && role.leaderId === leaderId) recordLeaderContact(core, role);
   else becomeFollower(core, core.term, leaderId);
 }

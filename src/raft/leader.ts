@@ -219,7 +219,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   if (core.now >= successorDeadline(core, leader)) return becomeFollower(core, core.term, undefined);
   if (leader.transfer !== undefined && core.now >= leader.transfer.deadline) {
     const { target, sent } = leader.transfer;
-    const reason = `${target} did not ${sent ? 'take over' : 'catch up'} in time`;
+    const reason = `timed out waiting for ${target} to ${sent ? 'become leader' : 'catch up'}`;
     core.out.transfer = { kind: 'failed', code: 'TRANSFER_FAILED', reason };
     leader.transfer = undefined;
   }

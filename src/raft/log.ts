@@ -89,8 +89,8 @@ export class RaftLog {
   append(entries: readonly Entry[]): void {
     let { lastIndex, lastTerm } = this;
     for (const entry of entries) {
-      invariant(entry.index === lastIndex + 1, 'the entry does not follow the last one');
-      invariant(entry.term >= lastTerm, 'terms never fall along the log');
+      invariant(entry.index === lastIndex + 1, 'log indexes must be contiguous');
+      invariant(entry.term >= lastTerm, 'terms in the log must not decrease');
       lastIndex = entry.index;
       lastTerm = entry.term;
       this.#entries.push(entry);
@@ -100,13 +100,13 @@ export class RaftLog {
 
   /** Removes the entries from `from` on. */
   truncate(from: LogIndex): void {
-    invariant(from > this.#commitIndex, `committed entry ${from} must not be erased`);
+    invariant(from > this.#commitIndex, `committed entry ${from} must not be truncated`);
     for (const entry of this.#entries.splice(this.#before(from))) this.#bytes -= entrySize(entry);
   }
 
   commit(index: LogIndex): void {
-    invariant(index >= this.#commitIndex, 'commitIndex never moves back');
-    invariant(index <= this.lastIndex, `commit of ${index} beyond the end ${this.lastIndex}`);
+    invariant(index >= this.#commitIndex, 'commitIndex must not decrease');
+    invariant(index <= this.lastIndex, `cannot commit index ${index} past the last index ${this.lastIndex}`);
     this.#commitIndex = index;
   }
 
@@ -114,14 +114,14 @@ export class RaftLog {
   compact(index: LogIndex): void {
     if (index <= this.#base.index) return;
     const term = this.termAt(index);
-    invariant(term !== undefined && index <= this.#commitIndex, `${index} is not committed here`);
+    invariant(term !== undefined && index <= this.#commitIndex, `index ${index} is not committed on this node`);
     for (const entry of this.#entries.splice(0, index - this.#base.index)) this.#bytes -= entrySize(entry);
     this.#base = { index, term };
   }
 
   /** Replaces the whole log by a snapshot at `position`. §7 */
   restart(position: LogPosition): void {
-    invariant(position.index >= this.#commitIndex, 'a snapshot never takes a commit back');
+    invariant(position.index >= this.#commitIndex, 'a snapshot must not decrease commitIndex');
     this.#base = { index: position.index, term: position.term };
     this.#entries = [];
     this.#bytes = 0;

@@ -33,15 +33,15 @@ export function changeMembership(core: Core, leader: Leader, changes: readonly M
 
 function refusalOf(core: Core, leader: Leader) {
   if (leader.transfer !== undefined || isInterimLeader(core)) {
-    return { code: 'TRANSFER_IN_PROGRESS', reason: 'leadership is being handed over' } as const;
+    return { code: 'TRANSFER_IN_PROGRESS', reason: 'a leadership transfer is in progress' } as const;
   }
   // An earlier leader's change that this one never received may still be in progress, and the two would share no
   // majority (Ongaro, raft-dev 2015).
   if (!hasCommittedInTerm(core)) {
-    return { code: 'NOT_READY', reason: `term ${core.term} has not committed anything yet` } as const;
+    return { code: 'NOT_READY', reason: `the leader has not committed an entry in term ${core.term} yet` } as const;
   }
   if (isInFlight(core) || isJoint(core.membership)) {
-    return { code: 'CHANGE_IN_FLIGHT', reason: 'another change of membership is not over yet' } as const;
+    return { code: 'CHANGE_IN_FLIGHT', reason: 'another membership change is in progress' } as const;
   }
   return undefined;
 }

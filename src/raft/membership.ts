@@ -34,11 +34,11 @@ export function applySimple(
   config: Configuration,
   changes: readonly MembershipChange[],
 ): Configuration | MembershipError {
-  if (isJoint(config)) return new MembershipError('JOINT_PHASE', 'a joint change is not over yet');
+  if (isJoint(config)) return new MembershipError('JOINT_PHASE', 'a joint consensus change is in progress');
   const next = applyChanges(config, changes);
   if (next.voters.length === 0) return noVotersLeft();
   if (votersChanged(config, next) <= 1) return next;
-  return new MembershipError('NEEDS_JOINT', 'more than one voter changes: that takes a joint phase');
+  return new MembershipError('NEEDS_JOINT', 'changing more than one voter requires joint consensus');
 }
 
 /**
@@ -53,7 +53,7 @@ export function enterJoint(
   changes: readonly MembershipChange[],
   { autoLeave }: { readonly autoLeave: boolean },
 ): Configuration | MembershipError {
-  if (isJoint(config)) return new MembershipError('JOINT_PHASE', 'a joint change is not over yet');
+  if (isJoint(config)) return new MembershipError('JOINT_PHASE', 'a joint consensus change is in progress');
   if (config.voters.length === 0) return noVotersLeft();
   const next = applyChanges({ ...config, votersOutgoing: config.voters }, changes);
   return next.voters.length === 0 ? noVotersLeft() : { ...next, autoLeave };
@@ -61,7 +61,7 @@ export function enterJoint(
 
 /** The configuration after the joint phase. Refused: `NOT_JOINT`. §6 */
 export function leaveJoint(config: Configuration): Configuration | MembershipError {
-  if (!isJoint(config)) return new MembershipError('NOT_JOINT', 'there is no joint phase to leave');
+  if (!isJoint(config)) return new MembershipError('NOT_JOINT', 'the configuration is not in joint consensus');
   return {
     voters: config.voters,
     votersOutgoing: [],
@@ -82,7 +82,7 @@ export function nextConfiguration(
 }
 
 function noVotersLeft(): MembershipError {
-  return new MembershipError('NO_VOTERS_LEFT', 'no voter would be left, and nothing could ever be decided');
+  return new MembershipError('NO_VOTERS_LEFT', 'the configuration must have at least one voter');
 }
 
 function applyChanges(config: Configuration, changes: readonly MembershipChange[]): Configuration {
@@ -151,7 +151,7 @@ export class Configurations {
 
   at(index: LogIndex): Configuration {
     const found = this.#known.findLast((one) => one.index <= index);
-    invariant(found !== undefined, `the configuration at ${index} is no longer known`);
+    invariant(found !== undefined, `the configuration at index ${index} has been compacted`);
     return found.configuration;
   }
 
@@ -170,7 +170,7 @@ export class Configurations {
 
   truncate(from: LogIndex): void {
     this.#known = this.#known.filter(({ index }) => index < from);
-    invariant(this.#known.length > 0, 'a committed configuration is never cut away');
+    invariant(this.#known.length > 0, 'a committed configuration must not be truncated');
   }
 
   /** The log was replaced by a snapshot at `index`. */
@@ -186,7 +186,7 @@ export class Configurations {
 
   get #last(): IndexedConfiguration {
     const last = this.#known.at(-1);
-    invariant(last !== undefined, 'there always is a configuration');
+    invariant(last !== undefined, 'the list of configurations must not be empty');
     return last;
   }
 }
@@ -205,7 +205,7 @@ export function encodeConfiguration(config: Configuration): Uint8Array {
  */
 export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const found: Partial<Record<keyof Configuration, unknown>> = JSON.parse(new TextDecoder().decode(bytes));
-  invariant(typeof found.autoLeave === 'boolean', 'a configuration says whether it is left by itself');
+  invariant(typeof found.autoLeave === 'boolean', 'invalid configuration entry: autoLeave must be a boolean');
   return {
     voters: readNodeIds(found.voters),
     votersOutgoing: readNodeIds(found.votersOutgoing),
@@ -216,7 +216,7 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration {
 }
 
 function readNodeIds(value: unknown): readonly NodeId[] {
-  invariant(Array.isArray(value), 'a configuration lists its members');
-  for (const id of value) invariant(typeof id === 'string' && isId(id), `${String(id)} is no node id`);
+  invariant(Array.isArray(value), 'invalid configuration entry: expected an array of node ids');
+  for (const id of value) invariant(typeof id === 'string' && isId(id), `invalid node id: ${String(id)}`);
   return value as readonly NodeId[];
 }

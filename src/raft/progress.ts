@@ -58,10 +58,10 @@ function inflightBytes(inflight: readonly Inflight[]): number {
 
 /** An append ending at `lastIndex` was sent. An empty one has `bytes` 0 and changes nothing in a pipeline. */
 export function onSent(progress: Progress, append: Inflight): Progress {
-  invariant(progress.mode !== 'snapshot', 'nothing is appended behind a snapshot on its way');
+  invariant(progress.mode !== 'snapshot', 'cannot send entries while a snapshot is in flight');
   if (progress.mode === 'probe') return { ...progress, paused: true };
   if (append.bytes === 0) return progress;
-  invariant(append.lastIndex >= progress.nextIndex, 'a pipeline sends forward');
+  invariant(append.lastIndex >= progress.nextIndex, 'pipelined appends must advance nextIndex');
   return {
     ...progress,
     nextIndex: (append.lastIndex + 1) as LogIndex,

@@ -93,7 +93,7 @@ function handleEvent(core: Core, event: Event): void {
       return requestRead(core, event.context, event.trust);
     case 'change-membership':
       if (core.role.kind === 'leader') changeMembership(core, core.role, event.changes);
-      else core.out.membership = { kind: 'refused', code: 'NOT_LEADER', reason: `${core.id} does not lead` };
+      else core.out.membership = { kind: 'refused', code: 'NOT_LEADER', reason: `${core.id} is not the leader` };
       return;
     case 'shift-rank':
       return shiftRank(core, event.shift);
@@ -103,7 +103,7 @@ function handleEvent(core: Core, event: Event): void {
       return onSnapshotReceived(core, event.snapshot);
     case 'transfer':
       if (core.role.kind === 'leader') startTransfer(core, core.role, event.target);
-      else core.out.transfer = { kind: 'refused', code: 'NOT_LEADER', reason: `${core.id} does not lead` };
+      else core.out.transfer = { kind: 'refused', code: 'NOT_LEADER', reason: `${core.id} is not the leader` };
       return;
     case 'durable':
       recordDurable(core, event.sequence);

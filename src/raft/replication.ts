@@ -78,7 +78,7 @@ export function verifyPipeline(core: Core, leader: Leader, peer: NodeId): void {
 /** `peer` needs entries that are no longer in the log. The runtime transfers the snapshot. §7 */
 function sendSnapshot(core: Core, leader: Leader, peer: NodeId): void {
   const progress = leader.progress.get(peer);
-  invariant(progress !== undefined && core.snapshot !== undefined, 'whatever is compacted is in a snapshot');
+  invariant(progress !== undefined && core.snapshot !== undefined, 'compacted entries must be covered by a snapshot');
   leader.progress.set(peer, toSnapshot(progress, core.snapshot.index));
   core.out.snapshotsTo.push(peer);
 }
@@ -86,11 +86,14 @@ function sendSnapshot(core: Core, leader: Leader, peer: NodeId): void {
 function sendAppend(core: Core, leader: Leader, peer: NodeId, entries: readonly Entry[]): void {
   const progress = leader.progress.get(peer);
   const contact = leader.contacts.get(peer);
-  invariant(progress !== undefined && contact !== undefined, `no progress for ${peer}`);
-  invariant(progress.mode !== 'snapshot', `${peer} waits for a snapshot`);
+  invariant(progress !== undefined && contact !== undefined, `no replication progress is tracked for ${peer}`);
+  invariant(progress.mode !== 'snapshot', `${peer} is waiting for a snapshot`);
   const prevLogIndex = (progress.nextIndex - 1) as LogIndex;
   const prevLogTerm = core.log.termAt(prevLogIndex);
-  invariant(prevLogTerm !== undefined, `entry ${prevLogIndex} before the append to ${peer} is not in the log`);
+  invariant(
+    prevLogTerm !== undefined,
+    `cannot send entries to ${peer}: previous entry ${prevLogIndex} is not in the log`,
+  );
   const { commitIndex } = core.log;
   const position = { prevLogIndex, prevLogTerm };
   core.out.messages.push({ type: 'append-request', ...envelope(core, peer), ...position, entries, commitIndex });

@@ -8,16 +8,16 @@ import { endRest } from './replication.ts';
 /** Starts to transfer leadership to `target`, or to the best successor. Thesis §3.10 */
 export function startTransfer(core: Core, leader: Leader, target: NodeId | undefined): void {
   if (leader.transfer !== undefined) {
-    refuse(core, `a leadership transfer to ${leader.transfer.target} is under way`);
+    refuse(core, `a leadership transfer to ${leader.transfer.target} is in progress`);
     return;
   }
   const chosen = target ?? bestSuccessor(core, leader);
   if (chosen === undefined) {
-    refuse(core, 'there is no other voter that would stand for election');
+    refuse(core, 'no other voter is eligible to become leader');
   } else if (chosen === core.id || !core.membership.voters.includes(chosen) || !leader.progress.has(chosen)) {
-    refuse(core, `${chosen} is not another voter of this swarm`);
+    refuse(core, `${chosen} is already the leader or is not a voter in this swarm`);
   } else if (leader.contacts.get(chosen)?.standing === 'never') {
-    refuse(core, `${chosen} never stands for election`);
+    refuse(core, `${chosen} is not eligible to become leader`);
   } else {
     leader.transfer = { target: chosen, deadline: core.now + core.config.electionTimeoutMaxMs, sent: false };
     endRest(core, leader);
@@ -78,7 +78,7 @@ export function stepDown(core: Core, leader: Leader): void {
 export function onTransferLinkClosed(core: Core, leader: Leader, peer: NodeId): void {
   if (leader.transfer?.target !== peer) return;
   leader.transfer = undefined;
-  core.out.transfer = { kind: 'failed', code: 'TRANSFER_FAILED', reason: `the link to ${peer} closed` };
+  core.out.transfer = { kind: 'failed', code: 'TRANSFER_FAILED', reason: `the connection to ${peer} was closed` };
 }
 
 const PREFERENCE: Readonly<Record<Standing, number>> = { never: 0, 'last-resort': 1, eligible: 2 };

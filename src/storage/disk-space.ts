@@ -192,25 +192,26 @@ function isDiskFull(error: unknown): boolean {
 
 /** What the user can do about a file system error. */
 const ADVICE: Readonly<Record<string, string>> = {
-  EACCES: 'This user may not use it: give it the folder (chown -R), or run as its owner',
-  EDQUOT: 'The quota of this user is used up: free some of it, then start again',
-  EIO: 'The disk itself failed. Look at the kernel log and replace it; the others hold the data',
-  EMFILE: 'The process may open no more files: raise its limit (ulimit -n)',
-  ENFILE: 'The machine has too many files open: close some, then start again',
-  ENOENT: 'The folder, or a file in it, is gone: was it removed while the node ran? Put it back, or join anew',
-  ENOSPC: 'The disk is full: free space, then start again',
-  ENOTDIR: 'A part of the path is a file, not a folder: name another folder',
-  EPERM: 'The system does not allow it: look at the owner, attributes (lsattr) and security policy of the folder',
-  EROFS: 'The file system is read-only: mount it for writing (after an error it may have to be checked first)',
-  ETIMEDOUT: 'The disk does not answer. Look at the kernel log; the others hold the data',
-  ESTALE: 'The file system was taken away, as network ones are: mount it again, then start again',
+  EACCES: 'Permission denied: change the owner of the directory (chown -R), or run as its owner',
+  EDQUOT: 'Disk quota exceeded: free disk space, then restart',
+  EIO: 'The disk failed. Check the kernel log and replace the disk; the other members have a copy of the data',
+  EMFILE: 'The process has too many open files: raise the limit (ulimit -n)',
+  ENFILE: 'The system has too many open files: close some, then restart',
+  ENOENT:
+    'The directory or one of its files is missing and may have been deleted while the node was running: restore it, or rejoin the swarm',
+  ENOSPC: 'The disk is full: free disk space, then restart',
+  ENOTDIR: 'A component of the path is not a directory: specify a different directory',
+  EPERM: 'Operation not permitted: check the owner, attributes (lsattr) and security policy of the directory',
+  EROFS: 'The file system is read-only: remount it read-write (after an error it may need a file system check first)',
+  ETIMEDOUT: 'The disk is not responding. Check the kernel log; the other members have a copy of the data',
+  ESTALE: 'The file system is no longer available, for example a stale network mount: remount it, then restart',
 };
 
 /** A file system error with advice for the user. */
 export function diskFailed(folder: string, cause: unknown): SwarmError {
   const errno = cause instanceof Error && 'code' in cause ? String(cause.code) : undefined;
-  const advice = ADVICE[errno ?? ''] ?? 'Check the disk (space, permissions, health), then start again';
-  const message = `the data in ${folder} cannot be used: ${messageOf(cause)}. ${advice}`;
+  const advice = ADVICE[errno ?? ''] ?? 'Check the disk (space, permissions, health), then restart';
+  const message = `cannot access the data in ${folder}: ${messageOf(cause)}. ${advice}`;
   return new SwarmError(isDiskFull(cause) ? 'DISK_FULL' : 'DISK_FAILED', message, { folder, ...present({ errno }) });
 }
 
@@ -218,7 +219,7 @@ export function diskFailed(folder: string, cause: unknown): SwarmError {
 export function diskNearlyFull(folder: string): SwarmError {
   return new SwarmError(
     'DISK_FULL',
-    `the disk of ${folder} is nearly full: nothing new is taken until there is room. Free some; nothing has to be started again`,
+    `the disk containing ${folder} is nearly full: new writes are rejected until space is available. Free disk space; no restart is required`,
     { folder, retryAfterMs: BUSY_RETRY_AFTER_MS },
   );
 }

@@ -144,8 +144,12 @@ function isAlive({ pid, begun }: Holder): boolean {
 }
 
 function locked(folder: string, pid: number): SwarmError {
-  return new SwarmError('DATA_LOCKED', `${folder} is in use by process ${pid}; stop it first, or use another folder`, {
-    folder,
-    pid,
-  });
+  return new SwarmError(
+    'DATA_LOCKED',
+    `${folder} is in use by process ${pid}; stop it first, or use a different directory`,
+    {
+      folder,
+      pid,
+    },
+  );
 }

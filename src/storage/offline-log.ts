@@ -65,7 +65,7 @@ export function readOfflineSegment(path: string) {
   if (!isCalledSo && decodeRecord(bytes, 0)?.record.kind !== 'segment') {
     throw new SwarmError(
       'BAD_INPUT',
-      `${path} is no segment of a log: it is not called so (00000001.wal), and does not begin with the header of one`,
+      `${path} is not a log segment: it has neither a segment name (such as 00000001.wal) nor a segment header`,
     );
   }
   const hasSuccessor = isCalledSo && segmentNames(dirname(path)).some((other) => other > name);
@@ -75,13 +75,16 @@ export function readOfflineSegment(path: string) {
 function statPath(path: string): Stats {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats !== undefined) return stats;
-  throw new SwarmError('BAD_INPUT', `${path}: there is no such file or folder; name a folder with *.wal files`);
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${path}: no such file or directory; specify a directory that contains *.wal files`,
+  );
 }
 
 function folderWithSegments(path: string): string {
   const found = [path, join(path, 'wal')].find((place) => existsSync(place) && segmentNames(place).length > 0);
   if (found !== undefined) return found;
-  throw new SwarmError('BAD_INPUT', `${path} holds no log: there is no *.wal file in it; name the folder of a node`);
+  throw new SwarmError('BAD_INPUT', `${path} contains no log (no *.wal files); specify the data directory of a node`);
 }
 
 function segmentNames(folder: string): readonly string[] {
@@ -105,7 +108,7 @@ export async function checkData(folder: string, owner: Owner) {
   if (loss !== undefined) throw loss;
   const snapshot = await findSnapshot({ folder, clusterId: owner.clusterId }, log);
   if (snapshot !== undefined && segments.length === 0) {
-    throw new SwarmError('DATA_DAMAGED', `${folder}: there is a snapshot, but not the log that belongs to it`);
+    throw new SwarmError('DATA_DAMAGED', `${folder}: found a snapshot, but its log is missing`);
   }
   const recovered = reconcile(log, snapshot?.meta);
   return {
@@ -210,13 +213,13 @@ function describeUnreadable(
 /** Describes the problem, from the header fields at the position of the record. */
 function describeFault(bytes: Buffer, offset: number): string {
   const left = bytes.length - offset;
-  if (left < RECORD_HEADER_BYTES) return `${left} bytes, too few for the header of a record`;
+  if (left < RECORD_HEADER_BYTES) return `truncated record header: only ${left} bytes remain`;
   const length = bytes.readUInt32LE(offset + 4);
   const kind = bytes[offset + 8] ?? 0;
   if (offset + RECORD_HEADER_BYTES + length > bytes.length) {
-    return `a record of ${length} bytes is announced, and the file ends before it does`;
+    return `truncated record: its length of ${length} bytes extends past the end of the file`;
   }
-  return `the checksum does not fit (kind ${kind}, group ${groupAt(bytes, offset)}, ${length} bytes)`;
+  return `checksum mismatch (kind ${kind}, group ${groupAt(bytes, offset)}, ${length} bytes)`;
 }
 
 /** Everything readable of a node's data, read by another process. */

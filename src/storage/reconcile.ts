@@ -16,11 +16,11 @@ export type ReplayedLog = Omit<RecoveredLog, 'snapshot'>;
  */
 export function reconcile(log: ReplayedLog, snapshot: SnapshotMeta | undefined): RecoveredLog {
   if (snapshot === undefined) {
-    invariant(log.base.index === 0, 'entries are only let go of when a snapshot covers them');
+    invariant(log.base.index === 0, 'compacted entries must be covered by a snapshot');
     return { ...log, snapshot };
   }
   const { index, term } = snapshot;
-  invariant(log.base.index <= index, 'entries are only let go of when a snapshot covers them');
+  invariant(log.base.index <= index, 'compacted entries must be covered by a snapshot');
   if (termAt(log, index) === term) return { ...log, snapshot };
   return { hardState: log.hardState, snapshot, base: { index, term }, entries: [] };
 }
@@ -56,6 +56,6 @@ export function compactableTo(index: LogIndex, pending: readonly LogWrite[]): Lo
 
 /** The recovered state, which is only available before the storage is started. */
 export function requireRecovered(recovered: RecoveredLog | undefined): RecoveredLog {
-  invariant(recovered !== undefined, 'what was recovered is asked for before the storage is started');
+  invariant(recovered !== undefined, 'the recovered log must be read before the storage is started');
   return recovered;
 }

@@ -203,7 +203,7 @@ export async function readSalvageNote(folder: string): Promise<SalvageNote | und
   const text = await readFile(path, 'utf8').catch(ifMissing);
   if (text === undefined) return undefined;
   const [checksum = '', json = ''] = text.split('\n');
-  if (checksum !== checksumOf(json)) throw damaged(path, 0, 'its checksum does not fit what it says');
+  if (checksum !== checksumOf(json)) throw damaged(path, 0, 'checksum mismatch');
   const { floor, hardState, ...rest } = noteSchema.parse(parseStored(path, json));
   return {
     ...rest,

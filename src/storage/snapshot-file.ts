@@ -76,7 +76,7 @@ export class SnapshotEncoder {
   }
 
   #frame(kind: number, body: Uint8Array): Uint8Array {
-    invariant(body.length <= MAX_FRAME_BYTES, 'a piece of a snapshot is far smaller than a frame');
+    invariant(body.length <= MAX_FRAME_BYTES, 'a snapshot piece must fit in one frame');
     const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + body.length);
     frame.writeUInt32LE(body.length, 0);
     frame[8] = kind;
@@ -122,7 +122,7 @@ export class SnapshotDecoder {
       const left = data.length - at;
       if (left < FRAME_HEADER_BYTES) break;
       const length = data.readUInt32LE(at);
-      if (length > MAX_FRAME_BYTES) throw this.#damaged('a frame has an impossible length');
+      if (length > MAX_FRAME_BYTES) throw this.#damaged('invalid frame length');
       if (left < FRAME_HEADER_BYTES + length) break;
       const frame = data.subarray(at, at + FRAME_HEADER_BYTES + length);
       this.#take(frame);
@@ -135,44 +135,44 @@ export class SnapshotDecoder {
   /** @throws SwarmError DATA_DAMAGED when the file is incomplete. */
   finish(): SnapshotMeta {
     if (!this.#ended || this.#meta === undefined || this.#rest.length > 0) {
-      throw this.#damaged('the file is not whole');
+      throw this.#damaged('the file is incomplete');
     }
     return this.#meta;
   }
 
   #take(frame: Buffer): void {
-    if (this.#ended) throw this.#damaged('something follows the trailer');
-    if (crc32(frame.subarray(8)) !== frame.readUInt32LE(4)) throw this.#damaged('a checksum does not fit');
+    if (this.#ended) throw this.#damaged('unexpected data after the trailer');
+    if (crc32(frame.subarray(8)) !== frame.readUInt32LE(4)) throw this.#damaged('checksum mismatch');
     const body = frame.subarray(FRAME_HEADER_BYTES);
     const kind = frame[8];
     if (this.#meta === undefined) {
-      if (kind !== HEADER) throw this.#damaged('a snapshot must begin with its header');
+      if (kind !== HEADER) throw this.#damaged('missing snapshot header');
       this.#meta = this.#readHeader(body);
     } else if (kind === PIECE) {
       this.#pieces += 1;
       this.#reading.onPiece(body);
     } else if (kind === TRAILER) this.#readTrailer(body);
-    else throw this.#damaged(`a frame of kind ${kind} is unknown here`);
+    else throw this.#damaged(`unknown frame kind ${kind}`);
     this.#crc = crc32(frame, this.#crc);
   }
 
   #readHeader(body: Buffer): SnapshotMeta {
     const header = parseJson(body.toString('utf8'));
     const format = formatSchema.safeParse(header);
-    if (!format.success) throw this.#damaged('this is no snapshot');
+    if (!format.success) throw this.#damaged('not a snapshot file');
     checkFormat(this.#reading.path, format.data.version, SNAPSHOT_VERSION);
     const parsed = headerSchema.safeParse(header);
-    if (!parsed.success) throw this.#damaged('the header does not say what it should');
+    if (!parsed.success) throw this.#damaged('invalid snapshot header');
     const { clusterId, index, term, configuration } = parsed.data;
     const ours = this.#reading.clusterId;
-    if (clusterId !== ours) throw this.#foreign(`is of cluster ${clusterId}, not of ${ours}`);
+    if (clusterId !== ours) throw this.#foreign(`belongs to cluster ${clusterId}, expected ${ours}`);
     return { index: index as LogIndex, term: term as Term, configuration };
   }
 
   #readTrailer(body: Buffer): void {
     const isWhole =
       body.length === TRAILER_BYTES && body.readUInt32LE(0) === this.#pieces && body.readUInt32LE(4) === this.#crc;
-    if (!isWhole) throw this.#damaged('the trailer does not fit what is before it');
+    if (!isWhole) throw this.#damaged('the trailer does not match the contents of the file');
     this.#ended = true;
   }
 

@@ -51,7 +51,7 @@ export async function findSnapshot(search: SnapshotSearch, log: ReplayedLog): Pr
   if (log.base.index > covered) {
     throw new SwarmError(
       'DATA_DAMAGED',
-      `the log in ${folder} begins behind entry ${log.base.index}, and no snapshot there holds what came before. Restore this folder from a copy, or keep it away from the swarm`,
+      `the log in ${folder} starts after entry ${log.base.index}, but no snapshot covers the earlier entries. Restore this directory from a backup, or do not use it in the swarm`,
       { path: folder },
     );
   }
@@ -106,7 +106,7 @@ async function checkSnapshot(path: string, clusterId: ClusterId, at: LogPosition
     streamSnapshot(file, { path, clusterId, onPiece: () => undefined }),
   );
   if (found.meta.index === at.index && found.meta.term === at.term) return { ...found, path };
-  throw new SwarmError('DATA_DAMAGED', `${path} holds another snapshot than its name says`, { path });
+  throw new SwarmError('DATA_DAMAGED', `the snapshot in ${path} does not match its file name`, { path });
 }
 
 /**
@@ -218,20 +218,20 @@ export function mismatchError(source: SnapshotSource, found: SnapshotMeta, found
   if (found.index === index && found.term === term && foundBytes === totalBytes) return undefined;
   return new SwarmError(
     'DATA_DAMAGED',
-    `snapshot ${index}/${term} of ${totalBytes} bytes was announced, ${found.index}/${found.term} of ${foundBytes} came`,
+    `expected snapshot ${index}/${term} of ${totalBytes} bytes, received ${found.index}/${found.term} of ${foundBytes} bytes`,
   );
 }
 
 /** More data arrived than was announced, which could fill the disk. */
 export function tooLongError({ index, totalBytes }: SnapshotSource): SwarmError {
-  return new SwarmError('DATA_DAMAGED', `more than the announced ${totalBytes} bytes of snapshot ${index} came`);
+  return new SwarmError('DATA_DAMAGED', `received more than the expected ${totalBytes} bytes of snapshot ${index}`);
 }
 
 /** The transfer was replaced by another one, or has ended. */
 export function discardedError({ index }: SnapshotSource): SwarmError {
-  return new SwarmError('DATA_DAMAGED', `what came of snapshot ${index} has been thrown away`);
+  return new SwarmError('DATA_DAMAGED', `the partially received snapshot ${index} was discarded`);
 }
 
 export function noSnapshotError(): SwarmError {
-  return new SwarmError('DATA_DAMAGED', 'there is no snapshot yet');
+  return new SwarmError('DATA_DAMAGED', 'no snapshot exists yet');
 }

@@ -69,7 +69,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   save(meta: SnapshotMeta, pieces: Iterator<Uint8Array>, done: Done<void>): void {
-    invariant(!this.#saving, 'one snapshot is saved at a time');
+    invariant(!this.#saving, 'another snapshot is already being saved');
     this.#saving = true;
     this.#run(
       () => this.#save(meta, pieces),
@@ -205,7 +205,7 @@ export class SnapshotFiles implements SnapshotStore {
       const piece = Buffer.allocUnsafeSlow(length);
       for (let held = 0; held < length; ) {
         const { bytesRead } = await handle.read(piece, held, length - held, offset + held);
-        if (bytesRead === 0) throw new SwarmError('DATA_DAMAGED', `${path} has become shorter`, { path });
+        if (bytesRead === 0) throw new SwarmError('DATA_DAMAGED', `${path} was truncated`, { path });
         held += bytesRead;
       }
       return piece;

@@ -50,7 +50,7 @@ export function isCleanEnd(bytes: Buffer, offset: number): boolean {
 export function damaged(path: string, offset: number, what: string): SwarmError {
   return new SwarmError(
     'DATA_DAMAGED',
-    `${path} at byte ${offset}: ${what}. Restore this folder from a copy, or keep it away from the swarm`,
+    `${path} at byte ${offset}: ${what}. Restore this directory from a backup, or do not use it in the swarm`,
     { path, offset },
   );
 }

@@ -103,7 +103,7 @@ class SyncTimeout extends Error {
   readonly code = 'ETIMEDOUT';
 
   constructor(path: string, ms: number) {
-    super(`ETIMEDOUT: the sync of '${path}' has not come back for ${ms / 1_000} s`);
+    super(`ETIMEDOUT: sync of '${path}' timed out after ${ms / 1_000} s`);
   }
 }
 

@@ -216,7 +216,7 @@ function putBodiless(to: Target, place: Placement, kind: number, { term, index }
 }
 
 function putHeader({ view }: Target, { at, group, flags }: Placement, kind: number, length: number): void {
-  invariant(length <= MAX_BODY_BYTES, 'an entry fits a frame');
+  invariant(length <= MAX_BODY_BYTES, 'an entry must fit in one frame');
   view.setUint32(at + 4, length, true);
   view.setUint8(at + 8, kind);
   view.setUint8(at + 9, flags);

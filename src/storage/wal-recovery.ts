@@ -62,7 +62,7 @@ async function recoverSound(options: RecoveryOptions, logFiles: LogFiles): Promi
   if (loss !== undefined) throw loss;
   const snapshot = await findSnapshot(options, log);
   if (snapshot !== undefined && segments.length === 0) {
-    throw damaged(folder, 0, 'there is a snapshot, but not the log that belongs to it');
+    throw damaged(folder, 0, 'found a snapshot, but its log is missing');
   }
   for (const number of leftovers) await removeSegment(folder, number);
   await removeSpares(folder);

@@ -129,7 +129,7 @@ class Replay {
     this.#isFirst = false;
     // In a file that was used again, the next segment shows by its group whether one is missing here.
     if (this.#groupEnded && (isReused(segment.bytes) || isCleanEnd(segment.bytes, offset))) return;
-    throw damaged(segment.path, offset, 'a record that was durable cannot be read any more');
+    throw damaged(segment.path, offset, 'a synced record is corrupt');
   }
 
   #takeLast(segment: Segment): void {
@@ -140,7 +140,7 @@ class Replay {
     // Earlier segments are deleted only after a later one contains their complete state.
     const isMissing = this.#isFirst && number > 1 && validBytes === 0;
     if (!isMissing && isTornTail(bytes, { offset, openGroup, validBytes })) return;
-    throw damaged(path, offset, 'a record that was durable cannot be read any more');
+    throw damaged(path, offset, 'a synced record is corrupt');
   }
 
   /** Applies all records up to the first unreadable one, and returns its offset. */
@@ -179,13 +179,13 @@ class Replay {
   }
 
   #checkHeader(record: WalRecord, path: string): number {
-    if (record.kind !== 'segment') throw damaged(path, 0, 'a segment must begin with its header');
+    if (record.kind !== 'segment') throw damaged(path, 0, 'missing segment header');
     checkFormat(path, record.version, REUSED_VERSION);
     const { clusterId, nodeId } = record.owner;
     if (clusterId === this.#owner.clusterId && nodeId === this.#owner.nodeId) return record.version;
     throw new SwarmError(
       'DATA_FOREIGN',
-      `${path} is in the data folder of node ${nodeId} of cluster ${clusterId}; ${this.#owner.nodeId} of ${this.#owner.clusterId} asks for it. Name the right folder, or move this one away`,
+      `${path} belongs to node ${nodeId} of cluster ${clusterId}, not to node ${this.#owner.nodeId} of cluster ${this.#owner.clusterId}. Specify the correct data directory, or move this one elsewhere`,
       { path, clusterId, nodeId },
     );
   }
@@ -196,7 +196,7 @@ class Replay {
     // The mark written by a recovery follows a group that a crash interrupted.
     const afterCrash = record.kind === 'mark' && group === this.#group + 1;
     if (group !== due && !afterCrash) {
-      throw damaged(path, offset, `a record of group ${group} stands where one of group ${due} is due`);
+      throw damaged(path, offset, `expected a record of group ${due}, found group ${group}`);
     }
     this.#group = group;
     this.#groupEnded = endsGroup;
@@ -205,7 +205,7 @@ class Replay {
   #checkPlace({ record }: PlacedRecord, path: string, offset: number): void {
     const before = this.#unfinished.at(-1);
     if (record.kind === 'segment' ? offset === 0 : record.kind !== 'start' || before?.kind === 'segment') return;
-    throw damaged(path, offset, `a record of kind ${record.kind} stands where none may be`);
+    throw damaged(path, offset, `unexpected record of kind ${record.kind}`);
   }
 
   #apply(record: WalRecord, path: string, offset: number): void {
@@ -234,7 +234,7 @@ class Replay {
       case 'entry': {
         const due = this.#base.index + this.#entries.length + 1;
         if (record.entry.index !== due) {
-          throw damaged(path, offset, `entry ${record.entry.index} stands where entry ${due} is due`);
+          throw damaged(path, offset, `expected entry ${due}, found entry ${record.entry.index}`);
         }
         this.#entries.push(record.entry);
         return;
@@ -246,7 +246,7 @@ class Replay {
 
   #truncate(from: LogIndex, path: string, offset: number): void {
     if (from <= this.#base.index) {
-      const error = damaged(path, offset, `the log is cut at ${from}, before its first entry`);
+      const error = damaged(path, offset, `the log is truncated at index ${from}, before its first entry`);
       if (!this.#standsOnStart || from < 1) throw error;
       this.#headless ??= error;
       this.#base = { index: (from - 1) as LogIndex, term: TERM_ZERO };
@@ -260,7 +260,11 @@ class Replay {
   #start(at: LogPosition, path: string, offset: number): void {
     if (this.#isFirst) this.#standOn(at, path);
     else if (this.#headless === undefined && !isSamePlace(at, lastPosition(this.log))) {
-      throw damaged(path, offset, `the segment starts behind entry ${at.index} of term ${at.term}, the log does not`);
+      throw damaged(
+        path,
+        offset,
+        `the segment starts after entry ${at.index} of term ${at.term}, but the preceding log does not end there`,
+      );
     }
     if (isKnown(at)) this.retention.setStart(at.index);
   }
@@ -268,7 +272,7 @@ class Replay {
   #standOn(at: LogPosition, path: string): void {
     this.#base = at;
     this.#standsOnStart = this.#number > 1;
-    if (!isKnown(at)) this.#headless = damaged(path, 0, `the term of entry ${at.index}, before it, is not known`);
+    if (!isKnown(at)) this.#headless = damaged(path, 0, `the term of the preceding entry ${at.index} is unknown`);
   }
 }
 

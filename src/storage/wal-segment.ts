@@ -122,7 +122,7 @@ export class SegmentWriter {
   /** Writes one group and syncs it. Not called again before `done`. */
   write(writes: readonly LogWrite[], done: (error: Error | null) => void): void {
     const file = this.#file;
-    invariant(file !== undefined, 'an open log has a segment');
+    invariant(file !== undefined, 'an open log must have a segment');
     this.#group += 1;
     const { bytes, length } = this.#encoder.encode(writes, this.#group, (size) => this.#padding(size));
     const position = this.#position;
@@ -147,7 +147,7 @@ export class SegmentWriter {
 
   /** Writes one group without preallocation. */
   async writeAlone(write: LogWrite): Promise<void> {
-    invariant(this.#file !== undefined, 'an open log has a segment');
+    invariant(this.#file !== undefined, 'an open log must have a segment');
     this.#group += 1;
     const { bytes } = this.#encoder.encode([write], this.#group, () => 0);
     await writeDurably(this.#file, bytes, this.#position);

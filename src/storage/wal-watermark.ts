@@ -217,6 +217,6 @@ export function truncationOf(
   if (watermark === undefined || !isBefore(found, watermark)) return undefined;
   const { segment, bytes } = watermark;
   const path = segmentPath(folder, segment);
-  if (segment > found.segment) return damaged(path, 0, 'the segment is gone, or its beginning cannot be read');
-  return damaged(path, found.bytes, `it was durable up to byte ${bytes}, and the rest cannot be read any more`);
+  if (segment > found.segment) return damaged(path, 0, 'the segment is missing or its header is unreadable');
+  return damaged(path, found.bytes, `the segment was synced up to byte ${bytes}, but the rest is unreadable`);
 }

@@ -151,7 +151,7 @@ class Wal implements LogStorage {
   }
 
   start(listener: StorageListener): void {
-    invariant(this.#listener === undefined, 'a log is started once');
+    invariant(this.#listener === undefined, 'the log is already started');
     this.#listener = listener;
     this.#recovered = undefined;
     if (this.#space.isShort) listener.onRoomChanged?.(this.shortage);
@@ -167,7 +167,7 @@ class Wal implements LogStorage {
   }
 
   compact(index: LogIndex): void {
-    invariant(index <= (this.snapshots.latest?.index ?? 0), 'only what a snapshot covers may be let go of');
+    invariant(index <= (this.snapshots.latest?.index ?? 0), 'cannot compact entries that no snapshot covers');
     if (index <= this.#compactTo || this.#closed !== undefined) return;
     this.#compactTo = index;
     this.#segmentIsFull ||= this.#writer.bytes >= this.#maxSegmentBytes * COMPACTION_SHARE;

@@ -140,6 +140,6 @@ export function checkLevel(level: number): void {
   if (level <= LATEST_LEVEL) return;
   throw new SwarmError(
     'WRONG_PROTOCOL',
-    `the log is at level ${level}, and this release knows up to ${LATEST_LEVEL}: install the release that the other nodes run`,
+    `the log is at level ${level}, but this release supports up to level ${LATEST_LEVEL}; install the same release as the other nodes`,
   );
 }

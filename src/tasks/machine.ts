@@ -210,7 +210,7 @@ export class TaskMachine {
 
   /** The state in pieces, which later entries do not affect. `index`: its last log entry, if that is no command. */
   capture(index = this.#appliedIndex): Iterator<Uint8Array> {
-    invariant(index >= this.#appliedIndex, `a state that holds entry ${this.#appliedIndex} ends there or later`);
+    invariant(index >= this.#appliedIndex, `cannot capture the state before applied index ${this.#appliedIndex}`);
     return captureImage({ state: this.#state, hash: this.#hash, appliedIndex: index });
   }
 
@@ -238,7 +238,7 @@ export class TaskMachine {
    * after that.
    */
   apply(entry: Entry): ApplyResult {
-    invariant(entry.index > this.#appliedIndex, `entry ${entry.index} comes after ${this.#appliedIndex}`);
+    invariant(entry.index > this.#appliedIndex, `cannot apply entry ${entry.index} after entry ${this.#appliedIndex}`);
     this.#appliedIndex = entry.index;
     const events: TaskEvent[] = [];
     this.#hash.integer(entry.index);

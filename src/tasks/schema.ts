@@ -9,7 +9,7 @@ import { clip } from './text.ts';
 
 /** Validates client input completely, once. Commands from the log only get the cheap type checks of `codec.ts`. */
 
-const ID_RULE = '1 to 64 of the characters A-Z a-z 0-9 . _ -';
+const ID_RULE = 'expected 1 to 64 characters from A-Z a-z 0-9 . _ -';
 const id = z.string().regex(ID_PATTERN, ID_RULE);
 
 /** A single printable line: capabilities, reasons, titles. */
@@ -29,26 +29,28 @@ const usage = z.strictObject({
   model: key.exactOptional(),
 });
 const blob = z.strictObject({
-  sha256: z.string().regex(/^[0-9a-f]{64}$/, '64 lower-case hexadecimal digits'),
+  sha256: z.string().regex(/^[0-9a-f]{64}$/, 'expected 64 lowercase hexadecimal digits'),
   bytes: z.int().positive().max(limits.MAX_BLOB_BYTES),
 });
 const turnState = z.instanceof(Uint8Array).refine((bytes) => bytes.length <= limits.MAX_TURN_STATE_BYTES, {
-  error: `at most ${limits.MAX_TURN_STATE_BYTES} bytes; larger state goes into a blob`,
+  error: `expected at most ${limits.MAX_TURN_STATE_BYTES} bytes; store larger state in a blob`,
 });
 const leaseMs = z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS);
 const capabilities = z.array(key).max(limits.MAX_CAPABILITIES);
 const envValue = z
   .string()
   .max(limits.MAX_ENV_CHARS)
-  .refine((text) => !text.includes('\0'), 'text without NUL, which no environment can carry');
-const variableName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,127}$/, 'a variable name');
+  .refine((text) => !text.includes('\0'), 'environment values must not contain NUL characters');
+const variableName = z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,127}$/, 'expected an environment variable name');
 const env = z.record(variableName, envValue).refine((map) => Object.keys(map).length <= limits.MAX_ENV_VARIABLES, {
-  error: `at most ${limits.MAX_ENV_VARIABLES} variables`,
+  error: `expected at most ${limits.MAX_ENV_VARIABLES} variables`,
 });
 const work = z.string().min(1).max(limits.MAX_WORK_CHARS);
 /** Not an option of git, nor an address with a password. */
-const remoteName = z.string().regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'the name of a git remote, such as origin');
-const commitId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'a full commit id');
+const remoteName = z
+  .string()
+  .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
+const commitId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
 const output = z.string().transform((text) => clip(text, limits.MAX_OUTPUT_CHARS));
 
 const pattern = z
@@ -59,7 +61,7 @@ const pattern = z
     if (normal !== undefined) return normal;
     context.addIssue({
       code: 'custom',
-      message: 'a path or glob inside the repository, relative to its root',
+      message: 'expected a path or glob inside the repository, relative to its root',
     });
     return z.NEVER;
   });
@@ -126,12 +128,12 @@ const accountHold = z.strictObject({
   reason: line.min(1),
 });
 
-const memberName = z.string().regex(/^[A-Za-z0-9._-]{1,48}$/, '1 to 48 of the characters A-Z a-z 0-9 . _ -');
-const memberUrl = line.regex(/^wss?:\/\/[^\s/]+:\d{1,5}$/, 'an address as ws://host:port');
+const memberName = z.string().regex(/^[A-Za-z0-9._-]{1,48}$/, 'expected 1 to 48 characters from A-Z a-z 0-9 . _ -');
+const memberUrl = line.regex(/^wss?:\/\/[^\s/]+:\d{1,5}$/, 'expected an address of the form ws://host:port');
 
 const recordWrite = z.strictObject({
-  namespace: z.string().regex(/^[a-z-]{1,32}$/, '1 to 32 of the characters a-z -'),
-  key: z.string().regex(/^[A-Za-z0-9._:@-]{1,128}$/, '1 to 128 of the characters A-Z a-z 0-9 . _ : @ -'),
+  namespace: z.string().regex(/^[a-z-]{1,32}$/, 'expected 1 to 32 characters from a-z -'),
+  key: z.string().regex(/^[A-Za-z0-9._:@-]{1,128}$/, 'expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ -'),
   value: z.string().max(limits.MAX_RECORD_CHARS).exactOptional(),
   expect: count.exactOptional(),
 });
@@ -187,7 +189,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     next: z.enum(['retry', 'final', 'park']).default('retry'),
     code: z
       .string()
-      .regex(/^[A-Z][A-Z0-9_]{0,63}$/, 'a name such as RATE_LIMITED')
+      .regex(/^[A-Z][A-Z0-9_]{0,63}$/, 'expected a name such as RATE_LIMITED')
       .exactOptional(),
   }),
   z.strictObject({

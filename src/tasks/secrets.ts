@@ -19,7 +19,7 @@ export function secretWarning(tasks: readonly Partial<TaskSpec>[]): string | und
     const place = variable ?? Object.entries({ prompt, run, title }).find(([, text]) => hasKey(text))?.[0];
     if (place === undefined) continue;
     const name = variable ?? 'NAME';
-    return `${place} of task ${id ?? ''} looks like a secret. All of a task is kept in the log, in snapshots and backups, and "log" shows it. Set the variable where the task is done, and name it: envFrom: [${name}] in a task file, --env-from ${name} for "task add"`;
+    return `${place} of task ${id ?? ''} looks like a secret. The whole task is stored in the log, snapshots and backups, and "log" prints it. Set the variable on the machine that runs the task and pass it by name: envFrom: [${name}] in a task file, or --env-from ${name} for "task add"`;
   }
   return undefined;
 }

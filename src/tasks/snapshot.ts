@@ -153,20 +153,20 @@ export class ImageReader {
 
   /** @throws SwarmError DATA_DAMAGED */
   add(piece: Uint8Array): void {
-    if (!isWellFormed(piece, MAX_DEPTH)) throw damaged('a piece is no MessagePack document');
+    if (!isWellFormed(piece, MAX_DEPTH)) throw damaged('a piece is not valid MessagePack');
     const value = withUndefined(packr.unpack(piece));
     if (this.#header === undefined) this.#header = readHeader(value);
     else if (Array.isArray(value)) this.#addItems(value as [unknown, ...unknown[]]);
-    else throw damaged('a piece names no section');
+    else throw damaged('a piece has no section name');
   }
 
   /** @throws SwarmError DATA_DAMAGED when pieces are missing. */
   finish(): MachineImage {
     const header = this.#header;
-    if (header === undefined) throw damaged('it has no header');
+    if (header === undefined) throw damaged('missing header');
     for (const [name, count] of Object.entries(header.counts)) {
       const found = this.#seen.get(name) ?? 0;
-      if (found !== count) throw damaged(`it lacks ${count - found} of ${count} ${name}`);
+      if (found !== count) throw damaged(`expected ${count} ${name}, found ${found}`);
     }
     for (const record of this.#early) this.#state.index.refresh(record);
     const { nextOrder, paused, settings, level, usage, hash, appliedIndex } = header;
@@ -182,7 +182,7 @@ export class ImageReader {
 
   #addItems([section, ...items]: readonly [unknown, ...unknown[]]): void {
     const add = this.#adders[section as Section];
-    if (add === undefined) throw damaged(`section ${String(section)} is unknown here`);
+    if (add === undefined) throw damaged(`unknown section ${String(section)}`);
     for (const item of items) (add as (item: unknown) => void)(item);
     this.#seen.set(String(section), (this.#seen.get(String(section)) ?? 0) + items.length);
   }
@@ -216,8 +216,8 @@ export class ImageReader {
 function readHeader(value: unknown): Header {
   const header = value as Partial<Header> | undefined;
   checkFormat('the task log in a snapshot', header?.format, FORMAT);
-  if (header?.format !== FORMAT) throw damaged(`${String(header?.format)} is no format`);
-  if (typeof header.hash !== 'string' || typeof header.counts !== 'object') throw damaged('its header is cut');
+  if (header?.format !== FORMAT) throw damaged(`invalid format version ${String(header?.format)}`);
+  if (typeof header.hash !== 'string' || typeof header.counts !== 'object') throw damaged('incomplete header');
   checkLevel(header.level ?? 1);
   return header as Header;
 }
@@ -238,5 +238,5 @@ function withUndefined(value: unknown): unknown {
 }
 
 function damaged(what: string): SwarmError {
-  return new SwarmError('DATA_DAMAGED', `the snapshot of the task log cannot be used: ${what}`);
+  return new SwarmError('DATA_DAMAGED', `cannot load the task log snapshot: ${what}`);
 }

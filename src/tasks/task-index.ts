@@ -103,7 +103,7 @@ export class TaskIndex {
 
   #recordOf(slot: Slot): TaskRecord {
     const record = this.#tasks.get(slot.id);
-    invariant(record !== undefined, `indexed task ${slot.id} has a record`);
+    invariant(record !== undefined, `indexed task ${slot.id} has no record`);
     return record;
   }
 

@@ -24,7 +24,7 @@ export function addressesOf(host: string, advertised: readonly string[]): readon
   const own = WILDCARDS.has(host) ? [] : [host];
   const [first, ...others] = [...advertised, ...own].map(addressOf);
   if (first !== undefined) return [first, ...others];
-  const message = `"${host}" means every address of this machine, and others cannot dial that; name one of its addresses, or what they dial instead (--advertise)`;
+  const message = `"${host}" is a wildcard address that other nodes cannot connect to; specify an address of this machine, or the address to connect to with --advertise`;
   throw new SwarmError('BAD_INPUT', message, { host });
 }
 
@@ -68,7 +68,7 @@ function addressOf(text: string): Address {
   const url = URL.canParse(`ws://${authority}`) ? new URL(`ws://${authority}`) : undefined;
   // A host alone: no path, user or query.
   if (url === undefined || url.href !== `ws://${url.host}/`) {
-    const message = `"${text}" is no host; expected a name or an address, and a port if need be`;
+    const message = `invalid host "${text}": expected a host name or IP address, with an optional port`;
     throw new SwarmError('BAD_INPUT', message, { host: text });
   }
   // Not `url.port`, which is empty for the default port of WebSockets.

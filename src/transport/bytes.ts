@@ -47,13 +47,13 @@ export class ByteReader {
   u64(): number {
     const at = this.advance(8);
     const high = this.view.getUint32(at + 4, true);
-    if (high >= UNSAFE_HIGH_WORD) throw this.malformed('a number over 2^53-1');
+    if (high >= UNSAFE_HIGH_WORD) throw this.malformed('integer exceeds 2^53-1');
     return high * TWO_POW_32 + this.view.getUint32(at, true);
   }
 
   flag(): boolean {
     const value = this.u8();
-    if (value > 1) throw this.malformed(`${value} where 0 or 1 is expected`);
+    if (value > 1) throw this.malformed(`expected 0 or 1, got ${value}`);
     return value === 1;
   }
 
@@ -71,7 +71,7 @@ export class ByteReader {
   count(minimumBytes: number): number {
     const count = this.u32();
     if (count * minimumBytes > this.remaining) {
-      throw this.malformed(`a count of ${count} with ${this.remaining} bytes left`);
+      throw this.malformed(`${count} items do not fit in the remaining ${this.remaining} bytes`);
     }
     return count;
   }
@@ -80,8 +80,9 @@ export class ByteReader {
   sequenceNumber(expected: number): void {
     const number = this.u64();
     if (number === expected) return;
-    const where = Math.abs(number - expected) < 2 ** 32 ? `${number - expected} off` : 'of another link';
-    const message = `a frame came out of order: its number is ${where}`;
+    const where =
+      Math.abs(number - expected) < 2 ** 32 ? `is off by ${number - expected}` : 'belongs to another connection';
+    const message = `received a frame out of order: its sequence number ${where}`;
     throw new SwarmError('OUT_OF_SEQUENCE', message, { offset: number - expected });
   }
 
@@ -93,7 +94,7 @@ export class ByteReader {
 
   private advance(length: number): number {
     const at = this.offset;
-    if (length > this.length - at) throw this.malformed(`${length} bytes expected, ${this.remaining} left`);
+    if (length > this.length - at) throw this.malformed(`expected ${length} bytes, got ${this.remaining}`);
     this.offset = at + length;
     return at;
   }
@@ -137,7 +138,7 @@ export class ByteWriter {
 
   /** Indexes, terms and counters: integers from 0 to 2^53 - 1. */
   u64(value: number): void {
-    invariant(Number.isSafeInteger(value) && value >= 0, 'a number on the wire is an integer from 0 to 2^53-1');
+    invariant(Number.isSafeInteger(value) && value >= 0, 'an encoded number must be an integer from 0 to 2^53-1');
     this.view.setUint32(this.offset, value >>> 0, true);
     this.view.setUint32(this.offset + 4, (value / TWO_POW_32) >>> 0, true);
     this.offset += 8;

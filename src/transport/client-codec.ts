@@ -35,7 +35,7 @@ const RECORD_HEADER_BYTES = 4 + 1 + 4;
 export function encodeRequests(requests: readonly ClientRequest[], number?: number): Buffer {
   const writer = frameOf(requests, number);
   for (const { requestId, kind, body } of requests) {
-    invariant(requestId !== PUSH_ID, 'request id 0 is for pushes');
+    invariant(requestId !== PUSH_ID, 'request id 0 is reserved for push messages');
     writer.u32(requestId);
     writer.u8(kind);
     writer.block(body);
@@ -77,7 +77,7 @@ function readRecords<T>(
 
 function readRequest(reader: ByteReader): ClientRequest {
   const requestId = reader.u32();
-  if (requestId === PUSH_ID) throw reader.malformed('request id 0 is for pushes');
+  if (requestId === PUSH_ID) throw reader.malformed('request id 0 is reserved for push messages');
   return { requestId, kind: reader.u8(), body: reader.block() };
 }
 
@@ -157,7 +157,7 @@ export function createFrameBuffer<Item extends { readonly body: Uint8Array }>(op
 function tooLarge(length: number): SwarmError {
   return new SwarmError(
     'LIMIT_EXCEEDED',
-    `a body of ${length} bytes does not fit into a frame of ${MAX_FRAME_BYTES}; send it in parts`,
+    `a body of ${length} bytes exceeds the frame limit of ${MAX_FRAME_BYTES} bytes; split it into smaller parts`,
     { length, limit: MAX_FRAME_BYTES },
   );
 }

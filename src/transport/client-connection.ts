@@ -50,7 +50,7 @@ export interface ClientConnectionOptions {
   readonly onFault: (fault: FrameFault, error: SwarmError) => void;
 }
 
-const STOPPING = new SwarmError('STOPPED', 'this node has closed the link');
+const STOPPING = new SwarmError('STOPPED', 'connection closed by this node');
 
 /** Serves one client after its hello, until the link closes. */
 export function serveClient(options: ClientConnectionOptions): void {
@@ -61,7 +61,7 @@ export function serveClient(options: ClientConnectionOptions): void {
     encode: (responses: readonly ClientResponse[]) => encodeResponses(responses, takeNumber(sequences?.outgoing)),
     maxBufferedBytes,
     onOverflow() {
-      const message = `client ${hello.nodeId} reads too slowly; its link is closed`;
+      const message = `client ${hello.nodeId} is reading too slowly; closing its connection`;
       onTrouble(new SwarmError('LIMIT_EXCEEDED', message, { client: hello.nodeId }));
       // A close frame would queue behind everything that the client does not read.
       socket.terminate();

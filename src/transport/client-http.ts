@@ -30,7 +30,7 @@ export async function getJson(url: string, request: JsonRequest): Promise<Readon
     if (response.statusCode !== 200) throw new Error(`HTTP ${response.statusCode}`);
     const answer: unknown = JSON.parse(await bodyOf(response, request.maxBytes));
     if (typeof answer === 'object' && answer !== null) return answer as Readonly<Record<string, unknown>>;
-    throw new Error('no node of a swarm of this release');
+    throw new Error('the server is not a swarm node of this release');
   } catch (error) {
     throw new SwarmError('NOT_RUNNING', `${url}: ${messageOf(error)}`, { url });
   }
@@ -63,7 +63,7 @@ async function bodyOf(response: IncomingMessage, maxBytes: number): Promise<stri
   let text = '';
   for await (const piece of response.setEncoding('utf8')) {
     text += piece;
-    if (text.length > maxBytes) throw new Error('the answer is too long for one of a node');
+    if (text.length > maxBytes) throw new Error('the response is too large to be from a swarm node');
   }
   return text;
 }
@@ -81,7 +81,7 @@ export async function pinnedAuthority(url: string, pin: string): Promise<string>
   if (!URL.canParse(url) || new URL(url).protocol !== 'wss:') {
     throw new SwarmError(
       'BAD_INPUT',
-      `"${url}" has no TLS, so the token would be sent unencrypted; expected wss://host:port`,
+      `"${url}" does not use TLS, so the token would be sent unencrypted; expected wss://host:port`,
     );
   }
   for (const certificate of await chainOf(new URL(url))) {
@@ -91,7 +91,7 @@ export async function pinnedAuthority(url: string, pin: string): Promise<string>
   }
   throw new SwarmError(
     'UNAUTHORIZED',
-    `${url} does not belong to the swarm of this token, or another server has taken its address; no secret was sent to it`,
+    `${url} is not part of the swarm that issued this token, or another server is using its address; no secret was sent to it`,
     { url },
   );
 }
@@ -109,9 +109,14 @@ function chainOf({ hostname, port }: URL): Promise<readonly Buffer[]> {
     });
     const fail = (why: string): void => {
       socket.destroy();
-      reject(new SwarmError('NOT_RUNNING', `no node of a swarm with TLS answers at wss://${host}:${port}: ${why}`));
+      reject(
+        new SwarmError(
+          'NOT_RUNNING',
+          `cannot establish a TLS connection to a swarm node at wss://${host}:${port}: ${why}`,
+        ),
+      );
     };
-    socket.setTimeout(HELLO_DEADLINE_MS, () => fail('it says nothing'));
+    socket.setTimeout(HELLO_DEADLINE_MS, () => fail('the handshake timed out'));
     socket.once('error', (error) => fail(error.message));
     socket.once('secureConnect', () => {
       const chain: Buffer[] = [];

@@ -68,7 +68,7 @@ export function openClientLink(options: ClientLinkOptions): Promise<ClientLink> 
     });
     if (timeoutMs === undefined) return;
     late = setTimeout(() => {
-      reject(new SwarmError('TIMEOUT', `${url} does not answer within ${Math.ceil(timeoutMs)} ms`));
+      reject(new SwarmError('TIMEOUT', `${url} did not respond within ${Math.ceil(timeoutMs)} ms`));
       giveUp();
     }, timeoutMs);
   });
@@ -86,7 +86,7 @@ function clientLink(
     encode: (requests: readonly ClientRequest[]) => encodeRequests(requests, takeNumber(sequences?.outgoing)),
     maxBufferedBytes: MAX_LINK_BUFFERED_BYTES,
     onOverflow() {
-      failure = new SwarmError('LIMIT_EXCEEDED', `${hello.nodeId} does not read what it is asked`);
+      failure = new SwarmError('LIMIT_EXCEEDED', `${hello.nodeId} is not reading requests`);
       socket.terminate();
     },
   });
@@ -135,7 +135,7 @@ function clientLink(
     },
     close() {
       outbox.flush();
-      failure ??= new SwarmError('STOPPED', 'the link was closed from here');
+      failure ??= new SwarmError('STOPPED', 'connection closed by this client');
       return closeWith(socket, failure);
     },
   };

@@ -45,8 +45,8 @@ export function closeWith(socket: WebSocket, error: SwarmError): Promise<void> {
 export function errorOfClose(code: number, reason: Buffer): SwarmError {
   const text = reason.toString('utf8');
   const known = ERROR_CODES.get(code);
-  if (known !== undefined) return new SwarmError(known, text || `link closed with code ${code}`, { code });
-  return new SwarmError('NOT_RUNNING', `the other side went away (${text || `code ${code}`})`, { code });
+  if (known !== undefined) return new SwarmError(known, text || `connection closed with code ${code}`, { code });
+  return new SwarmError('NOT_RUNNING', `connection lost (${text || `code ${code}`})`, { code });
 }
 
 /** Cut between characters, so that the reason stays valid UTF-8. */

@@ -52,7 +52,7 @@ interface PendingLink {
 }
 
 const STOPPING = new SwarmError('STOPPED', 'this node is stopping');
-const FULL = new SwarmError('BUSY', 'this node serves as many clients as it can; try another one');
+const FULL = new SwarmError('BUSY', 'too many client connections; try another node');
 
 /** Accepts WebSocket upgrades: checks the request, reads the hello, hands the link to the peers or the clients. */
 export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
@@ -109,7 +109,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
       const verdict = guard(request);
       if (verdict.kind === 'refused') return refuseUpgrade(socket, 403, verdict.reason);
       const kind = kindOf(verdict.path);
-      if (kind === undefined) return refuseUpgrade(socket, 404, 'there are /raft and /client');
+      if (kind === undefined) return refuseUpgrade(socket, 404, 'unknown path; expected /raft or /client');
       if (!isOpen) return refuseUpgrade(socket, 503, 'this node is stopping');
       const release = limitBytes(socket, MAX_BYTES_BEFORE_HELLO);
       const link = { kind, connection: request.socket, release, presented: peerCredentialsOf(request.socket) };
@@ -118,7 +118,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     authenticate: authenticator(options, countRefusal),
     /** A TLS handshake failed; counts as a refused hello. */
     onTlsFailure(cause: Error, from: string | undefined): void {
-      const error = new SwarmError('MALFORMED', `a TLS handshake failed: ${cause.message}`);
+      const error = new SwarmError('MALFORMED', `TLS handshake failed: ${cause.message}`);
       if (isPortProbe(cause)) onTrouble(error);
       else countRefusal(error, from);
     },
@@ -181,9 +181,9 @@ function expectationsOf({
   minLevel,
 }: ConnectionAcceptorOptions): Readonly<Record<LinkKind, Expected>> {
   const objection = (id: NodeId): string | undefined => {
-    if (!network.isUp) return `${nodeId} is starting, or stopping`;
+    if (!network.isUp) return `${nodeId} is starting or stopping`;
     if (network.isPeer(id)) return network.banOf(id);
-    return `${nodeId} knows no member ${id}: it was removed, or has not joined yet`;
+    return `${nodeId} does not recognize member ${id}: it was removed or has not joined yet`;
   };
   return {
     peer: { kind: 'peer', objection, minLevel },

@@ -113,7 +113,7 @@ export function createAddressLimits({ now, onFlood }: AddressLimitsOptions) {
       const time = now();
       const refused = refusals.get(address);
       if (refused !== undefined && filled(refused, REFUSED_HELLOS, time) < 1) {
-        return refuse(address, 'too many hellos from this address were refused; wait a minute');
+        return refuse(address, 'too many failed handshakes from this address; try again in a minute');
       }
       const allowance = isLoopback(address) ? LOOPBACK_REQUESTS : REQUESTS;
       if (spend(requests, address, { allowance, time })) return undefined;

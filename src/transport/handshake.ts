@@ -90,7 +90,7 @@ export function dial(
   });
   socket.on('error', (error) => {
     failure ??= errorOfTls(error, url);
-    failure ??= new SwarmError('NOT_RUNNING', `no answer from ${url}: ${error.message}`, { url });
+    failure ??= new SwarmError('NOT_RUNNING', `cannot connect to ${url}: ${error.message}`, { url });
   });
   socket.on('unexpected-response', (_request, response) => {
     failure ??= errorOfStatus(response.statusCode ?? 0, url);
@@ -112,7 +112,7 @@ export function dial(
     done({ ok: true, value: { socket, hello, sequences, certificate, cipher } });
   });
   return () => {
-    failure ??= new SwarmError('STOPPED', 'the link was cancelled');
+    failure ??= new SwarmError('STOPPED', 'the connection attempt was cancelled');
     socket.terminate();
   };
 }
@@ -200,7 +200,7 @@ function awaitHello(
     finish({ ok: false, error: errorOfClose(code, reason) });
   };
   const timer = setTimeout(() => {
-    refuse(new SwarmError('TIMEOUT', `no hello within ${HELLO_DEADLINE_MS} ms`));
+    refuse(new SwarmError('TIMEOUT', `handshake timed out after ${HELLO_DEADLINE_MS} ms`));
   }, HELLO_DEADLINE_MS);
   socket.on('message', onMessage);
   socket.on('close', onClose);
@@ -211,16 +211,16 @@ function targetOf({ url, expected, credentials }: Omit<DialOptions, 'ours'>): Ou
     return { ok: false, error: new SwarmError(code, message, { url }) };
   };
   const target = linkUrl(url, expected.kind);
-  if (target === undefined) return refuse('BAD_INPUT', `"${url}" does not name a node; expected ws://host:port`);
+  if (target === undefined) return refuse('BAD_INPUT', `invalid node URL "${url}": expected ws://host:port`);
   const isSecure = target.protocol === 'wss:';
   if (isSecure && credentials === undefined) {
     return refuse(
       'UNAUTHORIZED',
-      `${url} speaks TLS, and there is no certificate here; join with a token of "raft-manager security token"`,
+      `${url} requires TLS, but no certificate is available; join with a token from "raft-manager security token"`,
     );
   }
   if (!isSecure && credentials !== undefined && expected.kind === 'peer') {
-    return refuse('UNAUTHORIZED', `${url} is without TLS, and this swarm is not; restart the node there`);
+    return refuse('UNAUTHORIZED', `${url} does not use TLS, but this swarm requires it; restart that node`);
   }
   return { ok: true, value: target };
 }
@@ -233,11 +233,12 @@ function linkUrl(url: string, kind: LinkKind): URL | undefined {
 
 function errorOfStatus(status: number, url: string): SwarmError {
   if (status === 403)
-    return new SwarmError('UNAUTHORIZED', `${url} is not served under this name; advertise it there`, {
+    return new SwarmError('UNAUTHORIZED', `${url} rejected this host name; advertise the name on that node`, {
       status,
     });
-  if (status === 503) return new SwarmError('BUSY', `${url} has no room for another link now`, { status });
-  return new SwarmError('WRONG_PROTOCOL', `${url} is not a node of a swarm (HTTP ${status})`, { status });
+  if (status === 503)
+    return new SwarmError('BUSY', `${url} is not accepting more connections at the moment`, { status });
+  return new SwarmError('WRONG_PROTOCOL', `${url} is not a swarm node (HTTP ${status})`, { status });
 }
 
 /** After a pause of this process the timer fires before pongs that are already in the socket are read. */

@@ -104,8 +104,8 @@ export function decodeHello(bytes: Uint8Array, spoken: ProtocolRange = PROTOCOLS
   const protocol = highestCommon(spoken, protocols);
   if (protocol === undefined) return wrongProtocol(protocols, spoken);
   const hello = readFields(fields);
-  if (typeof hello === 'string') return malformed(`hello: ${hello} is wrong`);
-  if (protocol >= NUMBERED_SINCE && hello.link === undefined) return malformed('hello: link is missing');
+  if (typeof hello === 'string') return malformed(`invalid hello: invalid field ${hello}`);
+  if (protocol >= NUMBERED_SINCE && hello.link === undefined) return malformed('invalid hello: missing field link');
   return { ok: true, value: { ...hello, protocol } };
 }
 
@@ -118,7 +118,7 @@ export function refusalOf(hello: Hello, ours: Identity, expected: Expected): Swa
   const reason = authenticate(hello);
   if (reason !== undefined) return reason;
   if (hello.kind !== expected.kind) {
-    return new SwarmError('MALFORMED', `a hello for a ${expected.kind} link was expected`);
+    return new SwarmError('MALFORMED', `expected a hello for a ${expected.kind} connection`);
   }
   const objection = expected.objection(hello.nodeId);
   if (objection !== undefined) return new SwarmError('UNKNOWN_NODE', objection, { nodeId: hello.nodeId });
@@ -185,13 +185,13 @@ function isText(value: unknown, least: number, most: number): value is string {
 }
 
 function levelTooLow({ nodeId, level, version }: Hello, least: number): SwarmError {
-  const message = `the log is at level ${least}, and release ${version} of ${nodeId} knows up to ${level}: upgrade that node`;
+  const message = `the log is at level ${least}, but release ${version} on ${nodeId} supports up to level ${level}; upgrade that node`;
   return new SwarmError('WRONG_PROTOCOL', message, { nodeId, level, least });
 }
 
 function checkSecret({ token }: Hello, ours: Identity): SwarmError | undefined {
   if (sameSecret(token, ours.token)) return undefined;
-  return new SwarmError('UNAUTHORIZED', `${ours.nodeId} does not accept this token`);
+  return new SwarmError('UNAUTHORIZED', `${ours.nodeId} rejected the token`);
 }
 
 function digest(text: string): Buffer {
@@ -208,13 +208,13 @@ function malformed(what: string): Outcome<never> {
 }
 
 function wrongProtocol(theirs: ProtocolRange, ours: ProtocolRange): Outcome<never> {
-  const message = `protocol ${rangeText(theirs)} where ${rangeText(ours)} is spoken; upgrade the older node, one release at a time`;
+  const message = `unsupported protocol version ${rangeText(theirs)}, expected ${rangeText(ours)}; upgrade the older node, one release at a time`;
   return { ok: false, error: new SwarmError('WRONG_PROTOCOL', message, { theirs, ours }) };
 }
 
 /** The version that a link between the two uses; undefined when they have none in common. */
 function highestCommon(left: ProtocolRange, right: ProtocolRange): number | undefined {
-  invariant(left.min <= left.max && right.min <= right.max, 'a range of protocols is not empty');
+  invariant(left.min <= left.max && right.min <= right.max, 'a protocol range must not be empty');
   const highest = Math.min(left.max, right.max);
   return highest < Math.max(left.min, right.min) ? undefined : highest;
 }

@@ -37,10 +37,10 @@ export function createGuard({ addresses, port, scheme = 'http' }: GuardOptions):
     if (!allowed.has(canonical(host))) return { kind: 'refused', reason: 'unexpected Host header' };
     // With two, a proxy in front may have checked the other one.
     if (countHeader(request, 'host') > 1) return { kind: 'refused', reason: 'more than one Host header' };
-    if (origin !== undefined) return { kind: 'refused', reason: 'browsers are not served here' };
+    if (origin !== undefined) return { kind: 'refused', reason: 'browser requests are not allowed' };
     // Images on a web page are requested without `Origin`. For a URL typed by a person the value is "none".
     if (site !== undefined && site !== 'none') {
-      return { kind: 'refused', reason: 'pages in browsers are not served here' };
+      return { kind: 'refused', reason: 'requests from web pages are not allowed' };
     }
     return { kind: 'welcome', path: pathOf(request.url ?? '/') };
   };
@@ -114,7 +114,7 @@ export function serveHttp(http: Server, options: HttpOptions): void {
     const verdict = guard(request);
     if (verdict.kind === 'refused') return sendJson(response, 403, { error: verdict.reason });
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      return sendJson(response, 405, { error: 'GET only' }, { allow: 'GET, HEAD', connection: 'close' });
+      return sendJson(response, 405, { error: 'only GET is allowed' }, { allow: 'GET, HEAD', connection: 'close' });
     }
     // Otherwise the client could take ten seconds to send a body that is never read.
     if (hasBody(request))
@@ -122,12 +122,12 @@ export function serveHttp(http: Server, options: HttpOptions): void {
     if (verdict.path === '/health') return sendJson(response, 200, health());
     const page = pages.get(verdict.path);
     if (page !== undefined) return answerReader(authenticate(request), response, page);
-    sendJson(response, 404, { error: 'there are /health, /metrics and /status' });
+    sendJson(response, 404, { error: 'unknown path; expected /health, /metrics or /status' });
   });
   http.on('clientError', (error: NodeJS.ErrnoException, socket) => {
     if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
-    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') return refuseUpgrade(socket, 408, 'the request took too long');
-    if (error.code === 'HPE_HEADER_OVERFLOW') return refuseUpgrade(socket, 431, 'the headers are too long');
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') return refuseUpgrade(socket, 408, 'the request timed out');
+    if (error.code === 'HPE_HEADER_OVERFLOW') return refuseUpgrade(socket, 431, 'the request headers are too large');
     refuseUpgrade(socket, 400, 'malformed HTTP request');
   });
 }
@@ -135,7 +135,8 @@ export function serveHttp(http: Server, options: HttpOptions): void {
 /** They name agents and say what they cost, so that not everyone who reaches the port may read them. */
 function answerReader(role: Outcome<LinkRole>, response: ServerResponse, page: HttpOptions['status']): void {
   if (!role.ok) return sendJson(response, 401, { error: role.error.message }, { 'www-authenticate': 'Bearer' });
-  if (role.value === 'newcomer') return sendJson(response, 403, { error: 'this token only lets an instance join' });
+  if (role.value === 'newcomer')
+    return sendJson(response, 403, { error: 'this token is only valid for joining the swarm' });
   page(role.value).then(
     ({ contentType, text }) => send(response, 200, { text, headers: { 'content-type': contentType } }),
     (error: unknown) => sendJson(response, 503, { error: messageOf(error) }),

@@ -39,13 +39,13 @@ export function createInboundFilter(options: InboundFilterOptions) {
       if (!decoded.ok) return reject(from, misconductOf(decoded.error), decoded.error);
       const why = monitor.observe(from, decoded.value);
       if (why === undefined) return decoded;
-      return reject(from, 'term-flood', new SwarmError('MALFORMED', `${from} is cut off: ${why}`));
+      return reject(from, 'term-flood', new SwarmError('MALFORMED', `disconnected ${from}: ${why}`));
     },
     /** Why a member is banned; undefined: it is not. */
     banOf(member: NodeId): string | undefined {
       const left = bans.remainingFor(member);
       if (left === 0) return undefined;
-      return `${member} violated the protocol and is kept out for ${Math.ceil(left / 1_000)} s`;
+      return `${member} violated the protocol and is banned for ${Math.ceil(left / 1_000)} s`;
     },
   };
 }
@@ -81,7 +81,7 @@ export function createPeerMonitor({ self, now, onBallot }: PeerMonitorOptions) {
   const checkTerm = (activity: PeerActivity, from: NodeId, message: Message): string | undefined => {
     const { term } = message;
     if (term > highest) {
-      if (term - highest > MAX_TERM_JUMP) return `it sent term ${term}, and the latest is ${highest}`;
+      if (term - highest > MAX_TERM_JUMP) return `it sent term ${term}, but the highest known term is ${highest}`;
       highest = term;
       activity.raisedTerms += 1;
       if (activity.raisedTerms > MAX_TERM_RAISES_PER_MINUTE)
@@ -89,7 +89,7 @@ export function createPeerMonitor({ self, now, onBallot }: PeerMonitorOptions) {
     } else if (term < highest) {
       activity.staleMessages += 1;
       if (activity.staleMessages > MAX_STALE_MESSAGES_PER_MINUTE)
-        return `it sent ${activity.staleMessages} messages of past terms within a minute`;
+        return `it sent ${activity.staleMessages} messages with stale terms within a minute`;
     }
     reportBallot(activity, from, message);
     return undefined;

@@ -127,7 +127,7 @@ export function decodeMessages(bytes: Uint8Array, ends: LinkEnds, expected?: num
   return readAll(bytes, (reader) => {
     const format = reader.u8();
     const right = expected === undefined ? FRAME_FORMAT : NUMBERED_FRAME_FORMAT;
-    if (format !== right) throw reader.malformed(`frame format ${format}, expected ${right}`);
+    if (format !== right) throw reader.malformed(`expected frame format ${right}, got ${format}`);
     if (expected !== undefined) reader.sequenceNumber(expected);
     const messages: Message[] = [];
     while (reader.remaining > 0) messages.push(readMessage(reader, ends));
@@ -167,7 +167,7 @@ function readAppend(reader: ByteReader, envelope: Envelope): AppendRequest {
 
 function readEntries(reader: ByteReader, prevLogIndex: LogIndex): readonly Entry[] {
   const count = reader.count(ENTRY_HEADER_BYTES);
-  if (prevLogIndex > Number.MAX_SAFE_INTEGER - count) throw reader.malformed('an index over 2^53-1');
+  if (prevLogIndex > Number.MAX_SAFE_INTEGER - count) throw reader.malformed('log index exceeds 2^53-1');
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) {
     const entryTerm = readTerm(reader);
@@ -178,14 +178,15 @@ function readEntries(reader: ByteReader, prevLogIndex: LogIndex): readonly Entry
 }
 
 function checkChunk(reader: ByteReader, { data, offset, totalBytes }: SnapshotChunk): void {
-  if (data.length > MAX_SNAPSHOT_CHUNK_BYTES) throw reader.malformed(`a chunk of ${data.length} bytes`);
-  if (offset > totalBytes - data.length) throw reader.malformed('a chunk beyond the end of its snapshot');
+  if (data.length > MAX_SNAPSHOT_CHUNK_BYTES)
+    throw reader.malformed(`snapshot chunk is too large: ${data.length} bytes`);
+  if (offset > totalBytes - data.length) throw reader.malformed('chunk extends past the end of the snapshot');
 }
 
 function readName<Name extends string>(reader: ByteReader, names: readonly Name[]): Name {
   const code = reader.u8();
   const name = names[code];
-  if (name === undefined) throw reader.malformed(`${code} where one of ${names.join(', ')} is expected`);
+  if (name === undefined) throw reader.malformed(`expected one of ${names.join(', ')}, got code ${code}`);
   return name;
 }
 
@@ -232,7 +233,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
   if (message.type === 'append-request') return writeAppend(writer, message);
   if (message.type === 'append-response') return writeAppendResponse(writer, message);
   const layout = BY_TYPE.get(message.type);
-  invariant(layout !== undefined, 'every message has a layout');
+  invariant(layout !== undefined, 'every message type must have a layout');
   writer.u8(layout.code);
   writer.u64(message.term);
   const values = message as unknown as Readonly<Record<string, unknown>>;
@@ -249,7 +250,7 @@ function writeAppend(writer: ByteWriter, message: AppendRequest): void {
   let last: number = message.prevLogIndex;
   for (const entry of message.entries) {
     last += 1;
-    invariant(entry.index === last, 'entries of one append follow prevLogIndex without a gap');
+    invariant(entry.index === last, 'entries of an append must follow prevLogIndex without a gap');
     writer.u64(entry.term);
     writer.u8(entryKindCode(entry.kind));
     writer.block(entry.data);

@@ -33,7 +33,7 @@ export interface PeerLinkOptions {
   readonly onTrouble: (error: SwarmError) => void;
 }
 
-const RENEWED = new SwarmError('STOPPED', 'replaced by a new link');
+const RENEWED = new SwarmError('STOPPED', 'replaced by a new connection');
 
 const FIRST_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 1_000;
@@ -202,7 +202,7 @@ export class PeerLink {
       this.state = { kind: 'dialling', cancel };
     };
     resolve(peer).then(withUrl, (cause: unknown) => {
-      this.report(new SwarmError('UNKNOWN_NODE', `no address is known: ${String(cause)}`));
+      this.report(new SwarmError('UNKNOWN_NODE', `failed to look up the address: ${String(cause)}`));
       withUrl(undefined);
     });
   }
@@ -210,7 +210,7 @@ export class PeerLink {
   private dialOptions(url: string): DialOptions {
     const { host, peer, ours, minLevel, credentials } = this.options;
     const objection = (id: NodeId): string | undefined =>
-      id === peer ? undefined : `${id} answers where ${peer} was looked for`;
+      id === peer ? undefined : `expected node ${peer} at this address, found ${id}`;
     const expected: Expected = { kind: 'peer', objection, minLevel };
     return { url, ours, expected, from: host, credentials: credentials?.() };
   }
@@ -220,7 +220,9 @@ export class PeerLink {
     const outgoing = sequences?.outgoing;
     this.state = { kind: 'up', socket, hello, outgoing, link, since: performance.now(), bulk: 'sent' };
     // Each link is one-way: the peer sends on the link that it dialled itself.
-    socket.once('message', () => closeWith(socket, new SwarmError('MALFORMED', 'only the dialler sends on this link')));
+    socket.once('message', () =>
+      closeWith(socket, new SwarmError('MALFORMED', 'unexpected message on a one-way connection')),
+    );
     socket.on('close', () => this.goDown(socket));
   }
 
@@ -234,7 +236,7 @@ export class PeerLink {
   }
 
   private dropSlow(socket: WebSocket): void {
-    this.report(new SwarmError('LIMIT_EXCEEDED', 'the peer reads too slowly; the link is opened anew'));
+    this.report(new SwarmError('LIMIT_EXCEEDED', 'the peer is reading too slowly; reconnecting'));
     this.abandon(socket);
   }
 
@@ -253,18 +255,18 @@ export class PeerLink {
   /** Names the peer, since the links of all peers share one log. */
   private report({ code, message, details }: SwarmError): void {
     const { peer, onTrouble } = this.options;
-    onTrouble(new SwarmError(code, `link to ${peer}: ${message}`, { ...details, peer }));
+    onTrouble(new SwarmError(code, `connection to ${peer}: ${message}`, { ...details, peer }));
   }
 }
 
 function unsupportedMessages(messages: readonly Message[], { version, protocol }: Hello): SwarmError {
   const types = [...new Set(messages.map(({ type }) => type))].join(', ');
-  const message = `release ${version} there does not know ${types} yet; upgrade that node`;
+  const message = `the peer runs release ${version}, which does not support ${types}; upgrade that node`;
   return new SwarmError('WRONG_PROTOCOL', message, { protocol });
 }
 
 function frameTooLarge(length: number): SwarmError {
-  return new SwarmError('LIMIT_EXCEEDED', `a message of ${length} bytes is over ${MAX_FRAME_BYTES} and was dropped`, {
+  return new SwarmError('LIMIT_EXCEEDED', `dropped a message of ${length} bytes: the limit is ${MAX_FRAME_BYTES}`, {
     length,
     limit: MAX_FRAME_BYTES,
   });

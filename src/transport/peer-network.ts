@@ -26,7 +26,7 @@ interface Pair {
 }
 
 const REMOVED = new SwarmError('UNKNOWN_NODE', 'no longer a peer');
-const REPLACED = new SwarmError('STOPPED', 'replaced by a newer link of the same node');
+const REPLACED = new SwarmError('STOPPED', 'replaced by a newer connection from the same node');
 const STOPPING = new SwarmError('STOPPED', 'this node is stopping');
 
 /** All peers of one node. Each pair has two one-way links; both must be up before the peer is reported as connected. */
@@ -78,7 +78,7 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
 
   const transport: Transport = {
     start(given) {
-      invariant(listener === undefined, 'a transport is started once');
+      invariant(listener === undefined, 'the transport is already started');
       listener = given;
     },
     setPeers(peers) {
@@ -116,7 +116,7 @@ export function createPeerNetwork(options: PeerNetworkOptions) {
       const { socket, hello } = link;
       const peer = hello.nodeId;
       const pair = pairs.get(peer);
-      invariant(pair !== undefined, 'a greeted peer is one that isPeer has let in');
+      invariant(pair !== undefined, 'a peer that completed the handshake must have passed isPeer');
       if (replaceInbound(pair, { socket, hello })) closed(peer, pair);
       socket.on('message', (data: RawData) => receive(peer, link, asBytes(data)));
       socket.on('close', () => inboundGone(peer, socket));

@@ -94,7 +94,7 @@ export async function openTransportServer(options: TransportServerOptions) {
   const onFlood = (address: string, detail: string): void =>
     onMisconduct({ kind: 'flood', subject: `address ${address}`, detail });
   const limits = createAddressLimits({ now: () => performance.now(), onFlood });
-  const pending = createPendingConnections((address) => onFlood(address, 'more connections than one address may have'));
+  const pending = createPendingConnections((address) => onFlood(address, 'too many connections from one address'));
   const gate = createConnectionGate({ limits, pending, isSecured: security.tls !== undefined });
   const callbacks = { minLevel, maxBufferedBytes, onBallot, onMisconduct, onTrouble };
   const network = createPeerNetwork({ ...options, ...callbacks, ours: identity });
@@ -107,7 +107,7 @@ export async function openTransportServer(options: TransportServerOptions) {
   serveHttp(http, { authenticate, guard, health, metrics, checkRequest, status: asJson(options.status ?? noPage) });
   http.on('upgrade', acceptor.upgrade);
   onFailedHandshake(http, acceptor.onTlsFailure);
-  http.on('error', (cause: Error) => onTrouble(new SwarmError('NOT_RUNNING', `the port has failed: ${cause.message}`)));
+  http.on('error', (cause: Error) => onTrouble(new SwarmError('NOT_RUNNING', `server socket error: ${cause.message}`)));
 
   return {
     port,
@@ -137,7 +137,7 @@ export async function openTransportServer(options: TransportServerOptions) {
 }
 
 async function noPage(): Promise<never> {
-  throw new SwarmError('NOT_RUNNING', 'this process has no such page');
+  throw new SwarmError('NOT_RUNNING', 'this process does not serve this endpoint');
 }
 
 function asJson(page: (role: LinkRole) => Promise<object>): (role: LinkRole) => Promise<HttpText> {
@@ -146,7 +146,7 @@ function asJson(page: (role: LinkRole) => Promise<object>): (role: LinkRole) => 
 
 /** The default: the shared secret is all that is checked. */
 function sharedSecret({ nodeId, token }: Identity): LinkSecurity {
-  const error = new SwarmError('UNAUTHORIZED', `${nodeId} does not accept this token`);
+  const error = new SwarmError('UNAUTHORIZED', `${nodeId} rejected the token`);
   return {
     tls: undefined,
     authorize: (claim) => (sameSecret(claim.token, token) ? { ok: true, value: 'member' } : { ok: false, error }),
@@ -171,7 +171,7 @@ function listen(http: Server, { host, port }: { readonly host: string; readonly 
 function listenError(cause: NodeJS.ErrnoException, at: { readonly host: string; readonly port: number }): Error {
   const { host, port } = at;
   if (cause.code === 'EADDRINUSE') {
-    const message = `port ${port} on ${host} is in use; stop the process that holds it, or choose another port (0: any)`;
+    const message = `port ${port} on ${host} is in use; stop the process that is using it, or choose another port (0 selects a free port)`;
     return new SwarmError('PORT_IN_USE', message, { host, port });
   }
   return new SwarmError('BAD_INPUT', `cannot listen on ${host}:${port}: ${cause.message}`, { host, port });

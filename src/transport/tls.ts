@@ -94,11 +94,11 @@ export function identityMismatch(
   { objection }: LinkCredentials,
 ): SwarmError | undefined {
   const refuse = (reason: string): SwarmError => new SwarmError('UNAUTHORIZED', reason);
-  if (certificate === undefined) return refuse('the node has no certificate');
+  if (certificate === undefined) return refuse('the node presented no certificate');
   const named = certifiedIdentity(certificate);
-  if (named?.clusterId !== hello.clusterId) return refuse('the certificate is not of this swarm');
+  if (named?.clusterId !== hello.clusterId) return refuse('the certificate does not belong to this swarm');
   if (named.kind !== 'member' || named.name !== hello.nodeId) {
-    return refuse(`the node says it is ${hello.nodeId}, but has the certificate of ${named.name}`);
+    return refuse(`the node identifies as ${hello.nodeId}, but its certificate was issued to ${named.name}`);
   }
   const why = objection(certificate);
   return why === undefined ? undefined : refuse(why);
@@ -110,13 +110,14 @@ export function fingerprintOf(certificate: X509Certificate | undefined): string 
 }
 
 const TLS_REASONS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'its certificate has expired; restart it on the machine of the authority to get a new one',
-  CERT_NOT_YET_VALID: 'its certificate is not valid yet; compare the clocks',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate is of an authority that is not trusted here',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate is of an authority that is not trusted here',
-  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate is of an authority that is not trusted here',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is of no authority',
-  CERT_SIGNATURE_FAILURE: 'its certificate was not signed by the authority that it names',
+  CERT_HAS_EXPIRED:
+    'its certificate has expired; restart it on the machine that hosts the certificate authority to renew it',
+  CERT_NOT_YET_VALID: 'its certificate is not valid yet; check the clocks of both machines',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an untrusted certificate authority',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an untrusted certificate authority',
+  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate was issued by an untrusted certificate authority',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed',
+  CERT_SIGNATURE_FAILURE: 'its certificate has an invalid signature',
 };
 
 /** The error for a handshake that failed because of the other end's certificate; undefined for other causes. */

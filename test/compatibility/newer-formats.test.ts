@@ -211,7 +211,7 @@ describe('data of a newer release', () => {
       const contents = contentsOf(folder);
       await expect((async () => read(file, folder))()).rejects.toMatchObject({
         code: 'DATA_FOREIGN',
-        message: expect.stringMatching(/was made by a newer release of raft-manager.* Upgrade raft-manager/),
+        message: expect.stringMatching(/was written by a newer release of raft-manager.* Upgrade raft-manager/),
       });
       expect(contentsOf(folder)).toEqual(contents);
     },

@@ -63,7 +63,7 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
           .split('\n')
           .filter((line) => line.includes(`instance ${victim.id} `)),
       ).toEqual([
-        expect.stringMatching(new RegExp(`stays down: the data in .* cannot be used: .*${says.split(',')[0]}`)),
+        expect.stringMatching(new RegExp(`stays down: cannot access the data in .*: .*${says.split(',')[0]}`)),
       ]);
     });
   });

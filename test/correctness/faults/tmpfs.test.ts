@@ -154,7 +154,7 @@ describe.runIf(mayMount)('a read-only file system', () => {
     expect(spawnSync('mount', ['-o', 'remount,ro', project.state]).status).toBe(0);
     await expect(openWal({ folder, ...OWNER })).rejects.toMatchObject({
       code: 'DISK_FAILED',
-      message: expect.stringMatching(/EROFS: read-only file system.* mount it for writing/),
+      message: expect.stringMatching(/EROFS: read-only file system.* remount it read-write/),
     });
     expect(await project.run(['up', '--json'])).toMatchObject({
       exitCode: 2,

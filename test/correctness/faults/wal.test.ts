@@ -48,7 +48,7 @@ const costsASnapshot = ({ lines }: Run): boolean => lines.some((line) => line.st
 
 /** How the process ended, with the reason if it printed one. */
 function endOf({ code, signal, lines }: Run): string {
-  const reason = /^ended .*?cannot be used: ([^.]*)\./.exec(lines.at(-1) ?? '')?.[1];
+  const reason = /^ended .*?cannot access the data in .*?: ([^.]*)\./.exec(lines.at(-1) ?? '')?.[1];
   return `${signal ?? `exit ${code}`}${reason === undefined ? '' : `: ${reason}`}`;
 }
 

@@ -46,7 +46,7 @@ test('a log is read from the disk while its node is at work, after that, and whe
   const place = join(project.state, 'swarm/nodes', FIRST);
   const damaged = await project.run(['log', '--raw', place]);
   expect(damaged).toMatchObject({ exitCode: 1, stderr: '' });
-  expect(damaged.stdout).toContain(`  ${submit?.offset}\tDAMAGED, ${submit?.bytes} bytes: the checksum does not fit`);
+  expect(damaged.stdout).toContain(`  ${submit?.offset}\tDAMAGED, ${submit?.bytes} bytes: checksum mismatch`);
   expect(damaged.stdout).toMatch(/mark.* is durable\n.*\nDAMAGED: .*00000001\.wal at byte \d+/);
   expect(readFileSync(segment)).toEqual(bytes);
   const examined = await project.run(['doctor', project.state, '--json']);
@@ -64,8 +64,8 @@ test.each([
     place: 'absent',
     told: 'absent is neither a path nor an instance of',
   },
-  { why: 'a folder without a log', place: '.', told: 'holds no log' },
-  { why: 'a file of something else', place: 'notes', told: 'is no segment of a log' },
+  { why: 'a folder without a log', place: '.', told: 'contains no log' },
+  { why: 'a file of something else', place: 'notes', told: 'is not a log segment' },
 ])('what is no log is refused: $why', async ({ place, told }) => {
   const project = openProject();
   project.write('notes', 'hello');

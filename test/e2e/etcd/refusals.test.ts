@@ -29,7 +29,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 test('no etcd there, and no trace of that address afterwards', async () => {
   const project = openProject();
   expect(await lineOf(project, 'etcd://127.0.0.1:1')).toMatch(
-    /etcd at http:\/\/127\.0\.0\.1:1 does not answer \(connect ECONNREFUSED [^)]+\); is it up/,
+    /etcd at http:\/\/127\.0\.0\.1:1 is unreachable \(connect ECONNREFUSED [^)]+\); check that it is running/,
   );
   const etcd = await start();
   expect(await project.run(['up', '--agents', '1', '--engine', etcd.engine])).toMatchObject({ exitCode: 0 });
@@ -47,13 +47,15 @@ test('a user that is missing, wrong, or may not do it', async () => {
     await etcd.operate('auth/user/grant', { user: name, role: name });
   }
   await etcd.operate('auth/enable', {});
-  expect(await lineOf(openProject(), etcd.engine)).toMatch(/asks for a user: set ETCDCTL_USER and ETCDCTL_PASSWORD/);
-  const wrong = openProject({ ETCDCTL_USER: 'me', ETCDCTL_PASSWORD: 'wrong' });
-  expect(await lineOf(wrong, etcd.engine)).toMatch(/refuses me: check ETCDCTL_USER and ETCDCTL_PASSWORD/);
-  const me = openProject({ ETCDCTL_USER: 'me', ETCDCTL_PASSWORD: 'right' });
-  expect(await lineOf(me, etcd.engine)).toMatch(
-    /does not let me read and write the keys that begin with raft-manager\//,
+  expect(await lineOf(openProject(), etcd.engine)).toMatch(
+    /requires authentication; set ETCDCTL_USER and ETCDCTL_PASSWORD/,
   );
+  const wrong = openProject({ ETCDCTL_USER: 'me', ETCDCTL_PASSWORD: 'wrong' });
+  expect(await lineOf(wrong, etcd.engine)).toMatch(
+    /failed to authenticate me; check ETCDCTL_USER and ETCDCTL_PASSWORD/,
+  );
+  const me = openProject({ ETCDCTL_USER: 'me', ETCDCTL_PASSWORD: 'right' });
+  expect(await lineOf(me, etcd.engine)).toMatch(/denies me read and write access to the key prefix raft-manager\//);
   const { token } = await etcd.operate('auth/authenticate', { name: 'root', password: 'root' });
   const perm = { permType: 'READWRITE', key: base64('raft-manager/'), range_end: base64('raft-manager0') };
   await etcd.operate('auth/role/grant', { name: 'me', perm }, token);
@@ -64,8 +66,8 @@ test('a certificate of an unknown authority', async () => {
   const project = openProject();
   const tls = await certificateIn(project.folder);
   const etcd = await start({ tls });
-  expect(await lineOf(project, etcd.engine)).toMatch(/is not trusted \(self-signed certificate\): name its authority/);
-  expect(await lineOf(project, etcd.engine.replace('etcds', 'etcd'))).toMatch(/if it speaks TLS, write etcds:/);
+  expect(await lineOf(project, etcd.engine)).toMatch(/is not trusted \(self-signed certificate\); set ETCDCTL_CACERT/);
+  expect(await lineOf(project, etcd.engine.replace('etcds', 'etcd'))).toMatch(/if it requires TLS, use etcds:/);
   const trusting = openProject({ ETCDCTL_CACERT: tls.cert });
   expect(await trusting.run(['up', '--agents', '1', '--engine', etcd.engine])).toMatchObject({ exitCode: 0 });
 });
@@ -76,7 +78,9 @@ test('a full etcd', async () => {
   for (let key = 0, answer: object = {}; !('error' in answer); key += 1) {
     answer = await etcd.operate('kv/put', { key: base64(String(key)), value });
   }
-  expect(await lineOf(openProject(), etcd.engine)).toMatch(/is full: compact and defragment it, then disarm its alarm/);
+  expect(await lineOf(openProject(), etcd.engine)).toMatch(
+    /is out of space; compact and defragment it, then disarm the alarm/,
+  );
 });
 
 /** A certificate for loopback, which is its own authority. */

@@ -27,9 +27,9 @@ describe('an engine is written', () => {
   });
 
   test.each([
-    { why: 'another program', text: 'redis://a:1', told: /an engine is written as etcd:\/\/host:2379/ },
-    { why: 'no host', text: 'etcd://', told: /an engine is written/ },
-    { why: 'a port that is none', text: 'etcd://a:99999', told: /an engine is written/ },
+    { why: 'another program', text: 'redis://a:1', told: /invalid engine .*: expected etcd:\/\/host:2379/ },
+    { why: 'no host', text: 'etcd://', told: /invalid engine/ },
+    { why: 'a port that is none', text: 'etcd://a:99999', told: /invalid engine/ },
     {
       why: 'a password, which would be stored',
       text: 'etcd://me:secret@a:1',
@@ -45,7 +45,7 @@ describe('an engine is written', () => {
     expect(access({ ETCDCTL_USER: 'me:p:w' })).toMatchObject({ user });
     expect(access({ ETCDCTL_USER: 'me', ETCDCTL_PASSWORD: 'p:w' })).toMatchObject({ user });
     expect(() => access({ ETCDCTL_USER: 'me' })).toThrow(/ETCDCTL_PASSWORD is not set/);
-    expect(() => access({ ETCDCTL_CACERT: '/nowhere' })).toThrow(/cannot read the file that ETCDCTL_CACERT names/);
+    expect(() => access({ ETCDCTL_CACERT: '/nowhere' })).toThrow(/cannot read the file specified by ETCDCTL_CACERT/);
   });
 });
 
@@ -153,7 +153,7 @@ describe('a log in etcd', () => {
     etcd.denied.add('kv/compaction');
     const member = await start(open({ retentionMs: 3_600_000 }), 'a');
     while (member.troubles.length === 0) await member.propose('meanwhile');
-    const error = `etcd at ${etcd.url} lets only root compact (permission denied)`;
+    const error = `etcd at ${etcd.url} requires the root role for compaction (permission denied)`;
     expect(member.troubles).toEqual([expect.stringContaining(error)]);
     expect(member.log.status()).toMatchObject({ etcd: { compaction: { error } } });
   });
@@ -169,7 +169,7 @@ describe('a log in etcd', () => {
     while (hasCode(refusal, 'OUTCOME_UNKNOWN'));
     expect(refusal).toMatchObject({
       code: 'NO_QUORUM',
-      message: expect.stringMatching(/^nothing is decided now: etcd at http.* does not answer/),
+      message: expect.stringMatching(/^the log is unavailable: etcd at http.* is unreachable/),
     });
     await member.until(() => !member.isLeading);
     expect(member.log.status().leaderId).toBeUndefined();

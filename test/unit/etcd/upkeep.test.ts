@@ -66,7 +66,7 @@ describe('the space of etcd', () => {
 
   test('is not made up when etcd shows nothing', async () => {
     const url = await member({}, ['maintenance/status', '/metrics']);
-    await expect(read(url)).rejects.toThrow('shows this user neither its status nor its /metrics');
+    await expect(read(url)).rejects.toThrow('denies this user access to both its status and /metrics');
   });
 
   test.each([

@@ -73,7 +73,7 @@ describe('a disk completion does not count for entries that replaced the written
 
   test('a completion for a write that was never issued throws', () => {
     const cluster = new Cluster({ voters });
-    expect(() => cluster.step('a', { type: 'durable', sequence: 1 })).toThrow(/only what it was given/);
+    expect(() => cluster.step('a', { type: 'durable', sequence: 1 })).toThrow(/a write that was never issued/);
   });
 
   test('a repeated or late completion changes nothing', () => {

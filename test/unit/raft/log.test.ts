@@ -21,14 +21,14 @@ describe('an empty log starts after index 0 of term 0', () => {
 
 describe('a log has no gaps', () => {
   test('entries that do not follow its base are refused', () => {
-    expect(() => new RaftLog(LOG_START, entries(1, [1]))).toThrow(/does not follow/);
+    expect(() => new RaftLog(LOG_START, entries(1, [1]))).toThrow(/must be contiguous/);
   });
 
   test.each([
-    { why: 'a gap', at: 3, terms: [2], message: /does not follow/ },
-    { why: 'an overlap', at: 0, terms: [2], message: /does not follow/ },
-    { why: 'a falling term', at: 2, terms: [1], message: /terms never fall/ },
-    { why: 'a falling term inside', at: 2, terms: [4, 3], message: /terms never fall/ },
+    { why: 'a gap', at: 3, terms: [2], message: /must be contiguous/ },
+    { why: 'an overlap', at: 0, terms: [2], message: /must be contiguous/ },
+    { why: 'a falling term', at: 2, terms: [1], message: /terms in the log must not decrease/ },
+    { why: 'a falling term inside', at: 2, terms: [4, 3], message: /terms in the log must not decrease/ },
   ])('$why is refused', ({ at, terms, message }) => {
     expect(() => log([1, 2]).append(entries(at, terms))).toThrow(message);
   });
@@ -41,7 +41,7 @@ describe('committed entries are never removed', () => {
   ])('truncating from $why throws', ({ from }) => {
     const some = log([1, 1, 1]);
     some.commit(logIndex(2));
-    expect(() => some.truncate(logIndex(from))).toThrow(/must not be erased/);
+    expect(() => some.truncate(logIndex(from))).toThrow(/must not be truncated/);
   });
 
   test('entries after the commit index can be truncated', () => {
@@ -54,8 +54,8 @@ describe('committed entries are never removed', () => {
   test('the commit index never falls and never exceeds the log', () => {
     const some = log([1, 1, 1]);
     some.commit(logIndex(2));
-    expect(() => some.commit(logIndex(1))).toThrow(/never moves back/);
-    expect(() => some.commit(logIndex(4))).toThrow(/beyond the end/);
+    expect(() => some.commit(logIndex(1))).toThrow(/commitIndex must not decrease/);
+    expect(() => some.commit(logIndex(4))).toThrow(/past the last index/);
   });
 });
 

@@ -95,7 +95,7 @@ describe('onSent', () => {
 
   test('a pipeline never sends in-flight entries again', () => {
     const again = { lastIndex: logIndex(6), bytes: 10 };
-    expect(() => onSent(replicate(4, 7, [6]), again)).toThrow(/sends forward/);
+    expect(() => onSent(replicate(4, 7, [6]), again)).toThrow(/must advance nextIndex/);
   });
 });
 

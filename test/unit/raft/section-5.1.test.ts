@@ -233,7 +233,7 @@ describe('rules for servers (Figure 2)', () => {
 
   test('leaders: a second leader of the same term throws', () => {
     const cluster = nodeIn('leader');
-    expect(() => cluster.receive(heartbeat({ ...ends, term: 4 }))).toThrow(/both lead term 4/);
+    expect(() => cluster.receive(heartbeat({ ...ends, term: 4 }))).toThrow(/both leaders in term 4/);
   });
 
   test('followers: refuse commands', () => {

@@ -57,7 +57,7 @@ describe('a log that starts after a snapshot', () => {
   });
 
   test('refuses a snapshot below the commit index', () => {
-    expect(() => log().restart({ index: logIndex(6), term: term(3) })).toThrow(/takes a commit back/);
+    expect(() => log().restart({ index: logIndex(6), term: term(3) })).toThrow(/must not decrease commitIndex/);
   });
 });
 

@@ -209,7 +209,7 @@ describe('a full disk', () => {
     files.arm();
     await expect(open(folders.create(), { openFile: files.openFile })).rejects.toMatchObject({
       code: 'DISK_FULL',
-      message: expect.stringContaining('free space'),
+      message: expect.stringContaining('free disk space'),
     });
   });
 });
@@ -225,7 +225,7 @@ test('a sync that never completes counts as a failed disk', async () => {
   hangs = true;
   await writer.write({ entries: entries(1, 1) });
   expect(writer.failures).toMatchObject([
-    { code: 'DISK_FAILED', message: expect.stringContaining('has not come back for 0.02 s') },
+    { code: 'DISK_FAILED', message: expect.stringContaining('timed out after 0.02 s') },
   ]);
   await writer.storage.close();
 });
@@ -234,17 +234,17 @@ test.each([
   { errno: 'EROFS', code: 'DISK_FAILED', says: 'read-only' },
   { errno: 'EACCES', code: 'DISK_FAILED', says: 'chown' },
   { errno: 'EPERM', code: 'DISK_FAILED', says: 'owner' },
-  { errno: 'EIO', code: 'DISK_FAILED', says: 'disk itself failed' },
+  { errno: 'EIO', code: 'DISK_FAILED', says: 'The disk failed' },
   { errno: 'ENOENT', code: 'DISK_FAILED', says: 'gone' },
-  { errno: 'ENOTDIR', code: 'DISK_FAILED', says: 'not a folder' },
-  { errno: 'ENOSPC', code: 'DISK_FULL', says: 'free space' },
+  { errno: 'ENOTDIR', code: 'DISK_FAILED', says: 'is not a directory' },
+  { errno: 'ENOSPC', code: 'DISK_FULL', says: 'free disk space' },
   { errno: 'EDQUOT', code: 'DISK_FULL', says: 'quota' },
   { errno: 'EWHATEVER', code: 'DISK_FAILED', says: 'Check the disk' },
 ])('$errno comes with its remedy', ({ errno, code, says }) => {
   const cause = Object.assign(new Error(`${errno}: as the system says, open '/x'`), { code: errno });
   expect(diskFailed('/x', cause)).toMatchObject({
     code,
-    message: expect.stringMatching(new RegExp(`^the data in /x cannot be used: ${errno}.*${says}`)),
+    message: expect.stringMatching(new RegExp(`^cannot access the data in /x: ${errno}.*${says}`)),
     details: { folder: '/x', errno },
   });
 });

@@ -107,9 +107,9 @@ describe('finding a log', () => {
   test('refuses files that are no log', async () => {
     const folder = folders.with([{ name: 'notes.txt', bytes: Buffer.from('hello') }]);
     const none = (place: string) => findOfflineLog(place);
-    await expect(none(join(folder, 'gone'))).rejects.toThrow(/no such file or folder/);
-    await expect(none(folder)).rejects.toThrow(/holds no log: there is no \*\.wal file in it/);
-    expect(() => readOfflineSegment(join(folder, 'notes.txt'))).toThrow(/is no segment of a log/);
+    await expect(none(join(folder, 'gone'))).rejects.toThrow(/no such file or directory/);
+    await expect(none(folder)).rejects.toThrow(/contains no log \(no \*\.wal files\)/);
+    expect(() => readOfflineSegment(join(folder, 'notes.txt'))).toThrow(/is not a log segment/);
   });
 });
 

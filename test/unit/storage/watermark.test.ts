@@ -49,7 +49,7 @@ describe('the log of a killed process', () => {
     rmSync(join(folder, '00000003.wal'));
     await expect(open(folder)).rejects.toMatchObject({
       code: 'DATA_DAMAGED',
-      message: expect.stringContaining('00000003.wal at byte 0: the segment is gone'),
+      message: expect.stringContaining('00000003.wal at byte 0: the segment is missing'),
     });
   });
 
@@ -67,7 +67,7 @@ describe('the log of a killed process', () => {
     writeFileSync(join(folder, '00000003.wal'), bytes);
     await expect(open(folder)).rejects.toMatchObject({
       code: 'DATA_DAMAGED',
-      message: expect.stringContaining(`it was durable up to byte ${word.bytes}`),
+      message: expect.stringContaining(`the segment was synced up to byte ${word.bytes}`),
     });
   });
 });

@@ -164,7 +164,7 @@ describe('a data folder', () => {
       harm: (folder) => updateRoster(folder, { ...loadRoster(folder), clusterId: 'other' }),
       about: 'foreign',
       path: segmentOf,
-      what: /is in the data folder of node raft-manager-1 of cluster .*of other asks for it/,
+      what: /belongs to node raft-manager-1 of cluster .*, not to node .* of cluster other/,
       instance: FIRST,
     },
     {

@@ -174,7 +174,7 @@ describe('what a change endangers', () => {
       request: { kind: 'demote', ids: ['a'] },
       swarm: { voters: 'a', learners: 'b' },
       code: 'NO_VOTERS_LEFT',
-      says: 'nothing could ever be decided',
+      says: 'must have at least one voter',
     },
   ])('$why', ({ request, swarm, code, says }) => {
     expect(danger(request, swarm)).toThrow(expect.objectContaining({ code, message: expect.stringContaining(says) }));

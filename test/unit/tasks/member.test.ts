@@ -101,7 +101,7 @@ describe('levels', () => {
     expect(() => log.append(encodeEnvelope({ at: log.at, body }))).toThrow(
       expect.objectContaining({
         code: 'WRONG_PROTOCOL',
-        message: expect.stringContaining('install the release that the other nodes run'),
+        message: expect.stringContaining('install the same release as the other nodes'),
       }),
     );
     expect(() => log.code(body)).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));

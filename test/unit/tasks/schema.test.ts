@@ -64,7 +64,7 @@ describe('invalid client input', () => {
     {
       why: 'an id with a space',
       input: submit({ id: 'a b' }),
-      says: 'tasks[0].id: 1 to 64 of the characters',
+      says: 'tasks[0].id: expected 1 to 64 characters',
     },
     { why: 'an id of 65', input: submit({ id: 'a'.repeat(65) }), says: 'tasks[0].id: ' },
     { why: 'an unknown key', input: submit({ id: 'a', retry: 1 }), says: 'retry' },
@@ -72,7 +72,7 @@ describe('invalid client input', () => {
     {
       why: 'NUL in a variable',
       input: submit({ id: 'a', env: { A: '\0' } }),
-      says: 'tasks[0].env.A: text without NUL',
+      says: 'tasks[0].env.A: environment values must not contain NUL',
     },
     { why: 'an undefined field', input: submit({ id: 'a', run: undefined }), says: 'tasks[0].run: ' },
     { why: 'no tasks', input: { kind: 'submit', key: 'k', tasks: [] }, says: 'tasks: ' },
@@ -81,7 +81,7 @@ describe('invalid client input', () => {
     {
       why: 'a path outside',
       input: { kind: 'reserve', reservationId: 'r', holder: 'w', paths: ['../x'] },
-      says: 'paths[0]: a path or glob inside the repository',
+      says: 'paths[0]: expected a path or glob inside the repository',
     },
   ])('$why', ({ input, says }) => {
     const error = refusal(input);

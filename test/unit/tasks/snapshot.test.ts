@@ -104,7 +104,7 @@ describe('an invalid snapshot leaves the state unchanged', () => {
     expect(() => {
       for (const piece of spoil(piecesOf(log.machine))) restoration.add(piece);
       restoration.finish();
-    }).toThrow(/cannot be used/);
+    }).toThrow(/cannot load the task log snapshot/);
     expect(bytesOf(machine)).toBe(before);
   });
 
@@ -124,7 +124,7 @@ describe('an invalid snapshot leaves the state unchanged', () => {
         expect(() => {
           for (const piece of pieces) restoration.add(piece);
           restoration.finish();
-        }).toThrow(/cannot be used/);
+        }).toThrow(/cannot load the task log snapshot/);
       }),
     );
   });

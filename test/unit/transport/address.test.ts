@@ -192,7 +192,7 @@ describe('nodes at other addresses', () => {
     await client(server.url);
     await expect(client(`ws://${unknown.authority}`)).rejects.toMatchObject({
       code: 'UNAUTHORIZED',
-      message: expect.stringContaining('advertise it there'),
+      message: expect.stringContaining('advertise the name on that node'),
     });
     await Promise.all([known.close(), unknown.close()]);
   });

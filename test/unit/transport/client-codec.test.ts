@@ -91,6 +91,6 @@ describe('client frames', () => {
   });
 
   test('a request cannot be encoded with the id of a push', () => {
-    expect(() => encodeRequests([{ requestId: 0, kind: 1, body: Buffer.of() }])).toThrow('for pushes');
+    expect(() => encodeRequests([{ requestId: 0, kind: 1, body: Buffer.of() }])).toThrow('reserved for push messages');
   });
 });

@@ -154,7 +154,7 @@ describe('a client link', () => {
     for (let i = 0; i < 3; i++) ask(0, half);
     await answers.until((items) => items.length === 3);
     expect(handler.batches.items.map((batch) => batch.length)).toEqual([1, 1, 1]);
-    expect(() => link.request(0, Buffer.alloc(MAX_FRAME_BYTES), silence)).toThrow('send it in parts');
+    expect(() => link.request(0, Buffer.alloc(MAX_FRAME_BYTES), silence)).toThrow('split it into smaller parts');
   });
 
   test('answers every open request once when the node closes the link', async () => {

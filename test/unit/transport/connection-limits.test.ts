@@ -79,7 +79,7 @@ describe('the allowance of an address', () => {
     for (const address of [elsewhere, loopback]) {
       for (let i = 0; i < burst; i++) one.limits.countRefusedHello(address);
     }
-    expect(one.limits.checkRequest(elsewhere)).toContain('too many hellos');
+    expect(one.limits.checkRequest(elsewhere)).toContain('too many failed handshakes');
     expect([one.limits.checkRequest(another), one.limits.checkRequest(loopback)]).toEqual([undefined, undefined]);
     one.time += 1_000 / rate;
     expect(one.limits.checkRequest(elsewhere)).toBeUndefined();

@@ -63,8 +63,8 @@ describe('a hello', () => {
   });
 
   test.each([
-    { why: 'two releases behind', theirs: only(1), says: 'protocol 1 where 2 to 3 is spoken' },
-    { why: 'two releases ahead', theirs: range(4, 5), says: 'protocol 4 to 5 where 2 to 3 is spoken' },
+    { why: 'two releases behind', theirs: only(1), says: 'unsupported protocol version 1, expected 2 to 3' },
+    { why: 'two releases ahead', theirs: range(4, 5), says: 'unsupported protocol version 4 to 5, expected 2 to 3' },
   ])('from a node $why: the error names both ranges and the remedy', ({ theirs, says }) => {
     const outcome = decodeHello(encode({ ...theirs, me: 'looks different' }), { min: 2, max: 3 });
     if (outcome.ok) throw new Error('no common version');

@@ -59,7 +59,7 @@ describe('terms that members announce', () => {
   test('cannot use up the allowance with a single wrong term', () => {
     const { watch } = watching();
     expect(watch.observe(B, [at(3)])).toBeUndefined();
-    expect(watch.observe(B, [at(2 ** 53 - 1)])).toContain('the latest is 3');
+    expect(watch.observe(B, [at(2 ** 53 - 1)])).toContain('the highest known term is 3');
     expect(watch.observe(B, [at(4)])).toBeUndefined();
   });
 
@@ -68,7 +68,7 @@ describe('terms that members announce', () => {
     watch.observe(nodeId('c'), [at(9)]);
     const backlog = Array.from({ length: limits.MAX_STALE_MESSAGES_PER_MINUTE }, () => at(8));
     expect(watch.observe(B, backlog)).toBeUndefined();
-    expect(watch.observe(B, [at(8)])).toContain('messages of past terms');
+    expect(watch.observe(B, [at(8)])).toContain('messages with stale terms');
   });
 
   test('of a pre-vote count for no candidate', () => {

@@ -143,7 +143,7 @@ describe('peer frames', () => {
     { why: 'entries', bytes: frame(appendHead(1n), u32(2), u64(1n), 1, u32(0)) },
     { why: 'commands', bytes: frame(FORMAT, 13, u64(1n), u64(1n), u32(2), u32(0)) },
   ])('a count of $why that exceeds the frame is refused before the first is read', ({ bytes }) => {
-    const refusal = { message: expect.stringContaining('a count of 2 with') };
+    const refusal = { message: expect.stringContaining('2 items do not fit') };
     expect(decodeMessages(bytes, ENDS)).toMatchObject({ ok: false, error: refusal });
   });
 

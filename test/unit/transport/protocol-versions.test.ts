@@ -68,7 +68,7 @@ describe('a link between two releases', () => {
     await a.heard.untilCount('opened', B, 1);
     a.transport.send(B, [answer(ENDS)]);
     expect(a.trouble.items[0]?.message).toBe(
-      'link to b: release 0.0.7 there does not know snapshot-answer yet; upgrade that node',
+      'connection to b: the peer runs release 0.0.7, which does not support snapshot-answer; upgrade that node',
     );
   });
 
@@ -124,7 +124,7 @@ describe('the level of a peer', () => {
     let1.socket.terminate();
     level = 7;
     const b = await start('b', 'a', { level: 6, version: '0.0.7' });
-    const told = 'the log is at level 7, and release 0.0.7 of b knows up to 6: upgrade that node';
+    const told = 'the log is at level 7, but release 0.0.7 on b supports up to level 6; upgrade that node';
     await Promise.all([a, b].map(({ trouble }) => trouble.untilHas(({ message }) => message.includes(told))));
     expect(b.heard.items).toEqual([]);
   });

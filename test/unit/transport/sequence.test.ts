@@ -99,25 +99,25 @@ const rows = (frame: (number: number | undefined) => Buffer) => [
     why: 'a frame twice',
     sent: (({ outgoing }) => [frame(outgoing.next), frame(outgoing.next)]) as Sent,
     heard: 1,
-    says: 'its number is -1 off',
+    says: 'its sequence number is off by -1',
   },
   {
     why: 'two frames in the wrong order',
     sent: (({ outgoing }) => [frame(outgoing.next + 1), frame(outgoing.next)]) as Sent,
     heard: 0,
-    says: 'its number is 1 off',
+    says: 'its sequence number is off by 1',
   },
   {
     why: 'a frame of the other direction',
     sent: (({ incoming }) => [frame(incoming.next)]) as Sent,
     heard: 0,
-    says: 'of another link',
+    says: 'belongs to another connection',
   },
   {
     why: 'a frame of an earlier link between the same nodes',
     sent: (() => [frame(sequencesOf({ dialler: 'd', listener: 'earlier' }, 'dialler').outgoing.next)]) as Sent,
     heard: 0,
-    says: 'of another link',
+    says: 'belongs to another connection',
   },
 ];
 
@@ -160,7 +160,7 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
       expect(await stranger.closed).toMatchObject({ code: 4005 });
     }
     const back = await dialled();
-    expect(await back.closed).toEqual({ code: 4003, reason: expect.stringContaining('kept out for 1 s') });
+    expect(await back.closed).toEqual({ code: 4003, reason: expect.stringContaining('banned for 1 s') });
   });
 
   test('that omits the frame numbers it announced is disconnected', async () => {

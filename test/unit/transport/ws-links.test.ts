@@ -79,7 +79,7 @@ describe('a link between two nodes', () => {
     await Promise.all([a.heard.untilCount('opened', B, 1), b.heard.untilCount('opened', A, 1)]);
     b.transport.setPeers([]);
     await a.heard.untilCount('closed', B, 1);
-    const why = 'b knows no member a: it was removed, or has not joined yet';
+    const why = 'b does not recognize member a: it was removed or has not joined yet';
     await a.trouble.untilHas((error) => error.code === 'UNKNOWN_NODE' && error.message === `link to b: ${why}`);
     // As many attempts as a node makes in minutes.
     for (let attempt = 0; attempt < 10; attempt++) {
@@ -94,7 +94,7 @@ describe('a link between two nodes', () => {
     const b = await start(B, [A]);
     await b.transport.close();
     const stranger = await dialAs(b.server.url, '/raft', encodeHello(identityOf('a'), 'peer'));
-    expect(await stranger.closed).toMatchObject({ reason: 'b is starting, or stopping' });
+    expect(await stranger.closed).toMatchObject({ reason: 'b is starting or stopping' });
     expect(b.trouble.items).toEqual([]);
   });
 

@@ -175,7 +175,7 @@ describe('clients under TLS', () => {
     });
     await expect(opening).rejects.toMatchObject({
       code: 'UNAUTHORIZED',
-      message: expect.stringMatching(/not trusted here/),
+      message: expect.stringMatching(/untrusted certificate authority/),
     });
   });
 });

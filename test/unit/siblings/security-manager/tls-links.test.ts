@@ -128,9 +128,9 @@ describe('members under TLS', () => {
     {
       why: 'of another authority',
       row: async () => certify(await authority(), { name: 'b' }),
-      told: /not trusted here/,
+      told: /untrusted certificate authority/,
     },
-    { why: 'of another member', row: () => certify(ca, { name: 'c' }), told: /has the certificate of c/ },
+    { why: 'of another member', row: () => certify(ca, { name: 'c' }), told: /its certificate was issued to c/ },
   ])('refuse a server with a certificate that is $why', async ({ row, told }) => {
     const a = await start(A, await tlsConfig(ca, 'a'));
     await start(B, await tlsConfig(ca, 'b', { pair: await row() }), { credentials: () => undefined });
@@ -159,7 +159,7 @@ describe('members under TLS', () => {
   test('do not dial a node without TLS', async () => {
     const a = await start(A, await tlsConfig(ca, 'a'));
     const plain = await lab.join(B);
-    await a.trouble.untilHas(({ code, message }) => code === 'UNAUTHORIZED' && /is without TLS/.test(message));
+    await a.trouble.untilHas(({ code, message }) => code === 'UNAUTHORIZED' && /does not use TLS/.test(message));
     await plain.stop();
   });
 
