@@ -51,6 +51,8 @@ const projects: Record<ProjectName, Options> = {
   client: {},
   board: {},
   etcd: { fileParallelism: false },
+  // Needs the public files in the directory CONFORMANCE_DATA.
+  conformance: {},
   // Each test has a process of its own.
   mutants: { maxConcurrency: availableParallelism() },
   chaos: { fileParallelism: false, sequence: { groupOrder: 2 } },

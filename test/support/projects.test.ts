@@ -34,6 +34,7 @@ describe('the scripts of package.json', () => {
     { path: 'test/e2e/browser/page.test.ts', script: 'test:board' },
     { path: 'test/e2e/agent-clients/executor.test.ts', script: 'test:client' },
     { path: 'test/e2e/etcd/refusals.test.ts', script: 'test:etcd' },
+    { path: 'test/correctness/conformance/quorum.test.ts', script: 'test:conformance' },
     { path: 'test/correctness/mutants/mutants.test.ts', script: 'test:mutants' },
     { path: 'test/correctness/faults/wal.test.ts', script: 'test:faults' },
     { path: 'test/correctness/chaos/mixed.test.ts', script: 'test:chaos' },

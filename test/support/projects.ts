@@ -10,6 +10,7 @@ export type ProjectName =
   | 'board'
   | 'client'
   | 'etcd'
+  | 'conformance'
   | 'mutants'
   | 'faults'
   | 'chaos'
@@ -59,6 +60,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/security\/attacks\/swarm\.test\.ts$/, 'attacks'],
   [/^test\/e2e\/browser\//, 'board'],
   [/^test\/correctness\/chaos\//, 'chaos'],
+  [/^test\/correctness\/conformance\//, 'conformance'],
   [/^test\/e2e\/agent-clients\//, 'client'],
   [/^test\/e2e\/etcd\//, 'etcd'],
   [/^test\/correctness\/faults\//, 'faults'],

@@ -1,40 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { createRandom, type Random } from '../../../src/raft/random.ts';
 import { generateHistory } from '../../support/simulation/generated-history.ts';
-import { isLinearizable, type Model, type Operation, partition } from '../../support/simulation/linearizability.ts';
-import {
-  KEYED_STRING,
-  parseKeyedHistory,
-  parseRegisterHistory,
-  REGISTER,
-  type RegisterInput,
-} from '../../support/simulation/recorded-history.ts';
+import { isLinearizable, type Model, type Operation } from '../../support/simulation/linearizability.ts';
+import { KEYED_STRING, REGISTER, type RegisterInput } from '../../support/simulation/recorded-history.ts';
 import { explainRecords, type Read, type Write } from '../chaos/record-history.ts';
-
-const folder = new URL('../../vectors/histories/', import.meta.url);
-const read = (name: string): string => readFileSync(new URL(name, folder), 'utf8');
-const expected = Object.entries(JSON.parse(read('expected.json')) as Record<string, boolean>);
-
-describe('recorded histories get their known verdict', () => {
-  test('there are linearizable and other histories', () => {
-    expect(expected.filter(([name]) => name.startsWith('jepsen/')).length).toBeGreaterThan(40);
-    expect(expected.filter(([name]) => name.startsWith('kv/'))).toHaveLength(4);
-  });
-
-  test.each(expected.filter(([name]) => name.startsWith('jepsen/')))('%s: %s', (name, verdict) => {
-    const operations = parseRegisterHistory(read(name));
-    expect(operations.length).toBeGreaterThan(10);
-    expect(isLinearizable(REGISTER, operations)).toBe(verdict);
-  });
-
-  test.each(expected.filter(([name]) => name.startsWith('kv/')))('%s: %s', (name, verdict) => {
-    const operations = parseKeyedHistory(read(name));
-    const keys = [...partition(operations).values()];
-    expect(keys.length).toBeGreaterThan(5);
-    expect(keys.every((part) => isLinearizable(KEYED_STRING, part))).toBe(verdict);
-  });
-});
 
 type RegisterOperation = Operation<RegisterInput, string>;
 

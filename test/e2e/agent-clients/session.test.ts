@@ -97,7 +97,7 @@ const hasBegun = (messages: Request['body']['messages']): boolean => messages.so
 
 test('a person and an agent read what the hook of its file prints', async () => {
   const project = await openSwarm();
-  const hooks = 'hooks:\n  pre: echo "Preparing leader election process"\n';
+  const hooks = 'hooks:\n  pre: echo "Counting the ballots"\n';
   const file = project.write(
     '.claude/agents/elector.md',
     `---\nname: elector\ndescription: elects\n${hooks}---\nElect.\n`,
@@ -113,8 +113,8 @@ test('a person and an agent read what the hook of its file prints', async () => 
     return says('elected');
   });
   await eventually('the subagent', () => heard !== '');
-  expect(heard).toMatch(/Your pre hook says: .*Preparing leader election process/);
-  await eventually('the message for the person', () => screen().includes('Preparingleaderelectionprocess'));
+  expect(heard).toMatch(/Your pre hook says: .*Counting the ballots/);
+  await eventually('the message for the person', () => screen().includes('Countingtheballots'));
 });
 
 test('a teammate keeps its reservations between its turns, and loses them when it is shut down', async () => {
