@@ -35,7 +35,7 @@ export interface EtcdNodeOptions<Result> {
   readonly clusterId: ClusterId;
   readonly gateway: EtcdGateway;
   readonly store: EtcdStore;
-  /** What `machine` holds: the latest snapshot, or nothing. */
+  /** The position of `machine`: the latest snapshot, or the empty log. */
   readonly state: LogState;
   readonly machine: StateMachine<Result>;
   readonly listener: NodeListener<Result>;
@@ -48,7 +48,7 @@ export interface EtcdNodeOptions<Result> {
   readonly standing: Standing;
   /** Copies of the state on this disk. */
   readonly copies: Pick<SnapshotStore, 'latest' | 'latestBytes' | 'save'>;
-  /** While it leads, it compacts etcd's history that is older. Default: it never compacts. */
+  /** As leader, the node compacts etcd history older than this. Default: no compaction. */
   readonly retentionMs?: Millis | undefined;
   readonly clock?: Clock;
   readonly random?: () => number;
@@ -72,7 +72,7 @@ const REPLACED = 'a snapshot replaced the log entries that may contain the comma
 
 /**
  * A member of a swarm whose log is in etcd. Commands of one turn are written as one value, one value at a time, so that
- * those of a member keep their order. They are answered when the member has applied them itself.
+ * those of a member keep their order. A command completes when this member has applied it.
  */
 export class EtcdNode<Result> implements ReplicatedLog<Result> {
   readonly id: NodeId;
@@ -89,11 +89,11 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   #isSending = false;
   #timer: { readonly at: Millis; readonly cancel: () => void } | undefined;
   #copying: Promise<void> = Promise.resolve();
-  #standing = '';
+  #reportedRole = '';
   #begunTerm = 0;
   readonly #upkeep: Upkeep;
-  #trouble: SwarmError | undefined;
-  #shortage: SwarmError | undefined;
+  #lastError: SwarmError | undefined;
+  #diskFullError: SwarmError | undefined;
   #isStopped = false;
   #closing: Promise<void> | undefined;
 
@@ -102,11 +102,11 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.id = id;
     this.#options = options;
     this.#clock = clock;
-    const shared = { ...options, clock, random, onTrouble: (error: unknown) => this.#onTrouble(error) };
+    const shared = { ...options, clock, random, onTrouble: (error: unknown) => this.#onError(error) };
     this.#election = new Election({
       ...shared,
       presence: () => ({ life, level, waitMs: this.#waitMs }),
-      onChanged: () => this.#onStanding(),
+      onChanged: () => this.#onElectionChanged(),
       onReplaced: () => {
         const message = `another process is running as ${id}, probably from a copy of its data directory; remove one of them`;
         this.#fail(new SwarmError('DATA_LOCKED', message));
@@ -139,7 +139,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   propose(command: Uint8Array, done: (outcome: Outcome<Applied<Result>>) => void): void {
     const refusal = this.#stoppedError ?? refusalOfCommand(command, this.#proposals);
     if (refusal !== undefined) return done({ ok: false, error: refusal });
-    this.#proposals.add(command, this.#deadline(), (outcome) => done(this.#explained(outcome)));
+    this.#proposals.add(command, this.#deadline(), (outcome) => done(this.#withEtcdCause(outcome)));
     this.#arm();
     if (this.#isSending) return;
     this.#isSending = true;
@@ -185,7 +185,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   }
 
   shiftRank(): void {
-    // The members do not vote, so there are no votes to be weighed.
+    // The members do not vote, so ranks have no effect.
   }
 
   status(): EtcdNodeStatus {
@@ -232,7 +232,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
 
   async #close(): Promise<void> {
     this.#abandon();
-    // Without etcd its lease ends by itself.
+    // If etcd is unreachable, the lease expires instead.
     await this.#election.resign(RESIGN_TIMEOUT_MS).catch(() => undefined);
     this.#options.gateway.close();
     await this.#copying;
@@ -250,7 +250,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     this.#reads.failAll(error);
   }
 
-  /** Stops because of an error that would only come again. */
+  /** Stops the node after an unrecoverable error. */
   #fail(error: Error): void {
     if (this.#isStopped) return;
     this.#abandon();
@@ -299,14 +299,14 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     return rank * WAIT_PER_RANK_MS + isLate + (isVoter(this.#log.state.configuration, this.id) ? 0 : LEARNER_MS);
   }
 
-  #onStanding(): void {
+  #onElectionChanged(): void {
     const { isLeading, leader } = this.#election;
     if (this.#isStopped) return;
     if (isLeading && leader !== undefined) this.#lead(leader.term);
     else this.#upkeep.stop();
-    const standing = `${isLeading} ${leader?.id} ${leader?.term}`;
-    if (standing === this.#standing) return;
-    this.#standing = standing;
+    const role = `${isLeading} ${leader?.id} ${leader?.term}`;
+    if (role === this.#reportedRole) return;
+    this.#reportedRole = role;
     this.#options.listener.onRoleChanged?.(this.status());
   }
 
@@ -319,7 +319,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     // A member that should not lead hands over as soon as there is a better one.
     const { successor } = this.#election;
     if (successor === undefined || successor.waitMs + LAST_RESORT_MS / 2 >= (this.#waitMs ?? Infinity)) return;
-    this.#election.transfer(successor.id).catch((error) => this.#onTrouble(error));
+    this.#election.transfer(successor.id).catch((error) => this.#onError(error));
   }
 
   async #beginTerm(term: Term): Promise<void> {
@@ -327,7 +327,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     if (error !== undefined && this.#election.leader?.term === term) this.#begunTerm = 0;
   }
 
-  /** Writes an entry of the leader itself, and resolves when it is applied here, or with the reason why not. */
+  /** Writes an entry of the leader itself, and resolves when it is applied here, or with the error. */
   async #record(kind: EntryKind, data: Uint8Array, term: Term): Promise<SwarmError | undefined> {
     const name = this.#nextName();
     const deadline = this.#deadline();
@@ -342,7 +342,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
         await this.#log.until(() => isApplied() || this.#log.segment > segment);
       } catch (error) {
         if (!(error instanceof SwarmError)) throw error;
-        this.#onTrouble(error);
+        this.#onError(error);
         if (this.#clock.now() > deadline) return new SwarmError('OUTCOME_UNKNOWN', error.message);
         await pause(this.#clock, RETRY_MS);
       }
@@ -352,7 +352,7 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     return undefined;
   }
 
-  /** Unique among all values of the swarm, and tells who wrote them. */
+  /** Unique among all values of the swarm; identifies the writer. */
   #nextName(): string {
     this.#values += 1;
     return `${this.id}.${this.#options.life.slice(0, 8)}.${this.#values}`;
@@ -371,36 +371,36 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     const records = batch.map(({ command }) => ['command', command] as const);
     this.#sent.set(name, this.#proposals.forward(this.id, batch));
     const isOpen = (): boolean => this.#sent.has(name) && batch.some(({ stage }) => stage !== 'settled');
-    let isUnsure = false;
+    let mayBeWritten = false;
     while (isOpen()) {
       const { segment } = this.#log;
       try {
         const appended = await this.#options.store.append({ name, records }, { segment });
-        this.#onRoom(undefined);
+        this.#setDiskFull(undefined);
         if (appended === 'written') return;
         // Everything in the ended segment is applied then. If this is not, it never will be.
         await this.#log.until(() => this.#log.segment > segment || !isOpen());
       } catch (error) {
         if (!(error instanceof SwarmError)) throw error;
-        isUnsure ||= RETRY_SAFETY[error.code] === 'if-idempotent';
-        if (!isUnsure) return this.#takeBack(name, error);
-        this.#onTrouble(error);
+        mayBeWritten ||= RETRY_SAFETY[error.code] === 'if-idempotent';
+        if (!mayBeWritten) return this.#requeueOrFail(name, error);
+        this.#onError(error);
         await pause(this.#clock, RETRY_MS);
       }
     }
   }
 
-  /** Nothing of a batch was written: it waits for etcd, or is refused. */
-  async #takeBack(name: string, error: SwarmError): Promise<void> {
+  /** Handles a batch that was not written: retries it later, or fails it if etcd rejects it. */
+  async #requeueOrFail(name: string, error: SwarmError): Promise<void> {
     const proposals = this.#proposals.takeForwarded(this.#sent.get(name) ?? 0);
     this.#sent.delete(name);
     if (hasCode(error, 'DISK_FULL', 'PROPOSAL_TOO_LARGE')) {
       this.#proposals.fail(proposals, error.code, error.message);
-      if (error.code === 'DISK_FULL') this.#onRoom(error);
+      if (error.code === 'DISK_FULL') this.#setDiskFull(error);
       return;
     }
     this.#proposals.putBack(proposals);
-    this.#onTrouble(error);
+    this.#onError(error);
     await pause(this.#clock, RETRY_MS);
   }
 
@@ -425,39 +425,39 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       const now = this.#clock.now();
       this.#proposals.expire(now, { hasLeader: false });
       const error = new SwarmError('NO_QUORUM', 'the read timed out');
-      for (const { done } of this.#reads.takeExpired(now)) done(this.#explained({ ok: false, error }));
+      for (const { done } of this.#reads.takeExpired(now)) done(this.#withEtcdCause({ ok: false, error }));
       this.#log.wake();
       this.#arm();
     };
     this.#timer = { at, cancel: this.#clock.setTimer(at, expire) };
   }
 
-  /** Names etcd, as there is no majority of instances that a user could look for. */
-  #explained<T>(outcome: Outcome<T>): Outcome<T> {
+  /** Reports etcd as the cause: advice about a quorum of instances does not apply to this engine. */
+  #withEtcdCause<T>(outcome: Outcome<T>): Outcome<T> {
     if (outcome.ok || !hasCode(outcome.error, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) return outcome;
-    const why = this.#trouble?.message ?? `request to ${this.#options.gateway.place} timed out`;
+    const why = this.#lastError?.message ?? `request to ${this.#options.gateway.place} timed out`;
     const { code } = outcome.error;
     const what = code === 'NO_QUORUM' ? 'the log is unavailable' : 'the command may or may not have been written';
     return { ok: false, error: new SwarmError(code, `${what}: ${why}`) };
   }
 
-  /** Reports an error when it is new, and forgets it when etcd answers again (undefined). */
-  #onTrouble(error: unknown): void {
+  /** Reports an error unless it repeats the previous one. Undefined clears it: etcd is responding again. */
+  #onError(error: unknown): void {
     if (error === undefined) {
-      this.#trouble = undefined;
+      this.#lastError = undefined;
       return;
     }
     if (!(error instanceof SwarmError)) return this.#fail(error instanceof Error ? error : new Error(String(error)));
-    if (error.code === 'DISK_FULL') this.#onRoom(error);
-    const isNew = this.#trouble?.message !== error.message;
-    this.#trouble = error;
+    if (error.code === 'DISK_FULL') this.#setDiskFull(error);
+    const isNew = this.#lastError?.message !== error.message;
+    this.#lastError = error;
     if (isNew && !this.#isStopped) this.#options.listener.onTrouble?.(error);
   }
 
-  #onRoom(shortage: SwarmError | undefined): void {
-    if (this.#shortage?.message === shortage?.message) return;
-    this.#shortage = shortage;
-    this.#options.listener.onRoomChanged?.(shortage);
+  #setDiskFull(error: SwarmError | undefined): void {
+    if (this.#diskFullError?.message === error?.message) return;
+    this.#diskFullError = error;
+    this.#options.listener.onRoomChanged?.(error);
   }
 
   #copy(done: (outcome: Outcome<SnapshotMeta>) => void, next: () => void): void {

@@ -97,7 +97,7 @@ class SnapshotTaker {
   #takenAt: Millis = Number.NEGATIVE_INFINITY;
   /** Callers waiting for the snapshot that is being written. */
   #current: Done[] = [];
-  /** Callers that came after it was started. They get the next snapshot, as this one may lack their entries. */
+  /** Callers that arrived after it started. They get the next snapshot, as this one may lack their entries. */
   #waiting: Done[] = [];
   #stopped = false;
 
@@ -120,8 +120,8 @@ class SnapshotTaker {
   }
 
   /**
-   * Called at the end of each turn. A large state is written less often: after half its size in log entries. So is that
-   * of a busy node, whose log would wait for the syncs. Errors are reported through `onTrouble`.
+   * Called at the end of each turn. A large state is written less often: after half its size in log entries. So is the
+   * state of a busy node, because log writes would wait for its syncs. Errors are reported through `onTrouble`.
    */
   takeIfDue(): void {
     if (this.#saving) return;
@@ -143,9 +143,9 @@ class SnapshotTaker {
     this.#waiting = [];
     if (state.index === 0) {
       const error = new SwarmError('NOT_READY', 'cannot take a snapshot: no entries have been applied yet');
-      return this.#answer({ ok: false, error });
+      return this.#settle({ ok: false, error });
     }
-    if (core.snapshot?.index === state.index) return this.#answer({ ok: true, value: core.snapshot });
+    if (core.snapshot?.index === state.index) return this.#settle({ ok: true, value: core.snapshot });
     const { index, pieces } = state.capture();
     const term = core.log.termAt(index);
     invariant(term !== undefined, 'the log must not be compacted past the applied index');
@@ -156,10 +156,10 @@ class SnapshotTaker {
     store.save(snapshot, pieces, (outcome) => this.#onSaved(snapshot, outcome));
   }
 
-  #answer(outcome: Outcome<SnapshotMeta>): void {
-    const asked = this.#current;
+  #settle(outcome: Outcome<SnapshotMeta>): void {
+    const callers = this.#current;
     this.#current = [];
-    for (const done of asked) done(outcome);
+    for (const done of callers) done(outcome);
   }
 
   /** Fails all callers; the result of a snapshot in progress is ignored. */
@@ -175,7 +175,7 @@ class SnapshotTaker {
     this.#saving = false;
     if (outcome.ok) this.#options.onSaved(snapshot);
     else this.#options.onTrouble(outcome.error);
-    this.#answer(outcome.ok ? { ok: true, value: snapshot } : outcome);
+    this.#settle(outcome.ok ? { ok: true, value: snapshot } : outcome);
     if (this.#waiting.length > 0 && !this.#saving) this.#save();
   }
 }

@@ -16,7 +16,7 @@ interface AppliedStateOptions<Result> {
 /**
  * The state machine with its applied index. Both change only here, so a snapshot always has the right index.
  *
- * Many entries are applied in parts, with links and timers served in between. A leader that is silent for too long
+ * Many entries are applied in parts, with connections and timers served in between. A leader that is silent for too long
  * would be deposed, and its successor would have the same amount to apply.
  */
 export class AppliedState<Result> {

@@ -13,7 +13,7 @@ export interface MembershipChange {
 
 type MembershipErrorCode = Extract<ErrorCode, 'JOINT_PHASE' | 'NOT_JOINT' | 'NEEDS_JOINT' | 'NO_VOTERS_LEFT'>;
 
-/** Why a change was refused. */
+/** Why a change was rejected. */
 export class MembershipError extends Error {
   override readonly name = 'MembershipError';
   readonly code: MembershipErrorCode;
@@ -28,7 +28,7 @@ export class MembershipError extends Error {
  * Applies `changes` in a single step. Safe as long as every old and every new majority overlap, which holds when at
  * most one voter is added or removed. Thesis §4.1
  *
- * Refused: `JOINT_PHASE` in a joint phase, `NO_VOTERS_LEFT`, `NEEDS_JOINT` when more than one voter changes.
+ * Errors: `JOINT_PHASE` in a joint phase, `NO_VOTERS_LEFT`, `NEEDS_JOINT` when more than one voter changes.
  */
 export function applySimple(
   config: Configuration,
@@ -45,7 +45,7 @@ export function applySimple(
  * Enters the joint phase of `changes`: decisions need a majority of both the old and the new voters. A voter that
  * becomes a learner keeps its vote in the outgoing half. §6
  *
- * `autoLeave`: the leader leaves the joint phase as soon as it is committed. Refused: `JOINT_PHASE` in a joint phase,
+ * `autoLeave`: the leader leaves the joint phase as soon as it is committed. Errors: `JOINT_PHASE` in a joint phase,
  * `NO_VOTERS_LEFT` before or after.
  */
 export function enterJoint(
@@ -59,7 +59,7 @@ export function enterJoint(
   return next.voters.length === 0 ? noVotersLeft() : { ...next, autoLeave };
 }
 
-/** The configuration after the joint phase. Refused: `NOT_JOINT`. §6 */
+/** The configuration after the joint phase. Errors: `NOT_JOINT`. §6 */
 export function leaveJoint(config: Configuration): Configuration | MembershipError {
   if (!isJoint(config)) return new MembershipError('NOT_JOINT', 'the configuration is not in joint consensus');
   return {
@@ -71,7 +71,7 @@ export function leaveJoint(config: Configuration): Configuration | MembershipErr
   };
 }
 
-/** The configuration after `changes` if a single step is safe, else a joint one that the leader leaves by itself. */
+/** The configuration after `changes` if a single step is safe, else a joint one that the leader leaves automatically. */
 export function nextConfiguration(
   config: Configuration,
   changes: readonly MembershipChange[],
@@ -118,9 +118,9 @@ function without(config: Configuration, id: NodeId): Configuration {
 }
 
 function votersChanged(before: Configuration, after: Configuration): number {
-  const come = after.voters.filter((id) => !before.voters.includes(id));
-  const gone = before.voters.filter((id) => !after.voters.includes(id));
-  return come.length + gone.length;
+  const added = after.voters.filter((id) => !before.voters.includes(id));
+  const removed = before.voters.filter((id) => !after.voters.includes(id));
+  return added.length + removed.length;
 }
 
 interface IndexedConfiguration {

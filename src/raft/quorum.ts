@@ -33,13 +33,13 @@ export function voteResult(config: Halves, votes: ReadonlyMap<NodeId, boolean>):
 function majorityVote(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   if (voters.length === 0) return 'won';
   let granted = 0;
-  let refused = 0;
+  let rejected = 0;
   for (const id of voters) {
     const vote = votes.get(id);
     if (vote === true) granted += 1;
-    if (vote === false) refused += 1;
+    if (vote === false) rejected += 1;
   }
   const needed = majority(voters.length);
   if (granted >= needed) return 'won';
-  return voters.length - refused < needed ? 'lost' : 'pending';
+  return voters.length - rejected < needed ? 'lost' : 'pending';
 }

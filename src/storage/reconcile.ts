@@ -25,7 +25,7 @@ export function reconcile(log: ReplayedLog, snapshot: SnapshotMeta | undefined):
   return { hardState: log.hardState, snapshot, base: { index, term }, entries: [] };
 }
 
-/** The same for the readable part of a damaged log: entries after a gap cannot be used. */
+/** Like `reconcile`, for the readable part of a corrupt log: entries after a gap cannot be used. */
 export function usablePart(log: ReplayedLog, snapshot: SnapshotMeta | undefined) {
   if (isKnown(log.base) && log.base.index <= (snapshot?.index ?? 0)) return reconcile(log, snapshot);
   return { base: snapshot ?? LOG_START, entries: [] };

@@ -17,13 +17,13 @@ interface UnreadableTail {
 }
 
 /**
- * Distinguishes a write that a crash interrupted from later damage. A torn group was never acknowledged, so it can be
+ * Distinguishes a write that a crash interrupted from later corruption. A torn group was never acknowledged, so it can be
  * removed. The record at `offset` is unreadable and should be the next one of `openGroup`.
  *
- * - A later group follows: this one had been synced. Damage.
+ * - A later group follows: this one had been synced, so it is corrupt.
  * - A later record of the same group follows: the sectors of one sync reach the disk in any order. Missing ones are
- *   still zero; without any, all were written, and one has changed since. Damage. In a file that was used again, missing
- *   ones have what was there before, so only the watermark tells damage of the last group.
+ *   still zero; if none is, all were written and one is corrupt. In a reused file, missing sectors keep their previous
+ *   contents, so only the watermark reveals corruption of the last group.
  * - Nothing follows: the write was interrupted.
  */
 export function isTornTail(bytes: Buffer, { offset, openGroup, validBytes }: UnreadableTail): boolean {
@@ -36,7 +36,7 @@ export function isTornTail(bytes: Buffer, { offset, openGroup, validBytes }: Unr
   return findRecord(bytes, next.at, openGroup + 1) === undefined;
 }
 
-/** Whether the file had belonged to an earlier segment. */
+/** True if the file was reused from an earlier segment. */
 export function isReused(bytes: Buffer): boolean {
   const first = decodeRecord(bytes, 0)?.record;
   return first?.kind === 'segment' && first.version === REUSED_VERSION;
@@ -47,6 +47,7 @@ export function isCleanEnd(bytes: Buffer, offset: number): boolean {
   return isZero(bytes, offset, bytes.length);
 }
 
+/** A `DATA_DAMAGED` error for this file and byte offset. `what` must be a single sentence. */
 export function damaged(path: string, offset: number, what: string): SwarmError {
   return new SwarmError(
     'DATA_DAMAGED',
@@ -75,7 +76,7 @@ export function findRecord(
   return undefined;
 }
 
-/** The next place from `at` on where a group would have these two highest bytes. `indexOf` is far quicker than a loop. */
+/** The next offset from `at` whose group number would have these two highest bytes. `indexOf` is faster than a loop. */
 function nextWith(highest: Buffer | undefined, bytes: Buffer, at: number): number {
   if (highest === undefined || (bytes[at + 14] === highest[0] && bytes[at + 15] === highest[1])) return at;
   const next = bytes.indexOf(highest, at + 15);

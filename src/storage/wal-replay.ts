@@ -36,15 +36,15 @@ export interface LogEnd {
 const NOTHING: LogEnd = { group: 0, validBytes: 0, lastGroupAt: 0, version: WAL_VERSION };
 
 /**
- * Replays the segments of a folder, oldest first.
+ * Replays the segments of a directory, oldest first.
  *
- * An unreadable record is either part of an interrupted write, which was never acknowledged and is removed, or damage
- * to synced data, which is an error: ignoring it could lose acknowledged entries (FAST'18). The group numbers tell
- * them apart, since a group is written only after the previous one is durable. See `isTornTail`.
+ * An unreadable record is either part of an interrupted write, which was never acknowledged and is removed, or
+ * corrupt synced data, which is an error: ignoring it could lose acknowledged entries (FAST'18). The group numbers
+ * distinguish the two, since a group is written only after the previous one is durable. See `isTornTail`.
  *
  * `leftovers`: segments whose deletion a crash interrupted, and that later ones replace.
  *
- * @throws SwarmError DATA_DAMAGED with file and offset; DATA_FOREIGN when the folder belongs to another node or has
+ * @throws SwarmError DATA_DAMAGED with file and offset; DATA_FOREIGN when the directory belongs to another node or has
  * another format version.
  */
 export function replaySegments(segments: readonly Segment[], owner: Owner) {
@@ -52,12 +52,12 @@ export function replaySegments(segments: readonly Segment[], owner: Owner) {
   for (let skipped = 0; ; skipped += 1) {
     const replay = new Replay(owner);
     try {
-      replay.takeAll(segments.slice(skipped));
+      replay.readAll(segments.slice(skipped));
       const { log, end, retention } = replay;
       return { log, end, retention, leftovers: segments.slice(0, skipped).map(({ number }) => number) };
     } catch (error) {
       firstError ??= error;
-      if (!replay.beginsTooEarly || skipped === segments.length - 1) throw firstError;
+      if (!replay.needsDeletedSegment || skipped === segments.length - 1) throw firstError;
     }
   }
 }
@@ -71,7 +71,7 @@ export function replaySegments(segments: readonly Segment[], owner: Owner) {
 export function replayPrefix(segments: readonly Segment[], owner: Owner): ReplayedLog {
   const replay = new Replay(owner);
   try {
-    replay.takeAll(segments);
+    replay.readAll(segments);
   } catch (error) {
     if (!(error instanceof SwarmError) || error.code !== 'DATA_DAMAGED') throw error;
   }
@@ -92,10 +92,10 @@ class Replay {
   #groupEnded = true;
   #end = NOTHING;
   /** The log starts at the position in the first segment's header, not at its real start or a restart. */
-  #standsOnStart = false;
-  #beginsTooEarly = false;
+  #usesHeaderBase = false;
+  #needsDeletedSegment = false;
   /** The log was truncated before its first entry. An error unless it restarts later. */
-  #headless: SwarmError | undefined;
+  #missingPrefixError: SwarmError | undefined;
 
   constructor(owner: Owner) {
     this.#owner = owner;
@@ -110,31 +110,31 @@ class Replay {
   }
 
   /** The first segment depends on a deleted one, so it was about to be deleted too. */
-  get beginsTooEarly(): boolean {
-    return this.#beginsTooEarly;
+  get needsDeletedSegment(): boolean {
+    return this.#needsDeletedSegment;
   }
 
-  takeAll(segments: readonly Segment[]): void {
-    for (const segment of segments.slice(0, -1)) this.#takeEarlier(segment);
+  readAll(segments: readonly Segment[]): void {
+    for (const segment of segments.slice(0, -1)) this.#readSealed(segment);
     const last = segments.at(-1);
-    if (last !== undefined) this.#takeLast(last);
-    if (this.#headless === undefined) return;
-    this.#beginsTooEarly = true;
-    throw this.#headless;
+    if (last !== undefined) this.#readLast(last);
+    if (this.#missingPrefixError === undefined) return;
+    this.#needsDeletedSegment = true;
+    throw this.#missingPrefixError;
   }
 
-  /** A segment that is followed by another one. All of it was durable before that was started. */
-  #takeEarlier(segment: Segment): void {
-    const offset = this.#takeRecords(segment);
+  /** A segment that is followed by another one. It was completely durable before the next one was created. */
+  #readSealed(segment: Segment): void {
+    const offset = this.#readRecords(segment);
     this.#isFirst = false;
-    // In a file that was used again, the next segment shows by its group whether one is missing here.
+    // For a reused file, the first group number of the next segment reveals whether a group is missing here.
     if (this.#groupEnded && (isReused(segment.bytes) || isCleanEnd(segment.bytes, offset))) return;
     throw damaged(segment.path, offset, 'a synced record is corrupt');
   }
 
-  #takeLast(segment: Segment): void {
+  #readLast(segment: Segment): void {
     const { number, path, bytes } = segment;
-    const offset = this.#takeRecords(segment);
+    const offset = this.#readRecords(segment);
     const openGroup = this.#groupEnded ? this.#group + 1 : this.#group;
     const { validBytes } = this.#end;
     // Earlier segments are deleted only after a later one contains their complete state.
@@ -144,7 +144,7 @@ class Replay {
   }
 
   /** Applies all records up to the first unreadable one, and returns its offset. */
-  #takeRecords(segment: Segment): number {
+  #readRecords(segment: Segment): number {
     const { number, path, bytes } = segment;
     this.#number = number;
     this.#end = { ...NOTHING, group: this.#group };
@@ -154,10 +154,10 @@ class Replay {
       const placed = decodeRecord(bytes, offset);
       if (placed === undefined) return offset;
       if (offset === 0) version = this.#begin(placed, segment);
-      else if (isFormer(placed, this.#group, version)) return offset;
+      else if (isLeftover(placed, this.#group, version)) return offset;
       if (placed.group !== this.#group) groupStart = offset;
       this.#checkGroup(placed, path, offset);
-      this.#checkPlace(placed, path, offset);
+      this.#checkPosition(placed, path, offset);
       this.#unfinished.push(placed.record);
       if (placed.endsWrite) {
         for (const record of this.#unfinished) this.#apply(record, path, offset);
@@ -174,7 +174,7 @@ class Replay {
     const next = decodeRecord(bytes, placed.end);
     // A segment with a start position may follow a deleted one.
     if (this.#isFirst && next?.record.kind === 'start') this.#group = placed.group - 1;
-    else if (this.#isFirst && next !== undefined) this.#beginsTooEarly = number > 1;
+    else if (this.#isFirst && next !== undefined) this.#needsDeletedSegment = number > 1;
     return version;
   }
 
@@ -192,17 +192,17 @@ class Replay {
 
   /** Group numbers have no gaps. Otherwise a segment, or the end of one, is missing. */
   #checkGroup({ group, endsGroup, record }: PlacedRecord, path: string, offset: number): void {
-    const due = this.#groupEnded ? this.#group + 1 : this.#group;
+    const expected = this.#groupEnded ? this.#group + 1 : this.#group;
     // The mark written by a recovery follows a group that a crash interrupted.
     const afterCrash = record.kind === 'mark' && group === this.#group + 1;
-    if (group !== due && !afterCrash) {
-      throw damaged(path, offset, `expected a record of group ${due}, found group ${group}`);
+    if (group !== expected && !afterCrash) {
+      throw damaged(path, offset, `expected a record of group ${expected}, found group ${group}`);
     }
     this.#group = group;
     this.#groupEnded = endsGroup;
   }
 
-  #checkPlace({ record }: PlacedRecord, path: string, offset: number): void {
+  #checkPosition({ record }: PlacedRecord, path: string, offset: number): void {
     const before = this.#unfinished.at(-1);
     if (record.kind === 'segment' ? offset === 0 : record.kind !== 'start' || before?.kind === 'segment') return;
     throw damaged(path, offset, `unexpected record of kind ${record.kind}`);
@@ -221,8 +221,8 @@ class Replay {
       case 'restart':
         this.#base = record.at;
         this.#entries.length = 0;
-        this.#standsOnStart = false;
-        this.#headless = undefined;
+        this.#usesHeaderBase = false;
+        this.#missingPrefixError = undefined;
         this.retention.apply({ restartAt: record.at, truncateFrom: undefined });
         return;
       case 'hard-state':
@@ -232,9 +232,9 @@ class Replay {
         this.#truncate(record.from, path, offset);
         return;
       case 'entry': {
-        const due = this.#base.index + this.#entries.length + 1;
-        if (record.entry.index !== due) {
-          throw damaged(path, offset, `expected entry ${due}, found entry ${record.entry.index}`);
+        const expected = this.#base.index + this.#entries.length + 1;
+        if (record.entry.index !== expected) {
+          throw damaged(path, offset, `expected entry ${expected}, found entry ${record.entry.index}`);
         }
         this.#entries.push(record.entry);
         return;
@@ -247,8 +247,8 @@ class Replay {
   #truncate(from: LogIndex, path: string, offset: number): void {
     if (from <= this.#base.index) {
       const error = damaged(path, offset, `the log is truncated at index ${from}, before its first entry`);
-      if (!this.#standsOnStart || from < 1) throw error;
-      this.#headless ??= error;
+      if (!this.#usesHeaderBase || from < 1) throw error;
+      this.#missingPrefixError ??= error;
       this.#base = { index: (from - 1) as LogIndex, term: TERM_ZERO };
       this.#entries.length = 0;
     }
@@ -258,8 +258,8 @@ class Replay {
 
   /** If earlier segments exist, they must end at this position. */
   #start(at: LogPosition, path: string, offset: number): void {
-    if (this.#isFirst) this.#standOn(at, path);
-    else if (this.#headless === undefined && !isSamePlace(at, lastPosition(this.log))) {
+    if (this.#isFirst) this.#useHeaderBase(at, path);
+    else if (this.#missingPrefixError === undefined && !isSamePosition(at, lastPosition(this.log))) {
       throw damaged(
         path,
         offset,
@@ -269,18 +269,19 @@ class Replay {
     if (isKnown(at)) this.retention.setStart(at.index);
   }
 
-  #standOn(at: LogPosition, path: string): void {
+  #useHeaderBase(at: LogPosition, path: string): void {
     this.#base = at;
-    this.#standsOnStart = this.#number > 1;
-    if (!isKnown(at)) this.#headless = damaged(path, 0, `the term of the preceding entry ${at.index} is unknown`);
+    this.#usesHeaderBase = this.#number > 1;
+    if (!isKnown(at))
+      this.#missingPrefixError = damaged(path, 0, `the term of the preceding entry ${at.index} is unknown`);
   }
 }
 
-function isSamePlace(at: LogPosition, last: LogPosition): boolean {
+function isSamePosition(at: LogPosition, last: LogPosition): boolean {
   return at.index === last.index && (at.term === last.term || !isKnown(at));
 }
 
-/** A record of an earlier segment in the same file, behind the last one of group `latest`. */
-function isFormer({ group }: Pick<PlacedRecord, 'group'>, latest: number, version: number): boolean {
+/** True for a record left in a reused file by its previous segment, after the last record of group `latest`. */
+function isLeftover({ group }: Pick<PlacedRecord, 'group'>, latest: number, version: number): boolean {
   return version === REUSED_VERSION && group < latest;
 }

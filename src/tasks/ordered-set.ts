@@ -27,9 +27,9 @@ export class OrderedSet {
     if (this.#chunks.length === 0) this.#chunks.push([]);
     const at = Math.min(this.#chunkFor(slot), this.#chunks.length - 1);
     const chunk = this.#chunks[at] ?? [];
-    const place = lowerBound(chunk, slot);
-    if (isSame(chunk[place], slot)) return false;
-    chunk.splice(place, 0, slot);
+    const position = lowerBound(chunk, slot);
+    if (isSame(chunk[position], slot)) return false;
+    chunk.splice(position, 0, slot);
     this.#size++;
     if (chunk.length > MAX_CHUNK) this.#chunks.splice(at + 1, 0, chunk.splice(MAX_CHUNK / 2));
     return true;
@@ -40,9 +40,9 @@ export class OrderedSet {
     const at = this.#chunkFor(slot);
     const chunk = this.#chunks[at];
     if (chunk === undefined) return false;
-    const place = lowerBound(chunk, slot);
-    if (!isSame(chunk[place], slot)) return false;
-    chunk.splice(place, 1);
+    const position = lowerBound(chunk, slot);
+    if (!isSame(chunk[position], slot)) return false;
+    chunk.splice(position, 1);
     this.#size--;
     if (chunk.length === 0) this.#chunks.splice(at, 1);
     return true;

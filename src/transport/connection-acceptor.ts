@@ -58,7 +58,7 @@ const FULL = new SwarmError('BUSY', 'too many client connections; try another no
 export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
   const { identity, guard, network, security, pending, limits, onTrouble, onMisconduct } = options;
   const sockets = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true, clientTracking: false });
-  const ungreeted = new Set<WebSocket>();
+  const handshaking = new Set<WebSocket>();
   const clients = createClientPool(options);
   const expectations = expectationsOf(options);
   let isOpen = true;
@@ -77,7 +77,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     onMisconduct({ kind: 'refused-hello', subject: `address ${address}`, detail: error.message });
   };
   const acceptLink = (socket: WebSocket, { kind, connection, release, presented }: PendingLink): void => {
-    ungreeted.add(socket);
+    handshaking.add(socket);
     // Read now: a closed socket has no address.
     const { remoteAddress, remotePort } = connection;
     let role: LinkRole = 'newcomer';
@@ -90,7 +90,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     const expected = { ...expectations[kind], authenticate };
     acceptHandshake(socket, { ours: identity, expected }, (outcome) => {
       release();
-      ungreeted.delete(socket);
+      handshaking.delete(socket);
       if (!outcome.ok) return countRefusal(outcome.error, remoteAddress);
       const { hello } = outcome.value;
       pending.markGreeted({ remoteAddress, remotePort });
@@ -129,7 +129,7 @@ export function createConnectionAcceptor(options: ConnectionAcceptorOptions) {
     /** Refuses new links and closes all but those of peers. */
     async close(): Promise<void> {
       isOpen = false;
-      await Promise.all([...ungreeted, ...clients.sockets].map((socket) => closeWith(socket, STOPPING)));
+      await Promise.all([...handshaking, ...clients.sockets].map((socket) => closeWith(socket, STOPPING)));
     },
   };
 }

@@ -30,7 +30,7 @@ const SINCE: Partial<Record<Message['type'], number>> = {
 
 export type LinkKind = 'peer' | 'client';
 
-/** What a process says about itself in every hello. */
+/** How a process identifies itself in every hello. */
 export interface Identity {
   readonly clusterId: ClusterId;
   /** A node's id; for a client any name, shown to people. */
@@ -43,7 +43,7 @@ export interface Identity {
   readonly level?: number;
   /** Wire protocol versions that this process supports. Default: `PROTOCOLS`. */
   readonly protocols?: ProtocolRange;
-  /** Drawn by each process, to tell a restarted peer from a reconnecting one. */
+  /** Random per process, to distinguish a restarted peer from a reconnecting one. */
   readonly nonce: string;
   /** The link replaces one that stays open until everything sent on it has arrived. */
   readonly renewal?: boolean;
@@ -61,7 +61,7 @@ export interface Hello extends Omit<Identity, 'protocols'> {
 
 export interface Expected {
   readonly kind: LinkKind;
-  /** Why this node is not accepted on the link; undefined: it is. Asked last, after authentication. */
+  /** Why this node is not accepted on the link; undefined: it is. Checked last, after authentication. */
   readonly objection: (nodeId: NodeId) => string | undefined;
   /** The log's level; the other end must support it. Default: 1. */
   readonly minLevel?: () => number;
@@ -92,29 +92,29 @@ export function encodeHello(
 }
 
 /**
- * Parses a hello of any release; `spoken` is the range that this process supports.
+ * Parses a hello of any release; `supported` is the range that this process supports.
  *
  * Errors: `WRONG_PROTOCOL` when there is no common version, else `MALFORMED`.
  */
-export function decodeHello(bytes: Uint8Array, spoken: ProtocolRange = PROTOCOLS): Outcome<Hello> {
+export function decodeHello(bytes: Uint8Array, supported: ProtocolRange = PROTOCOLS): Outcome<Hello> {
   const fields = bytes.length > MAX_HELLO_BYTES ? undefined : parseFields(bytes);
   const protocols = fields === undefined ? undefined : readProtocols(fields);
   if (fields === undefined || protocols === undefined) return malformed('the first frame must be a hello');
   // Checked first, since the remaining fields may differ in another protocol.
-  const protocol = highestCommon(spoken, protocols);
-  if (protocol === undefined) return wrongProtocol(protocols, spoken);
+  const protocol = highestCommon(supported, protocols);
+  if (protocol === undefined) return wrongProtocol(protocols, supported);
   const hello = readFields(fields);
   if (typeof hello === 'string') return malformed(`invalid hello: invalid field ${hello}`);
   if (protocol >= NUMBERED_SINCE && hello.link === undefined) return malformed('invalid hello: missing field link');
   return { ok: true, value: { ...hello, protocol } };
 }
 
-/** Why `hello` is refused; undefined: it is accepted. The messages reveal nothing to unauthenticated senders. */
+/** Why `hello` is rejected; undefined: it is accepted. The messages reveal nothing to unauthenticated senders. */
 export function refusalOf(hello: Hello, ours: Identity, expected: Expected): SwarmError | undefined {
   if (hello.clusterId !== ours.clusterId) {
     return new SwarmError('WRONG_CLUSTER', `${ours.nodeId} belongs to another cluster; check the URL`);
   }
-  const authenticate = expected.authenticate ?? ((said) => checkSecret(said, ours));
+  const authenticate = expected.authenticate ?? ((theirs) => checkSecret(theirs, ours));
   const reason = authenticate(hello);
   if (reason !== undefined) return reason;
   if (hello.kind !== expected.kind) {

@@ -13,7 +13,7 @@ export function createLinkRegistry(security: LinkSecurity, onClosed: (error: Swa
       links.set(socket, { claim, cipher });
       socket.once('close', () => links.delete(socket));
     },
-    /** Authorizes every link again and closes those that are refused now. */
+    /** Authorizes every link again and closes those that are now rejected. */
     recheck(): void {
       for (const [socket, { claim }] of [...links]) {
         const verdict = security.authorize(claim);
