@@ -12,7 +12,12 @@ const UNSEEDED = [
 ];
 
 /** These name the calls without making them, or are the mechanism. */
-const EXEMPT = ['architecture.test.ts', 'architecture/rules.ts', 'seed.test.ts', 'setup.ts'];
+const EXEMPT = [
+  'unit/architecture.test.ts',
+  'support/architecture/rules.ts',
+  'support/seed.test.ts',
+  'support/setup.ts',
+];
 
 const isUnseeded = (line: string): boolean => UNSEEDED.some((pattern) => pattern.test(line));
 
