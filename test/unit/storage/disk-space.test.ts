@@ -235,7 +235,7 @@ test.each([
   { errno: 'EACCES', code: 'DISK_FAILED', says: 'chown' },
   { errno: 'EPERM', code: 'DISK_FAILED', says: 'owner' },
   { errno: 'EIO', code: 'DISK_FAILED', says: 'The disk failed' },
-  { errno: 'ENOENT', code: 'DISK_FAILED', says: 'gone' },
+  { errno: 'ENOENT', code: 'DISK_FAILED', says: 'is missing' },
   { errno: 'ENOTDIR', code: 'DISK_FAILED', says: 'is not a directory' },
   { errno: 'ENOSPC', code: 'DISK_FULL', says: 'free disk space' },
   { errno: 'EDQUOT', code: 'DISK_FULL', says: 'quota' },

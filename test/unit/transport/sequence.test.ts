@@ -169,7 +169,7 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
     stranger.socket.send(peerFrame(undefined));
     expect(await stranger.closed).toMatchObject({
       code: 4005,
-      reason: expect.stringContaining('expected 2'),
+      reason: expect.stringContaining('expected frame format 2'),
     });
   });
 

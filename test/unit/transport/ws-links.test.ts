@@ -80,7 +80,7 @@ describe('a link between two nodes', () => {
     b.transport.setPeers([]);
     await a.heard.untilCount('closed', B, 1);
     const why = 'b does not recognize member a: it was removed or has not joined yet';
-    await a.trouble.untilHas((error) => error.code === 'UNKNOWN_NODE' && error.message === `link to b: ${why}`);
+    await a.trouble.untilHas((error) => error.code === 'UNKNOWN_NODE' && error.message === `connection to b: ${why}`);
     // As many attempts as a node makes in minutes.
     for (let attempt = 0; attempt < 10; attempt++) {
       const stranger = await dialAs(b.server.url, '/raft', encodeHello(identityOf('a'), 'peer'));
