@@ -12,7 +12,7 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
     return createClaudeExecutor({ environment: process.env });
   },
   'claude-code': async () => {
-    const { createClaudeCodeExecutor } = await import('./agent-cli/claude-code/executor.ts');
+    const { createClaudeCodeExecutor } = await import('./agent-cli/claude-code/client.ts');
     return createClaudeCodeExecutor({ environment: process.env });
   },
   codex: async () => clientExecutor((await import('./agent-cli/codex/client.ts')).codex),

@@ -16,7 +16,7 @@ import {
 import { AgentLoop, type LoopEnd } from './loop.ts';
 import { ModelClient, type ModelClientOptions, missingKey } from './model-client.ts';
 import { hasPrice, modelOf } from './models.ts';
-import { withoutPrice } from './outcomes.ts';
+import { withoutPrice } from './outcome.ts';
 import { SeenFiles } from './tools/file-access.ts';
 import { openToolbox } from './tools/toolbox.ts';
 

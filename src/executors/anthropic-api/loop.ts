@@ -13,7 +13,7 @@ import {
 } from './conversation.ts';
 import type { ModelAnswer, ModelClient } from './model-client.ts';
 import { addTurn } from './models.ts';
-import { type Failure, failureIn, outOfBudget, outOfTurns } from './outcomes.ts';
+import { type Failure, failureIn, outOfBudget, outOfTurns } from './outcome.ts';
 import type { SeenFiles } from './tools/file-access.ts';
 import type { AgentTool, ToolOutcome } from './tools/tool.ts';
 

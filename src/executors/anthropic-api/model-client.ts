@@ -2,7 +2,7 @@ import type { ClientOptions } from '@anthropic-ai/sdk';
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message, MessageParam, Tool } from '@anthropic-ai/sdk/resources/messages';
 import { type TurnUsage, thinksAdaptively, turnUsageOf } from './models.ts';
-import { type Failure, failureOf, silenceAfter } from './outcomes.ts';
+import { type Failure, failureOf, silenceAfter } from './outcome.ts';
 
 export interface ModelClientOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;

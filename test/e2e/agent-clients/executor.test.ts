@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createClaudeCodeExecutor } from '../../../src/executors/agent-cli/claude-code/executor.ts';
+import { createClaudeCodeExecutor } from '../../../src/executors/agent-cli/claude-code/client.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { fails, says, use, wants } from '../../support/anthropic-api/script.ts';

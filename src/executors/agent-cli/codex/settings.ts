@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../client.ts';
 import { homeOf, projectFolders, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
-import { checkoutSwitches } from './checkout.ts';
+import { checkoutSwitches } from './checkout-settings.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
 export interface CodexSettings {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../../src/executors/agent-cli/claude-code/executor.ts';
+import { claudeCode } from '../../../../src/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, ClientCommand, Environment } from '../../../../src/executors/agent-cli/client.ts';
 import { codex } from '../../../../src/executors/agent-cli/codex/client.ts';
 import { readCodexSettings } from '../../../../src/executors/agent-cli/codex/settings.ts';

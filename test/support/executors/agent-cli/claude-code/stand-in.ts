@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
-import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/executor.ts';
+import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../../../src/tasks/usage.ts';
 import { ownFolder, PATH } from '../../../shell/playground.ts';

@@ -6,7 +6,7 @@ import {
   clientArguments,
   objectionTo,
   permissionModeOf,
-} from '../../../../../src/executors/agent-cli/claude-code/executor.ts';
+} from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import { agent } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 

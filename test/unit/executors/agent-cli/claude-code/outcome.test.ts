@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/executor.ts';
+import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import type { ClientCall } from '../../../../../src/executors/agent-cli/client.ts';
 import { verdictOf } from '../../../../../src/executors/agent-cli/outcome.ts';
 import type { ProgramResult } from '../../../../../src/shell/program.ts';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/executor.ts';
+import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import { agent, CLIENT, openGarden, WORK } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { ownFolder, PATH } from '../../../../support/shell/playground.ts';
 

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { promptOf, rulesFor } from '../../../../src/executors/agent-cli/client.ts';
-import { executionOf } from '../../../support/executors/execution.ts';
-import { ownFolder } from '../../../support/shell/playground.ts';
+import { promptOf, rulesFor } from '../../../src/executors/agent-cli/client.ts';
+import { executionOf } from '../../support/executors/execution.ts';
+import { ownFolder } from '../../support/shell/playground.ts';
 
 test('an agent in a worktree knows its branch, its check, and how to end without a change', () => {
   const cwd = ownFolder();

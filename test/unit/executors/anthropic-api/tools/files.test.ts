@@ -11,10 +11,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { openBench } from '../../../support/executors/anthropic-api/tools-of.ts';
-import { agentOf, emptySwarm } from '../../../support/executors/execution.ts';
-import { ownFolder } from '../../../support/shell/playground.ts';
+import { SwarmError } from '../../../../../src/protocol/errors.ts';
+import { openBench } from '../../../../support/executors/anthropic-api/tools-of.ts';
+import { agentOf, emptySwarm } from '../../../../support/executors/execution.ts';
+import { ownFolder } from '../../../../support/shell/playground.ts';
 
 const ALL = 'Read, Write, Edit, Grep, Glob';
 

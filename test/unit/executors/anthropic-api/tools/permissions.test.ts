@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { isGranted, mayBeDenied, simpleCommand } from '../../../../src/executors/anthropic-api/tools/bash.ts';
-import { matchesName, matchesPath } from '../../../../src/executors/anthropic-api/tools/wildcard.ts';
-import { openBench } from '../../../support/executors/anthropic-api/tools-of.ts';
+import { isGranted, mayBeDenied, simpleCommand } from '../../../../../src/executors/anthropic-api/tools/bash.ts';
+import { matchesName, matchesPath } from '../../../../../src/executors/anthropic-api/tools/wildcard.ts';
+import { openBench } from '../../../../support/executors/anthropic-api/tools-of.ts';
 
 const SWARM = ['swarm_status', 'task_submit', 'task_note', 'reserve_files', 'release_files'];
 
