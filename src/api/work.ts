@@ -4,7 +4,7 @@ import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { afterAwake } from '../shell/program.ts';
+import { afterAwake } from '../shell/awake-timer.ts';
 import type { Swarm } from '../swarm/port.ts';
 import { type HeldLease, LeaseRenewer } from '../swarm/worker/lease-renewer.ts';
 import type { TaskEvent } from '../tasks/change.ts';

@@ -2,7 +2,6 @@ import type { AgentDefinition } from '../agents/definition.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
-import { asData, clip } from '../tasks/text.ts';
 import type { Usage, UsageLimits } from '../tasks/usage.ts';
 
 /** A saved state from which the work on a task can continue. */
@@ -176,59 +175,4 @@ export type ExecutorName = (typeof EXECUTOR_NAMES)[number] | `exec:${string}`;
 
 export function isExecutorName(text: string): text is ExecutorName {
   return text.startsWith('exec:') || EXECUTOR_NAMES.some((name) => name === text);
-}
-
-/** The task as one line of JSON for a model, because its text is untrusted. */
-export function taskLine({ taskId, title, prompt = '' }: Pick<Execution, 'taskId' | 'title' | 'prompt'>): string {
-  const isNamed = title !== prompt && title !== taskId;
-  return `task: ${asData(isNamed ? { title, prompt } : { prompt })}`;
-}
-
-/** Maximum length of a follow-up, in UTF-16 code units. Of a longer one the beginning and the end are kept. */
-const MAX_FOLLOW_UP_CHARS = 32 * 1024;
-const FOLLOW_UP_BEGINNING = 4 * 1024;
-
-/** What the agent is told now, as data; empty when there is nothing. */
-export function followUpLine(text: string | undefined): readonly string[] {
-  return text === undefined ? [] : [`follow-up: ${asData({ text: shortened(text) })}`];
-}
-
-/** Output of tests says at its beginning what was run, and at its end what failed. */
-function shortened(text: string): string {
-  const excess = text.length - MAX_FOLLOW_UP_CHARS;
-  if (excess <= 0) return text;
-  const end = text.slice(FOLLOW_UP_BEGINNING + excess).replace(/^[\udc00-\udfff]/, '');
-  return `${clip(text, FOLLOW_UP_BEGINNING)}\n[${excess} characters are left out here]\n${end}`;
-}
-
-/** Maximum length of a progress line, in UTF-16 code units. */
-const MAX_CALL_CHARS = 160;
-
-/** Arguments that best describe a tool call, in order of preference. */
-const TELLING = [
-  'command',
-  'file_path',
-  'filePath',
-  'notebook_path',
-  'path',
-  'pattern',
-  'url',
-  'query',
-  'text',
-  'reservation_id',
-  'description',
-];
-
-/** A tool call for people who watch, for example `→ Bash: npm test`. */
-export function callLine({ name, input }: { readonly name: string; readonly input: unknown }): string {
-  const given: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
-  const [telling] = TELLING.map((key) => given[key]).filter((value) => typeof value === 'string');
-  const words = telling === undefined ? `→ ${name}` : `→ ${name}: ${telling.replaceAll(/\s+/g, ' ').trim()}`;
-  return words.length <= MAX_CALL_CHARS ? words : `${clip(words, MAX_CALL_CHARS - 1)}…`;
-}
-
-/** Notes of earlier attempts and other agents, with their authors; empty when there are none. */
-export function notesLine(notes: Execution['notes']): readonly string[] {
-  if (notes.length === 0) return [];
-  return [`notes: ${asData(notes.map(({ agent, text }) => ({ by: agent, text })))}`];
 }

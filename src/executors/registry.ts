@@ -1,7 +1,6 @@
 import { SwarmError } from '../protocol/errors.ts';
-import { runBash } from '../shell/bash.ts';
-import { failureOf } from '../shell/program.ts';
 import type { AgentClient } from './agent-cli/client.ts';
+import { commandExecutor } from './command.ts';
 import type { EXECUTOR_NAMES, Executor, ExecutorName } from './port.ts';
 
 /** Imported on demand, because loading an SDK would slow down every command. */
@@ -87,24 +86,4 @@ function withShell(model: Executor): Executor {
     refuse: (task) => forWork(task).refuse(task),
     execute: (execution) => forWork(execution).execute(execution),
   };
-}
-
-const COMPLETED = { outcome: 'completed', exitCode: 0, reason: undefined } as const;
-
-/** Runs a task's `run` as a bash script. */
-export const commandExecutor: Executor = {
-  name: 'command',
-  refuse: ({ id, run }) => (run === undefined ? needsRun(id) : undefined),
-  async execute(execution) {
-    const { run, taskId, timeoutMs } = execution;
-    if (run === undefined) {
-      return { outcome: 'failed', exitCode: undefined, reason: needsRun(taskId), output: '', durationMs: 0 };
-    }
-    const { end, output, durationMs } = await runBash({ ...execution, script: run });
-    return { ...(failureOf(end, timeoutMs) ?? COMPLETED), output, durationMs };
-  },
-};
-
-function needsRun(taskId: string): string {
-  return `task ${taskId} has no run:, which the executor "command" needs`;
 }

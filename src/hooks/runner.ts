@@ -4,7 +4,8 @@ import { systemClock } from '../node/clock.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
-import { failureOf, OutputTail } from '../shell/program.ts';
+import { OutputTail } from '../shell/output.ts';
+import { failureOf } from '../shell/program.ts';
 import type { HookEnvironment } from './environment.ts';
 
 export type HookPhase = 'pre' | 'post';

@@ -1,7 +1,8 @@
 import { StringDecoder } from 'node:string_decoder';
 import { invariant, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
+import { afterAwake } from './awake-timer.ts';
+import { OutputTail } from './output.ts';
 import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
@@ -229,63 +230,4 @@ export function failureOf(end: ProgramEnd, timeoutMs: Millis): Failure | undefin
     case 'could-not-start':
       return { outcome: 'failed', exitCode: undefined, reason: end.reason };
   }
-}
-
-/** Room for the line that says how much is missing. */
-const NOTICE_CHARS = 64;
-
-/**
- * The end of what a process printed, at most `MAX_OUTPUT_CHARS` UTF-16 code units: a failure explains itself
- * in its last lines. What is dropped before it is counted in a first line.
- */
-export class OutputTail {
-  #text = '';
-  #dropped = 0;
-
-  add(text: string): void {
-    this.#text += text;
-    // Cut only now and then: a slice per chunk would copy the tail each time.
-    if (this.#text.length > 2 * MAX_OUTPUT_CHARS) this.#cut();
-  }
-
-  get text(): string {
-    if (this.#dropped > 0 || this.#text.length > MAX_OUTPUT_CHARS) this.#cut();
-    return this.#dropped === 0 ? this.#text : `[${this.#dropped} characters before this are not kept]\n${this.#text}`;
-  }
-
-  #cut(): void {
-    let excess = this.#text.length - (MAX_OUTPUT_CHARS - NOTICE_CHARS);
-    if (excess <= 0) return;
-    if (isSecondHalf(this.#text.charCodeAt(excess))) excess += 1;
-    this.#text = this.#text.slice(excess);
-    this.#dropped += excess;
-  }
-}
-
-/** Half a character could not be stored as UTF-8. */
-export function isSecondHalf(unit: number): boolean {
-  return unit >= 0xdc00 && unit <= 0xdfff;
-}
-
-/** Maximum time that one sleep of the machine counts. */
-const STEP_MS: Millis = 5_000;
-
-/**
- * Calls back once the machine has been awake for `ms`, so that running work does not time out by a sleep: timers on macOS
- * include that time, those on Linux do not. The returned function cancels.
- */
-export function afterAwake(ms: Millis, callback: () => void): () => void {
-  let leftMs = ms;
-  let timer: NodeJS.Timeout;
-  const wait = (): void => {
-    const begun = performance.now();
-    const end = (): void => {
-      leftMs -= Math.min(performance.now() - begun, STEP_MS);
-      if (leftMs <= 0) callback();
-      else wait();
-    };
-    timer = setTimeout(end, Math.min(leftMs, STEP_MS));
-  };
-  wait();
-  return () => clearTimeout(timer);
 }

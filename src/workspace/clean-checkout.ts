@@ -5,7 +5,8 @@ import { rm, writeFile } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
 import { removeAll } from './clean-up.ts';
 import { gitIn, type RunPlace, type Worktree } from './place.ts';
-import { changeRecord, MERGE_FOLDER, type OpenOptions, populate, recordFolder, writeExcludes } from './worktree.ts';
+import { changeRecord, recordFolder } from './record.ts';
+import { MERGE_FOLDER, type OpenOptions, populate, writeExcludes } from './worktree.ts';
 
 /**
  * Deletes everything in a worktree, then checks out `commit` and copies the files of `.worktreeinclude`. The next

@@ -6,6 +6,7 @@ import { rename, rm, rmdir } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
 import { onlyCopiesIn } from './ignored-files.ts';
+import { lockOneOf } from './locks.ts';
 import {
   commitOf,
   excludeFile,
@@ -18,16 +19,8 @@ import {
   resultBranch,
   taskBranch,
 } from './place.ts';
-import {
-  isRegistered,
-  lockOneOf,
-  MERGE_FOLDER,
-  readRecord,
-  recordFile,
-  recordsOf,
-  stateOf,
-  type TaskWorktree,
-} from './worktree.ts';
+import { isRegistered, readRecord, recordFile, recordsOf } from './record.ts';
+import { MERGE_FOLDER, stateOf, type TaskWorktree } from './worktree.ts';
 
 /** Worktree and branch of a task, or of the result of a run. */
 export interface WorktreeEntry {

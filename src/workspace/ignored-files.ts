@@ -3,7 +3,8 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '../protocol/errors.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { changeRecord, isNeverCommitted, readRecord } from './worktree.ts';
+import { changeRecord, readRecord } from './record.ts';
+import { isNeverCommitted } from './worktree.ts';
 
 /** A folder with more files is listed as one entry. */
 const MAX_FILES_OF_FOLDER = 10;

@@ -11,7 +11,8 @@ import {
   startOf,
   type Worktree,
 } from './place.ts';
-import { changeRecord, MERGE_FOLDER, type OpenOptions, openFolder, type TaskWorktree } from './worktree.ts';
+import { changeRecord } from './record.ts';
+import { MERGE_FOLDER, type OpenOptions, openFolder, type TaskWorktree } from './worktree.ts';
 
 export interface FinishedTask {
   readonly taskId: string;

@@ -4,8 +4,9 @@ import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { appendFileSync } from '../shell/files.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
+import { lockOneOf, machineFolder } from './locks.ts';
 import { excludeFile, gitIn, type Worktree } from './place.ts';
-import { changeRecord, lockOneOf, machineFolder, readRecord } from './worktree.ts';
+import { changeRecord, readRecord } from './record.ts';
 
 /** A command of the plan that this program runs in a worktree. */
 export interface Step {

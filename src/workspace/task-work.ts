@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { cp, makeTemporaryFolder, rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
 import { commitOf, gitAt, gitIn, type RunPlace, refName, startOf, type Worktree } from './place.ts';
-import { isRegistered, readRecord, recordFolder } from './worktree.ts';
+import { isRegistered, readRecord, recordFolder } from './record.ts';
 
 /** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
 export interface LookedAtTask {

@@ -1,17 +1,12 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
-import { constants, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import * as z from 'zod';
-import { trustFolder } from '../hooks/user-folder.ts';
-import { checked } from '../protocol/checked.ts';
-import { hasCode, ifMissing, isCode, SwarmError } from '../protocol/errors.ts';
-import type { Millis } from '../protocol/ids.ts';
-import { parseStored } from '../protocol/stored-format.ts';
-import { cp, isWithin, mkdirSync, rename, rm, rmdir, writeFile } from '../shell/files.ts';
-import { type GitRun, gitFolderOf, runGit } from '../shell/git.ts';
-import { lockFolder } from '../storage/folder-lock.ts';
+import { ifMissing, SwarmError } from '../protocol/errors.ts';
+import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
+import { gitFolderOf, runGit } from '../shell/git.ts';
+import { copyIncluded } from './include.ts';
+import { lockOneOf, machineFolder } from './locks.ts';
 import {
   commitOf,
   excludeFile,
@@ -25,6 +20,15 @@ import {
   taskBranch,
   type Worktree,
 } from './place.ts';
+import {
+  changeRecord,
+  isRegistered,
+  readRecord,
+  recordFolder,
+  takeSlot,
+  type WorktreeRecord,
+  writeRecord,
+} from './record.ts';
 
 /** The worktree of one task, on a branch of its own. */
 export interface TaskWorktree extends Worktree {
@@ -255,185 +259,4 @@ export async function writeExcludes(place: RunPlace, record: string): Promise<vo
   const file = stdout === '' ? join(configuration, 'git', 'ignore') : stdout.replace(/\n$/, '');
   const own = await readFile(file, 'utf8').catch(ifMissing);
   await writeFile(excludeFile(record), [own ?? '', ...NEVER_COMMITTED, ''].join('\n'), { mode: 0o600 });
-}
-
-/** Names the files that git ignores and that new worktrees get. Has the syntax of `.gitignore`. */
-const INCLUDE_FILE = '.worktreeinclude';
-
-/** Beyond this, patterns are not checked one by one: they cannot all have matched nothing. */
-const MAX_CHECKED_FILES = 500;
-
-/**
- * Copies the files that `.worktreeinclude` names from a checkout to a worktree, if git ignores them: tracked files are
- * there already, and others would be committed. Links stay links. Files that are there already stay as they are.
- *
- * @returns the patterns for which the checkout has no such file.
- */
-async function copyIncluded(
-  checkout: string,
-  worktree: string,
-  signal: AbortSignal | undefined,
-): Promise<readonly string[]> {
-  const file = join(checkout, INCLUDE_FILE);
-  if (!existsSync(file)) return [];
-  const list = async (args: readonly string[], run: Partial<GitRun> = {}): Promise<readonly string[]> => {
-    const { stdout } = await runGit(args, { cwd: checkout, signal, exitCodes: [1], ...run });
-    return stdout.split('\0').filter((path) => path !== '');
-  };
-  const others = ['ls-files', '-z', '--others', '--ignored'];
-  const named = await list([...others, `--exclude-from=${file}`]);
-  const ignored = named.length === 0 ? [] : await list(['check-ignore', '-z', '--stdin'], { input: named.join('\0') });
-  for (const path of ignored) {
-    await cp(join(checkout, path), join(worktree, path), {
-      recursive: true,
-      force: false,
-      verbatimSymlinks: true,
-      preserveTimestamps: true,
-      mode: constants.COPYFILE_FICLONE,
-    }).catch((error: unknown) => {
-      // Deleted in the meantime, or a socket.
-      if (!isCode(error, 'ENOENT', 'ERR_FS_CP_SOCKET', 'ERR_FS_CP_FIFO_PIPE')) throw error;
-    });
-  }
-  if (ignored.length > MAX_CHECKED_FILES) return [];
-  const missing: string[] = [];
-  for (const pattern of patternsOf(await readFile(file, 'utf8'))) {
-    const exclude = `--exclude=${pattern}`;
-    const copied =
-      ignored.length > 0 && (await list(['--literal-pathspecs', ...others, exclude, '--', ...ignored])).length > 0;
-    if (!copied && (await list(['ls-files', '-z', '--cached', '--ignored', exclude])).length === 0) {
-      missing.push(pattern);
-    }
-  }
-  return missing;
-}
-
-function patternsOf(text: string): readonly string[] {
-  const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
-  return lines.map((line) => line.trimEnd()).filter((line) => line !== '' && !/^[#!]/.test(line));
-}
-
-const recordSchema = z.object({
-  path: z.string(),
-  slot: z.number().int().positive(),
-  /** Wall clock in ms. */
-  openedAt: z.number(),
-  /** False until all files are there. Nothing was done in it before. */
-  isReady: z.boolean(),
-  /** True while we merge `result` into it. A crash then leaves nothing but a part of that merge. */
-  isMerging: z.boolean().optional(),
-  /** Names the `setup` that has succeeded in it, and the dependencies that it has installed. */
-  prepared: z.string().optional(),
-  /** Ignored paths of which it may have the only copy. See `keepFor`. */
-  kept: z.array(z.string()).optional(),
-});
-
-/** What is stored about a worktree, in the folder of its record. */
-type WorktreeRecord = z.infer<typeof recordSchema>;
-
-/** Folder of all records of a repository. In git's folder, because that stays when people delete worktrees by hand. */
-export function recordsOf(repository: string): string {
-  return join(gitFolder(repository), 'raft-manager', 'worktrees');
-}
-
-/** `name`: of the worktree's folder. */
-export function recordFolder({ repository, run }: RunPlace, name: string): string {
-  return join(recordsOf(repository), refName(run), name);
-}
-
-export function recordFile(folder: string): string {
-  return join(folder, 'worktree.json');
-}
-
-/** @throws SwarmError DATA_FOREIGN when a later release wrote it; DATA_DAMAGED. */
-export async function readRecord(folder: string): Promise<WorktreeRecord | undefined> {
-  const path = recordFile(folder);
-  const text = await readFile(path, 'utf8').catch(ifMissing);
-  if (text === undefined) return undefined;
-  return checked(recordSchema, parseStored(path, text), `${path} is damaged; delete it`, 'DATA_DAMAGED');
-}
-
-/** Replaces the file as a whole. The caller has locked the folder. */
-async function writeRecord(folder: string, record: WorktreeRecord): Promise<void> {
-  const draft = join(folder, 'draft');
-  await writeFile(draft, JSON.stringify({ format: 1, ...record }), { mode: 0o600, flush: true });
-  await rename(draft, recordFile(folder));
-}
-
-export async function changeRecord(folder: string, changes: Partial<WorktreeRecord>): Promise<void> {
-  const record = await readRecord(folder);
-  if (record !== undefined) await writeRecord(folder, { ...record, ...changes });
-}
-
-/**
- * False for a record that came with the repository, as a copy or in an archive: this machine has given its slot to another
- * folder, or to none. Such a record may name any path.
- */
-export async function isRegistered(folder: string, { slot }: WorktreeRecord): Promise<boolean> {
-  return (await readFile(slotFile(slot), 'utf8').catch(ifMissing)) === folder;
-}
-
-/** Contains the folder of the record that has the slot. */
-function slotFile(slot: number): string {
-  return join(machineFolder('slots'), `slot-${slot}`);
-}
-
-/** The lowest number that no worktree of this machine has. The caller has locked `machineFolder('slots')`. */
-async function takeSlot(folder: string): Promise<number> {
-  for (let slot = 1; ; slot += 1) {
-    const holder = await readFile(slotFile(slot), 'utf8').catch(ifMissing);
-    if (holder !== undefined && holder !== folder && existsSync(recordFile(holder))) continue;
-    await writeFile(slotFile(slot), folder, { mode: 0o600 });
-    return slot;
-  }
-}
-
-const FIRST_WAIT_MS = 20;
-const LONGEST_WAIT_MS = 250;
-
-interface Waiting {
-  readonly signal?: AbortSignal | undefined;
-  /** Default: as long as it takes. */
-  readonly timeoutMs?: Millis;
-  /** Called once if no folder is free. */
-  onWait?(): void;
-}
-
-/**
- * Locks the first free one of `folders` for this process, and waits until there is one. The lock of a process that has
- * died counts as free.
- *
- * @returns a function that releases the lock.
- * @throws SwarmError STOPPED after `signal`; DATA_LOCKED with the pid of the other process after `timeoutMs`.
- */
-export async function lockOneOf(folders: readonly string[], waiting: Waiting = {}): Promise<() => void> {
-  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = waiting;
-  const begun = performance.now();
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, LONGEST_WAIT_MS)) {
-    if (signal?.aborted) throw new SwarmError('STOPPED', 'stopped while waiting for another process');
-    const isLate = performance.now() - begun >= timeoutMs;
-    const release = lockFirst(folders, isLate);
-    if (release !== undefined) return release;
-    if (waitMs === FIRST_WAIT_MS) waiting.onWait?.();
-    // An aborted wait ends at the check above.
-    await delay(waitMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
-  }
-}
-
-/** Undefined if all are in use; with `isLast`, throws instead. */
-function lockFirst(folders: readonly string[], isLast: boolean): (() => void) | undefined {
-  for (const [at, folder] of folders.entries()) {
-    try {
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-      return lockFolder(folder);
-    } catch (error) {
-      if (!hasCode(error, 'DATA_LOCKED') || (isLast && at === folders.length - 1)) throw error;
-    }
-  }
-  return undefined;
-}
-
-/** A folder that all processes of this user on this machine share. */
-export function machineFolder(name: string): string {
-  return join(trustFolder(process.env), 'worktrees', name);
 }

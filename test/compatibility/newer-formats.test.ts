@@ -29,7 +29,7 @@ import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { findUnfinishedRun } from '../../src/swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../../src/swarm/data-dir/state-folder.ts';
 import { TaskMachine } from '../../src/tasks/machine.ts';
-import { readRecord } from '../../src/workspace/worktree.ts';
+import { readRecord } from '../../src/workspace/record.ts';
 import { unpack } from './recording.ts';
 
 const NAME = 'builder-1' as NodeId;

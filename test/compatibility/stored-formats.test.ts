@@ -19,7 +19,7 @@ import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
 import { readMark } from '../../src/swarm/data-dir/state-mark.ts';
-import { readRecord } from '../../src/workspace/worktree.ts';
+import { readRecord } from '../../src/workspace/record.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { CrashedSwarmFacts } from './crashed-swarm.ts';
 import { UNREACHABLE, USAGE } from './driver.ts';

@@ -7,7 +7,7 @@ import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
 import { isBound, usageSince } from '../../tasks/usage.ts';
-import { AccountPauses } from '../failures.ts';
+import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment } from './client.ts';
 import { decodeSession, type SessionPlace } from './saved-session.ts';

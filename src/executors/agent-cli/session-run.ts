@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { SwarmError } from '../../protocol/errors.ts';
 import { writeFile } from '../../shell/files.ts';
+import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
-import { OutputTail, type ProgramResult, runProgram } from '../../shell/program.ts';
+import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
-import { type ExecutionResult, type SavedTurn, WORK_VARIABLE } from '../port.ts';
+import { type ExecutionResult, WORK_VARIABLE } from '../port.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -14,8 +14,10 @@ import {
   modelOf,
   type Transcript,
 } from './client.ts';
+import { Lines } from './lines.ts';
 import { endIn, type OwnStop, verdictOf } from './outcome.ts';
 import { encodeSession, type SessionPlace } from './saved-session.ts';
+import { TurnSaver } from './turn-saver.ts';
 
 export interface SessionOptions {
   readonly client: AgentClient;
@@ -186,86 +188,4 @@ function markOf({ execution }: ClientCall): Readonly<Record<string, string>> {
   const { cwd, environment, taskId } = execution;
   const work = JSON.stringify([environment.RAFT_MANAGER_DIR, taskId, cwd]);
   return { [WORK_VARIABLE]: createHash('sha256').update(work).digest('hex') };
-}
-
-/** Maximum length of a line, in UTF-16 code units. Only pictures in tool results are longer. */
-const MAX_LINE_CHARS = 2 * 1024 * 1024;
-
-/** Splits a stream of text into lines. Lines that are too long are dropped to limit memory. */
-export class Lines {
-  readonly #maxChars: number;
-  #begun = '';
-  #isTooLong = false;
-
-  constructor(maxChars = MAX_LINE_CHARS) {
-    this.#maxChars = maxChars;
-  }
-
-  /** Returns the lines that `text` completes, without line ends. An incomplete last line waits for the next call. */
-  add(text: string): readonly string[] {
-    const lines: string[] = [];
-    let from = 0;
-    for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', from)) {
-      this.#extend(text.slice(from, end));
-      if (!this.#isTooLong) lines.push(this.#begun);
-      this.#begun = '';
-      this.#isTooLong = false;
-      from = end + 1;
-    }
-    this.#extend(text.slice(from));
-    return lines;
-  }
-
-  /** The incomplete last line; empty when there is none or it is too long. */
-  rest(): string {
-    return this.#begun;
-  }
-
-  #extend(piece: string): void {
-    if (this.#begun.length + piece.length > this.#maxChars) this.#isTooLong = true;
-    this.#begun = this.#isTooLong ? '' : this.#begun + piece;
-  }
-}
-
-interface TurnSaverOptions {
-  save(turn: SavedTurn): Promise<void>;
-  /** The lease is lost, or the task is parked because of its budget. The session must stop. */
-  onLost(): void;
-  /** Reports a turn that was not saved. The next one is tried again. */
-  onTrouble(reason: string): void;
-}
-
-/** Saves one turn at a time. Of those that arrive in the meantime, only the latest is kept. */
-export class TurnSaver {
-  readonly #options: TurnSaverOptions;
-  #next: SavedTurn | undefined;
-  #saving: Promise<void> | undefined;
-
-  constructor(options: TurnSaverOptions) {
-    this.#options = options;
-  }
-
-  offer(turn: SavedTurn): void {
-    this.#next = turn;
-    this.#saving ??= this.#saveAll().finally(() => {
-      this.#saving = undefined;
-    });
-  }
-
-  /** Resolves when no turn is being saved. */
-  async settled(): Promise<void> {
-    await this.#saving;
-  }
-
-  async #saveAll(): Promise<void> {
-    for (let turn = this.#next; turn !== undefined; turn = this.#next) {
-      this.#next = undefined;
-      const { turn: number } = turn;
-      await this.#options.save(turn).catch((error: unknown) => {
-        if (!(error instanceof SwarmError)) throw error;
-        if (error.code === 'STALE_FENCE' || error.code === 'BUDGET_EXHAUSTED') this.#options.onLost();
-        else this.#options.onTrouble(`turn ${number} was not saved: ${error.message}`);
-      });
-    }
-  }
 }

@@ -1,6 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type {
   ContentBlock,
   MessageParam,
@@ -11,11 +9,9 @@ import type {
 } from '@anthropic-ai/sdk/resources/messages';
 import * as z from 'zod';
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { ifMissing, orElse } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { gitFolderOf } from '../../shell/git.ts';
-import { asData, asPath } from '../../tasks/text.ts';
 import type { Execution } from '../port.ts';
+import { worktreeRules } from '../prompt.ts';
 import type { ToolOutcome } from './tools/tool.ts';
 
 /** Everything that the next turn depends on. It is saved with the task after each completed turn. */
@@ -170,32 +166,4 @@ ${worktree === undefined || cwd === undefined ? SHARED_FOLDER : worktreeRules(cw
 - There is no one to answer questions. Make the necessary decisions yourself, and name them in the result.`;
   const own = body.trim();
   return own === '' ? preamble : `${preamble}\n\nThe agent's own instructions follow.\n\n${own}`;
-}
-
-/** What an agent must know that works in a git worktree of its task: lines for its instructions. */
-export function worktreeRules(cwd: string, { verify }: NonNullable<Execution['worktree']>): string {
-  const branch = branchIn(cwd);
-  const where =
-    branch === undefined ? '' : `, on the branch ${asPath(branch)}, which holds the work of this task alone`;
-  const check =
-    verify === undefined
-      ? []
-      : [
-          `- After your last message this command decides whether the task is done. Run it yourself before, if you may: ${asData(verify)}`,
-        ];
-  return [
-    `- You work alone in a git worktree, ${asPath(cwd)}${where}. Change nothing outside it: the user works in the main checkout.`,
-    '- What you leave in the files is committed and merged for you. Commit yourself only if you can. Never use `git stash`, which all worktrees share, do not switch branches, and do not push.',
-    ...check,
-    '- Wait until every command that you have started has ended, also those in the background: they are ended with your last message.',
-    '- If the task needs no change, end your last message with a line `NO CHANGES: reason`.',
-  ].join('\n');
-}
-
-/** The branch that is checked out in a worktree, as its files say. */
-function branchIn(top: string): string | undefined {
-  const folder = gitFolderOf(top);
-  if (folder === undefined) return undefined;
-  const head = orElse(() => readFileSync(join(folder, 'HEAD'), 'utf8'), ifMissing) ?? '';
-  return /^ref: refs\/heads\/(.+)$/m.exec(head)?.[1];
 }

@@ -1,8 +1,10 @@
 import type { TextBlockParam } from '@anthropic-ai/sdk/resources/messages';
-import { afterAwake, OutputTail } from '../../shell/program.ts';
+import { afterAwake } from '../../shell/awake-timer.ts';
+import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/usage.ts';
-import { AccountPauses } from '../failures.ts';
-import { type Execution, type ExecutionResult, type Executor, followUpLine, notesLine, taskLine } from '../port.ts';
+import { AccountPauses } from '../account-pauses.ts';
+import type { Execution, ExecutionResult, Executor } from '../port.ts';
+import { followUpLine, notesLine, taskLine } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
 import {
   type Conversation,

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
-import { callLine, type Execution } from '../port.ts';
+import { callLine } from '../call-line.ts';
+import type { Execution } from '../port.ts';
 import {
   type Conversation,
   encodeConversation,

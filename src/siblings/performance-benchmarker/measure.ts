@@ -4,7 +4,7 @@ import { pause } from '../../node/clock.ts';
 import type { CommandPhases } from '../../node/phases.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import { waitingForMerge } from '../../swarm/worker/reservations.ts';
+import { waitingForMerge } from '../../swarm/worker/merge-lock.ts';
 import type { NodeMeasurement, Phase } from './requests.ts';
 
 /** Times in ms. */

@@ -21,8 +21,9 @@ import { closeWorktree } from '../../workspace/clean-up.ts';
 import { agentEnvironment } from '../../workspace/place.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
+import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
-import { AgentRounds, openTaskWorktree, type WorkedResult, WorktreeAttempt } from './worktree-attempt.ts';
+import { openTaskWorktree, type WorkedResult, WorktreeAttempt } from './worktree-attempt.ts';
 
 /** How one attempt ended, for the log. `lost`: the lease is over, and nothing is reported. */
 export type AttemptEnd =

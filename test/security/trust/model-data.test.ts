@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { promptOf } from '../../../src/executors/agent-cli/client.ts';
+import { promptOf } from '../../../src/executors/agent-cli/prompt.ts';
 import { resumedMessage, taskMessage } from '../../../src/executors/anthropic-api/executor.ts';
 import { asData } from '../../../src/tasks/text.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { AccountPauses } from '../../../src/executors/failures.ts';
+import { AccountPauses } from '../../../src/executors/account-pauses.ts';
 import type { ExecutionResult } from '../../../src/executors/port.ts';
 
 const MINUTE = 60_000;

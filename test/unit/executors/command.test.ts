@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { commandExecutor } from '../../../src/executors/command.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
-import { commandExecutor } from '../../../src/executors/registry.ts';
 import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { hearing, ownFolder, PATH } from '../../support/shell/playground.ts';

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { promptOf, rulesFor } from '../../../src/executors/agent-cli/client.ts';
+import { promptOf, rulesFor } from '../../../src/executors/agent-cli/prompt.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { afterAwake } from '../../../src/shell/program.ts';
+import { afterAwake } from '../../../src/shell/awake-timer.ts';
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;

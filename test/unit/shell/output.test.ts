@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
-import { OutputTail } from '../../../src/shell/program.ts';
+import { OutputTail } from '../../../src/shell/output.ts';
 
 /** The number of dropped characters in the notice, and the text after it. */
 function read(text: string): { readonly dropped: number; readonly kept: string } {

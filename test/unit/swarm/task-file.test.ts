@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { commandExecutor } from '../../../src/executors/registry.ts';
+import { commandExecutor } from '../../../src/executors/command.ts';
 import * as limits from '../../../src/protocol/limits.ts';
 import { checkCapabilities, checkWork, parseTaskFile, readTaskFile } from '../../../src/swarm/task-file/task-file.ts';
 import { parseCommand } from '../../../src/tasks/schema.ts';

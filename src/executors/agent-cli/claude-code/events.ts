@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { furthest, microsOf, tokensOf, type Usage } from '../../../tasks/usage.ts';
-import { callLine } from '../../port.ts';
+import { callLine } from '../../call-line.ts';
 
 /** The events of the client's stream that matter here. */
 export type ClaudeEvent =

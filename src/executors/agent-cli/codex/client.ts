@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
-import { callLine } from '../../port.ts';
+import { callLine } from '../../call-line.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -10,11 +10,11 @@ import {
   type Heard,
   modelOf,
   NOTHING_HEARD,
-  promptWithRules,
   type Transcript,
 } from '../client.ts';
 import { grantsOf, objectionToRules } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
+import { promptWithRules } from '../prompt.ts';
 import { codexPermissions } from './permissions.ts';
 import { readCodexSettings } from './settings.ts';
 

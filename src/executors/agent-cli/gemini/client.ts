@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
-import { callLine } from '../../port.ts';
+import { callLine } from '../../call-line.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -9,11 +9,11 @@ import {
   type Heard,
   modelOf,
   NOTHING_HEARD,
-  promptWithRules,
   type Transcript,
 } from '../client.ts';
 import { grantsOf, objectionToRules } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
+import { promptWithRules } from '../prompt.ts';
 import { geminiPermissions } from './permissions.ts';
 import { readGeminiSettings } from './settings.ts';
 

@@ -8,15 +8,8 @@ import { git } from '../../../shell/git.ts';
 import { mayMean } from '../../../tasks/glob.ts';
 import { asData } from '../../../tasks/text.ts';
 import type { HeldAround, HeldPaths, SwarmTools } from '../../port.ts';
-import {
-  type Autorun,
-  autorunByChange,
-  autorunByName,
-  autorunByNewName,
-  folded,
-  isGitHead,
-  type Permissions,
-} from './permissions.ts';
+import { type Autorun, autorunByChange, autorunByName, autorunByNewName, folded, isGitHead } from './autorun.ts';
+import type { Permissions } from './permissions.ts';
 import { ifMissing, ifUnreadable, type Place, type Workspace } from './workspace.ts';
 
 /** Everything that decides whether a tool may use a file. */

@@ -1,137 +1,15 @@
 import { join } from 'node:path';
-import * as z from 'zod';
 import type { ToolRules } from '../../../agents/fields.ts';
 import { stateAround } from '../../../hooks/user-folder.ts';
-import { SwarmError } from '../../../protocol/errors.ts';
-import { clip } from '../../../tasks/text.ts';
 import type { Execution } from '../../port.ts';
 import { asksBeforeEdits, deniedRulesOf } from '../../restrictions.ts';
 import { bashTool, shellGrant } from './bash.ts';
-import {
-  checkNewNames,
-  type FileAccess,
-  GitFolders,
-  placeToRead,
-  placeToWrite,
-  readText,
-  type SeenFiles,
-  writeText,
-} from './file-access.ts';
+import { checkNewNames, type FileAccess, GitFolders, type SeenFiles } from './file-access.ts';
+import { FILE_TOOLS } from './files.ts';
 import { Permissions, READ_ONLY } from './permissions.ts';
-import { globTool, grepTool } from './search.ts';
 import { swarmTools } from './swarm.ts';
-import { type AgentTool, defineTool } from './tool.ts';
-import { ifMissing, Workspace } from './workspace.ts';
-
-const DEFAULT_LINES = 2_000;
-const MAX_LINE_CHARS = 2_000;
-/** Maximum for one call. Another call can read the rest. */
-const MAX_CHARS = 50_000;
-
-function readTool(access: FileAccess): AgentTool {
-  return defineTool({
-    name: 'Read',
-    description:
-      'Reads a text file of the workspace, with line numbers. At most 2000 lines at a time: use offset and limit for more.',
-    input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
-      offset: z.int().min(1).optional().describe('the first line, from 1'),
-      limit: z.int().min(1).optional().describe('how many lines'),
-    }),
-    async run({ file_path, offset = 1, limit = DEFAULT_LINES }) {
-      const place = await placeToRead(access, 'Read', file_path);
-      const { text, sha256 } = await readText(place);
-      access.seen.note(place.inside, sha256);
-      return text === '' ? `${place.inside} is empty` : numbered(text, offset, Math.min(limit, DEFAULT_LINES));
-    },
-  });
-}
-
-function numbered(text: string, offset: number, limit: number): string {
-  const lines = text.replace(/\r?\n$/, '').split(/\r?\n/);
-  const shown: string[] = [];
-  let chars = 0;
-  for (const line of lines.slice(offset - 1, offset - 1 + limit)) {
-    const cut = line.length > MAX_LINE_CHARS ? `${clip(line, MAX_LINE_CHARS)}…` : line;
-    chars += cut.length;
-    if (chars > MAX_CHARS && shown.length > 0) break;
-    shown.push(`${String(offset + shown.length).padStart(6)}\t${cut}`);
-  }
-  const next = offset + shown.length;
-  if (shown.length === 0) return `there are ${lines.length} lines, so there is no line ${offset}`;
-  if (next > lines.length) return shown.join('\n');
-  return `${shown.join('\n')}\n[lines ${offset} to ${next - 1} of ${lines.length}; continue with offset ${next}]`;
-}
-
-const MAX_CONTENT_CHARS = 1024 * 1024;
-
-function writeTool(access: FileAccess): AgentTool {
-  return defineTool({
-    name: 'Write',
-    description:
-      'Writes a whole text file of the workspace and creates its folders. An existing file must have been read before. Prefer Edit for changes.',
-    input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
-      content: z.string().max(MAX_CONTENT_CHARS),
-    }),
-    async run({ file_path, content }, { signal }) {
-      const place = await placeToWrite(access, 'Write', file_path);
-      const before = await readText(place).catch(ifMissing);
-      if (before !== undefined) access.seen.check(place.inside, before);
-      signal.throwIfAborted();
-      await writeText(access, place, { before, after: content });
-      return before === undefined ? `created ${place.inside}` : `wrote ${place.inside}`;
-    },
-  });
-}
-
-function editTool(access: FileAccess): AgentTool {
-  return defineTool({
-    name: 'Edit',
-    description:
-      'Replaces text in a file of the workspace that was read before. old_string must match exactly, and only once unless replace_all is true.',
-    input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
-      old_string: z.string().min(1).describe('without the line numbers of Read'),
-      new_string: z.string(),
-      replace_all: z.boolean().optional(),
-    }),
-    async run({ file_path, old_string, new_string, replace_all }, { signal }) {
-      const place = await placeToWrite(access, 'Edit', file_path);
-      const before = await readText(place);
-      access.seen.check(place.inside, before);
-      const [from, to] = inLineEndsOf(before.text, old_string, new_string);
-      const pieces = before.text.split(from);
-      checkCount(pieces.length - 1, place.inside, replace_all === true ? 'all' : 'one');
-      if (from === to) throw new SwarmError('BAD_INPUT', 'old_string and new_string are the same');
-      signal.throwIfAborted();
-      await writeText(access, place, { before, after: pieces.join(to) });
-      return `replaced ${pieces.length - 1} in ${place.inside}`;
-    },
-  });
-}
-
-function checkCount(count: number, path: string, wanted: 'one' | 'all'): void {
-  if (count === 0) throw new SwarmError('BAD_INPUT', `old_string is not in ${path}; Read it again and copy it exactly`);
-  if (count > 1 && wanted === 'one') {
-    const hint = 'make it longer so that it is unique, or set replace_all';
-    throw new SwarmError('BAD_INPUT', `old_string is ${count} times in ${path}; ${hint}`);
-  }
-}
-
-/** Converts the model's `\n` to the line ends of the file. */
-function inLineEndsOf(text: string, from: string, to: string): readonly [string, string] {
-  if (!text.includes('\r\n') || from.includes('\r')) return [from, to];
-  return [from.replaceAll('\n', '\r\n'), to.replaceAll(/\r?\n/g, '\r\n')];
-}
-
-const FILE_TOOLS: readonly (readonly [string, (access: FileAccess) => AgentTool])[] = [
-  ['Read', readTool],
-  ['Grep', grepTool],
-  ['Glob', globTool],
-  ['Write', writeTool],
-  ['Edit', editTool],
-];
+import type { AgentTool } from './tool.ts';
+import { Workspace } from './workspace.ts';
 
 export interface Toolbox {
   readonly tools: readonly AgentTool[];

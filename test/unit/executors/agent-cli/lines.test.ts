@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Lines } from '../../../../src/executors/agent-cli/session-run.ts';
+import { Lines } from '../../../../src/executors/agent-cli/lines.ts';
 
 function cut(pieces: readonly string[], maxChars?: number): { lines: string[]; rest: string } {
   const reader = new Lines(maxChars);

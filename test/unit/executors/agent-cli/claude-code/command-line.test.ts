@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
+import { CLIENT_VARIABLES } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import {
-  CLIENT_VARIABLES,
   type ClaudeCall,
   clientArguments,
   objectionTo,
   permissionModeOf,
-} from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+} from '../../../../../src/executors/agent-cli/claude-code/command-line.ts';
 import { agent } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { agentWith } from '../../../../support/executors/execution.ts';
 

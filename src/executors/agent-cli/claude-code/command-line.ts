@@ -1,0 +1,116 @@
+import type { AgentDefinition } from '../../../agents/definition.ts';
+import type { Execution } from '../../port.ts';
+import { allowsServer, editsOf, invalidModeError, ownModeOf, serverOf, splitDenied } from '../../restrictions.ts';
+import type { Environment } from '../client.ts';
+import { type ClaudeSettings, isRestrictive } from './settings.ts';
+
+/** Linux limits one argument of a process to 128 KiB, including the final NUL. */
+const MAX_INSTRUCTION_BYTES = 120 * 1024;
+
+export interface ClaudeCall {
+  readonly agent: AgentDefinition;
+  /** Precedes the agent's own instructions in the system prompt. */
+  readonly preamble: string;
+  readonly session: { readonly kind: 'new' | 'resumed'; readonly id: string };
+  readonly model: string | undefined;
+  readonly maxTurns: number | undefined;
+  /** Remaining budget of the task. */
+  readonly maxCostUsd: number | undefined;
+  readonly permissionMode: string | undefined;
+  readonly worktree?: Execution['worktree'];
+  readonly settings: ClaudeSettings;
+}
+
+/** Values from files and tasks follow a `=`, so that none is read as another flag. The prompt is passed as input. */
+export function clientArguments(call: ClaudeCall): readonly string[] {
+  const { agent, preamble, session, maxTurns, maxCostUsd, permissionMode } = call;
+  const { allowed } = agent.tools;
+  const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)];
+  const unasked = allowedUnasked(call);
+  const model = call.model ?? agent.model[0];
+  return [
+    '-p',
+    '--output-format=stream-json',
+    '--verbose',
+    session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
+    `--append-system-prompt=${preamble}\n\n${agent.body.trim()}`,
+    ...(model === undefined || model === 'inherit' ? [] : [`--model=${model}`]),
+    ...(maxTurns === undefined ? [] : [`--max-turns=${maxTurns}`]),
+    ...(maxCostUsd === undefined ? [] : [`--max-budget-usd=${maxCostUsd}`]),
+    ...(permissionMode === undefined ? [] : [`--permission-mode=${permissionMode}`]),
+    // `--tools` selects the tools, `--allowedTools` those that need no permission.
+    ...(allowed === undefined ? [] : [`--tools=${builtIn(allowed).join(',')}`]),
+    ...(unasked.length === 0 ? [] : [`--allowedTools=${unasked.join(',')}`]),
+    ...(denied.length === 0 ? [] : [`--disallowedTools=${denied.join(',')}`]),
+  ];
+}
+
+/**
+ * What needs no permission. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow them
+ * everywhere. The command that decides about the task may be run with further arguments, if there is a shell.
+ */
+function allowedUnasked({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
+  const { allowed, denied } = agent.tools;
+  // An allow rule outranks the permission mode.
+  if (permissionMode === 'plan' || (permissionMode === undefined && isRestrictive(settings))) return [];
+  if (worktree === undefined) return allowed ?? [];
+  const verify = worktree.verify?.trim() ?? '';
+  const hasShell = allowed === undefined || builtIn(allowed).includes('Bash');
+  const isRule = verify !== '' && !/[\n\r]/.test(verify) && hasShell && !denied.includes('Bash');
+  return [
+    ...(allowed ?? []).filter((rule) => !EDIT_TOOLS.includes(rule)),
+    ...(isRule ? [`Bash(${verify})`, `Bash(${verify} *)`] : []),
+  ];
+}
+
+/** `--tools` selects among built-in tools only, so MCP tools that `tools` omits would follow the user's allow rules. */
+function unlistedServers({ agent, settings }: ClaudeCall): readonly string[] {
+  const { allowed } = agent.tools;
+  if (allowed === undefined) return [];
+  const listed = allowed.flatMap((rule) => serverOf(rule) ?? []);
+  if (listed.length === 0) return ['mcp__*'];
+  return settings.allow.filter((rule) => {
+    const server = serverOf(rule);
+    if (server === undefined || allowed.includes(rule) || allowsServer({ allowed, denied: [] }, server)) return false;
+    // Denying the whole server would also deny its listed tools.
+    return !listed.includes(server) || !allowsServer({ allowed: [rule], denied: [] }, server);
+  });
+}
+
+export const EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write', 'NotebookEdit'];
+
+/** `Bash(git:*)` is a rule for the tool `Bash`. Tools of MCP servers are not built in. */
+function builtIn(rules: readonly string[]): readonly string[] {
+  const names = rules.map((rule) => rule.replace(/\(.*$/s, ''));
+  return [...new Set(names.filter((name) => !name.startsWith('mcp__')))];
+}
+
+/**
+ * The permission mode; undefined leaves it to the user's settings. The first of these applies: `plan` in the agent file,
+ * the mode of the person who starts the swarm, a restrictive default mode in the settings, the mode in the agent file.
+ * Otherwise an agent that may edit has `acceptEdits` in a worktree. That mode also allows commands such as `rm`.
+ */
+export function permissionModeOf(
+  { agent, worktree }: Pick<Execution, 'agent' | 'worktree'>,
+  ours: Environment,
+  settings: ClaudeSettings,
+): string | undefined {
+  const [own, chosen] = [ownModeOf(agent), ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE];
+  if (own === 'plan') return own;
+  // The same mode. Older clients know only the second name.
+  if (chosen !== undefined) return chosen === 'manual' ? 'default' : chosen;
+  if (isRestrictive(settings)) return undefined;
+  if (own !== undefined || worktree === undefined) return own;
+  return editsOf(agent.tools) === 'none' ? 'default' : 'acceptEdits';
+}
+
+/** Returns why the client cannot run `agent`, for people; undefined when it can. */
+export function objectionTo(agent: AgentDefinition, ours: Environment): string | undefined {
+  const mode = ownModeOf(agent);
+  if (mode === 'bypassPermissions' && ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
+    return `${agent.source.path} asks for the permission mode "${mode}", which only you may give: set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} if you mean it`;
+  }
+  const bytes = Buffer.byteLength(agent.body);
+  if (bytes <= MAX_INSTRUCTION_BYTES) return invalidModeError(agent);
+  return `the instructions in ${agent.source.path} have ${bytes} bytes, and Claude Code can be given ${MAX_INSTRUCTION_BYTES}; move material into files that the agent reads`;
+}

@@ -1,0 +1,43 @@
+import { SwarmError } from '../../../protocol/errors.ts';
+
+/** Space, and one piece of a word: in single quotes, in double quotes, escaped, or plain. */
+const PIECE = /(\s*)(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+))/y;
+
+/** Characters to which a shell gives a meaning that a list of words does not have. */
+const OF_A_SHELL = /[|&;<>()$`]|^~/;
+const IN_DOUBLE_QUOTES = /(?<!\\)[$`]/;
+
+/**
+ * Splits a command line into words as a POSIX shell does, with quotes and backslashes. Nothing is expanded, and no shell
+ * is started.
+ *
+ * Source: https://pubs.opengroup.org/onlinepubs/9799919799/utilities/V3_chap02.html#tag_19_02
+ *
+ * @throws SwarmError BAD_INPUT for an open quote, and for what only a shell could do.
+ */
+export function splitWords(text: string): readonly string[] {
+  const words: string[] = [];
+  PIECE.lastIndex = 0;
+  for (let at = 0; /\S/.test(text.slice(at)); at = PIECE.lastIndex) {
+    const found = PIECE.exec(text);
+    if (found === null) throw refusalOf(text, 'a quote or a backslash at its end closes nothing');
+    const [, space, single, double, escaped, plain] = found;
+    const [special] = OF_A_SHELL.exec(plain ?? '') ?? IN_DOUBLE_QUOTES.exec(double ?? '') ?? [];
+    if (special !== undefined) {
+      const why = `no shell runs it, so "${special}" has no meaning`;
+      throw refusalOf(text, `${why}: put it in single quotes, or the command in a script`);
+    }
+    const begun = space === '' ? words.pop() : undefined;
+    words.push(`${begun ?? ''}${single ?? plain ?? escaped ?? unescaped(double ?? '')}`);
+  }
+  return words;
+}
+
+/** In double quotes a backslash escapes only these. */
+function unescaped(text: string): string {
+  return text.replaceAll(/\\([$`"\\\n])/g, (_all, one: string) => (one === '\n' ? '' : one));
+}
+
+function refusalOf(text: string, why: string): SwarmError {
+  return new SwarmError('BAD_INPUT', `cannot split this command into words: ${text.trim()}; ${why}`);
+}

@@ -1,0 +1,38 @@
+/** Maximum length of a line, in UTF-16 code units. Only pictures in tool results are longer. */
+const MAX_LINE_CHARS = 2 * 1024 * 1024;
+
+/** Splits a stream of text into lines. Lines that are too long are dropped to limit memory. */
+export class Lines {
+  readonly #maxChars: number;
+  #begun = '';
+  #isTooLong = false;
+
+  constructor(maxChars = MAX_LINE_CHARS) {
+    this.#maxChars = maxChars;
+  }
+
+  /** Returns the lines that `text` completes, without line ends. An incomplete last line waits for the next call. */
+  add(text: string): readonly string[] {
+    const lines: string[] = [];
+    let from = 0;
+    for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', from)) {
+      this.#extend(text.slice(from, end));
+      if (!this.#isTooLong) lines.push(this.#begun);
+      this.#begun = '';
+      this.#isTooLong = false;
+      from = end + 1;
+    }
+    this.#extend(text.slice(from));
+    return lines;
+  }
+
+  /** The incomplete last line; empty when there is none or it is too long. */
+  rest(): string {
+    return this.#begun;
+  }
+
+  #extend(piece: string): void {
+    if (this.#begun.length + piece.length > this.#maxChars) this.#isTooLong = true;
+    this.#begun = this.#isTooLong ? '' : this.#begun + piece;
+  }
+}

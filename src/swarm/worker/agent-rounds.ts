@@ -1,0 +1,82 @@
+import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
+
+/**
+ * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
+ * session of the one before; turns and usage add up.
+ */
+export class AgentRounds {
+  readonly #executor: Pick<Executor, 'execute'>;
+  readonly #execution: Execution;
+  readonly #comments: () => string | undefined;
+  #usage: Usage | undefined;
+  #hasRun = false;
+  /** The highest number that was saved. */
+  #turn = 0;
+
+  /** `comments`: what people have told the agent since the last call. */
+  constructor(
+    executor: Pick<Executor, 'execute'>,
+    execution: Execution,
+    comments: () => string | undefined = () => undefined,
+  ) {
+    this.#executor = executor;
+    this.#execution = execution;
+    this.#comments = comments;
+  }
+
+  /** What people have told the agent, which has not heard it yet. The caller must pass it on. */
+  takeComments(): string | undefined {
+    return this.#comments();
+  }
+
+  /**
+   * The result has the usage of all calls. `message`: what the agent is told in its session. It goes on as long as people have
+   * told it something meanwhile.
+   */
+  async run(message?: string): Promise<ExecutionResult> {
+    let result = await this.#call(message);
+    while (result.outcome === 'completed') {
+      const said = this.takeComments();
+      if (said === undefined) break;
+      result = await this.#call(said);
+    }
+    return result;
+  }
+
+  async #call(message: string | undefined): Promise<ExecutionResult> {
+    const { budget, followUp: answer } = this.#execution;
+    const isFirst = !this.#hasRun;
+    this.#hasRun = true;
+    const followUp =
+      isFirst && answer !== undefined && message !== undefined ? `${answer}\n\n${message}` : (message ?? answer);
+    const before = this.#usage;
+    const result = await this.#executor.execute({
+      ...this.#execution,
+      ...(followUp === undefined ? {} : { followUp }),
+      budget: { ...budget, spent: addUsage(budget.spent, before ?? NO_USAGE) },
+      checkpoint: this.#checkpoint(before ?? NO_USAGE),
+    });
+    if (before === undefined && result.usage === undefined) return result;
+    this.#usage = addUsage(before ?? NO_USAGE, result.usage ?? NO_USAGE);
+    return { ...result, usage: this.#usage };
+  }
+
+  /** For one call: the log expects turns that increase during the attempt, and its total usage. */
+  #checkpoint(before: Usage): Checkpoint {
+    const { checkpoint } = this.#execution;
+    let offset: number | undefined;
+    return {
+      load: async () => {
+        const saved = await checkpoint.load();
+        return saved && { ...saved, usage: addUsage(saved.usage, before) };
+      },
+      save: async (saved) => {
+        // A session that could not be continued counts from 1 again.
+        offset ??= saved.turn > this.#turn ? 0 : this.#turn;
+        this.#turn = saved.turn + offset;
+        await checkpoint.save({ ...saved, turn: this.#turn, usage: addUsage(saved.usage, before) });
+      },
+    };
+  }
+}

@@ -1,0 +1,105 @@
+import { systemClock } from '../../node/clock.ts';
+import type { Clock } from '../../node/port.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { MAX_PROGRESS_CHARS } from '../../protocol/limits.ts';
+import { isSecondHalf } from '../../shell/output.ts';
+import type { TaskFence } from '../../tasks/command.ts';
+import { USAGE_LEVEL } from '../../tasks/level.ts';
+import type { TaskMachine } from '../../tasks/machine.ts';
+import { tolerate } from '../client/retry.ts';
+import type { CommandSession } from '../client/session.ts';
+
+export interface ProgressFeedOptions {
+  readonly machine: TaskMachine;
+  readonly session: Pick<CommandSession, 'execute'>;
+  /** Least time between two progress commands. Default 1 s. */
+  readonly intervalMs?: Millis;
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+}
+
+export interface WorkEnd {
+  /** Aborted: the rest of the output is dropped. */
+  readonly signal: AbortSignal;
+  /** Output that the task's record will contain. */
+  readonly output: string;
+}
+
+const DEFAULT_INTERVAL_MS = 1_000;
+const PROGRESS_TIMEOUT_MS = 5_000;
+/** Short, as the end of the attempt waits for it and only watchers need it. */
+const LAST_PROGRESS_TIMEOUT_MS = 1_000;
+
+/**
+ * Sends the output of an executor to watchers, through the log. Output is collected for a while and sent in whole lines where
+ * possible; only the latest part of a flood is kept. No task depends on it.
+ */
+export class ProgressFeed {
+  readonly #options: ProgressFeedOptions;
+  readonly #task: TaskFence;
+  #text = '';
+  #cancel: (() => void) | undefined;
+  #sending: Promise<void> | undefined;
+  #closed = false;
+
+  constructor(options: ProgressFeedOptions, task: TaskFence) {
+    this.#options = options;
+    this.#task = task;
+  }
+
+  add(text: string): void {
+    if (this.#closed || text === '') return;
+    this.#text = latest(this.#text + text);
+    this.#schedule();
+  }
+
+  /** Sends the rest, unless it is part of the recorded output. */
+  async close({ signal, output }: WorkEnd): Promise<void> {
+    this.#closed = true;
+    this.#cancel?.();
+    if (signal.aborted) return;
+    await this.#sending;
+    const rest = this.#text;
+    this.#text = '';
+    if (!output.includes(rest.trim())) await this.#send(rest, LAST_PROGRESS_TIMEOUT_MS);
+  }
+
+  #schedule(): void {
+    if (this.#cancel !== undefined || this.#sending !== undefined || this.#closed) return;
+    const { clock = systemClock, intervalMs = DEFAULT_INTERVAL_MS } = this.#options;
+    this.#cancel = clock.setTimer(clock.now() + intervalMs, () => {
+      this.#cancel = undefined;
+      void this.#flush();
+    });
+  }
+
+  async #flush(): Promise<void> {
+    this.#sending = this.#send(this.#take(), PROGRESS_TIMEOUT_MS);
+    await this.#sending;
+    this.#sending = undefined;
+    if (this.#text !== '') this.#schedule();
+  }
+
+  async #send(text: string, timeoutMs: Millis): Promise<void> {
+    const { machine, session } = this.#options;
+    if (machine.level < USAGE_LEVEL || text === '') return;
+    // The worker learns from its lease whether it is lost. Missing progress does no harm.
+    await tolerate(() => session.execute({ kind: 'progress', ...this.#task, text }, { timeoutMs }));
+  }
+
+  /** Takes whole lines; all of the text when it has no line end yet. */
+  #take(): string {
+    const end = this.#text.lastIndexOf('\n') + 1;
+    const cut = end === 0 ? this.#text.length : end;
+    const text = this.#text.slice(0, cut);
+    this.#text = this.#text.slice(cut);
+    return text;
+  }
+}
+
+/** The end of a text. Starts with a whole character, as half a surrogate pair cannot be encoded as UTF-8. */
+function latest(text: string): string {
+  if (text.length <= MAX_PROGRESS_CHARS) return text;
+  const isCut = isSecondHalf(text.charCodeAt(text.length - MAX_PROGRESS_CHARS));
+  return text.slice(isCut ? 1 - MAX_PROGRESS_CHARS : -MAX_PROGRESS_CHARS);
+}

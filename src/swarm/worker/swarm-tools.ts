@@ -1,0 +1,105 @@
+import { randomUUID } from 'node:crypto';
+import { dirname } from 'node:path';
+import type { HeldAround, SwarmTools } from '../../executors/port.ts';
+import type { ReplicatedLog } from '../../node/replicated-log.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { LogIndex } from '../../protocol/ids.ts';
+import type { SubmitCommand, TaskFence } from '../../tasks/command.ts';
+import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
+import { parseCommand } from '../../tasks/schema.ts';
+import { toJson } from '../../tasks/task.ts';
+import { isLarge, submitLarge } from '../client/large-submission.ts';
+import { settled } from '../client/retry.ts';
+import type { CommandSession } from '../client/session.ts';
+import { type OtherProject, pathFrom, surroundingsOf } from '../data-dir/discovery.ts';
+import { locateProject, type SwarmFolder } from '../data-dir/layout.ts';
+import type { Answers } from '../port.ts';
+import { answerOf } from '../server/queries.ts';
+import { reservationsIn } from './reservations.ts';
+
+export interface SwarmToolsOptions {
+  readonly machine: TaskMachine;
+  readonly session: CommandSession;
+  readonly instanceId: string;
+  readonly folder: SwarmFolder;
+  readonly version: string;
+  /** @throws SwarmError NOT_RUNNING before it has started. */
+  node(): ReplicatedLog<ApplyResult>;
+}
+
+/** The swarm operations that an executor may use, through its own node. */
+export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): SwarmTools {
+  const { instanceId, machine, session } = options;
+  const ask = <Kind extends 'overview' | 'reservations'>(kind: Kind): Promise<Answers[Kind]> =>
+    askNode(options, { kind }) as Promise<Answers[Kind]>;
+  return {
+    async status() {
+      const { paused, counts, instances, usage } = await ask('overview');
+      const { leaderId, term } = options.node().status();
+      const reservations = await ask('reservations');
+      return { coordinator: leaderId ?? null, term, paused, counts, instances, usage, reservations };
+    },
+    async reservationsAround(file, workspace) {
+      const { folder, version } = options;
+      const own = locateProject(folder.root, {}, workspace);
+      const { ownTops, others } = surroundingsOf(dirname(file), own);
+      const namesFrom = (tops: readonly string[]): readonly string[] => tops.map((top) => pathFrom(top, file));
+      const here = async (): Promise<HeldAround> => {
+        return { names: namesFrom(ownTops), reservations: await ask('reservations'), isOurs: true };
+      };
+      const elsewhere = async ({ project, tops }: OtherProject): Promise<HeldAround> => {
+        const reservations = await reservationsIn(project, { name: instanceId, version });
+        return { names: namesFrom(tops), reservations, isOurs: false };
+      };
+      return Promise.all([here(), ...others.map(elsewhere)]);
+    },
+    async submit(tasks, key = randomUUID()) {
+      const command = parseCommand({ kind: 'submit', key, tasks }) as SubmitCommand;
+      const swarm = {
+        execute: session.execute.bind(session),
+        query: async () => {
+          await readBarrier(options);
+          return [...machine.tasks.values()].map(toJson) as never;
+        },
+      };
+      return (await (isLarge(command) ? submitLarge(swarm, command) : session.execute(command))).taskIds;
+    },
+    async note(text) {
+      await session.execute({ kind: 'note', ...task, text });
+    },
+    async reserve(paths, mode) {
+      const reservationId = randomUUID();
+      const wanted = { kind: 'reserve', reservationId, holder: instanceId, paths, mode, task } as const;
+      await session.execute(parseCommand(wanted) as typeof wanted);
+      return reservationId;
+    },
+    async release(reservationId) {
+      const reservation = machine.reservations.get(reservationId);
+      // It was released already, or ended with its lease.
+      if (reservation === undefined) return;
+      const { holder, fence } = reservation;
+      if (holder !== instanceId) {
+        throw new SwarmError('RESERVED', `reservation ${reservationId} is held by ${holder}, who alone may release it`);
+      }
+      await session.execute({ kind: 'release-reservation', reservationId, fence });
+    },
+    async task(id) {
+      return ((await askNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
+    },
+  };
+}
+
+/** A linearizable query to the own node. */
+async function askNode(
+  { machine, node }: Pick<SwarmToolsOptions, 'machine' | 'node'>,
+  query: Parameters<typeof answerOf>[0],
+): Promise<ReturnType<typeof answerOf>> {
+  await readBarrier({ node });
+  return answerOf(query, { machine, node: node() });
+}
+
+/** Resolves when the own node has applied all that was acknowledged before. */
+async function readBarrier({ node }: Pick<SwarmToolsOptions, 'node'>): Promise<void> {
+  const here = node();
+  await settled<LogIndex>((done) => here.readBarrier(done));
+}

@@ -1,0 +1,57 @@
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { trustFolder } from '../hooks/user-folder.ts';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
+import type { Millis } from '../protocol/ids.ts';
+import { mkdirSync } from '../shell/files.ts';
+import { lockFolder } from '../storage/folder-lock.ts';
+
+const FIRST_WAIT_MS = 20;
+const LONGEST_WAIT_MS = 250;
+
+interface Waiting {
+  readonly signal?: AbortSignal | undefined;
+  /** Default: as long as it takes. */
+  readonly timeoutMs?: Millis;
+  /** Called once if no folder is free. */
+  onWait?(): void;
+}
+
+/**
+ * Locks the first free one of `folders` for this process, and waits until there is one. The lock of a process that has
+ * died counts as free.
+ *
+ * @returns a function that releases the lock.
+ * @throws SwarmError STOPPED after `signal`; DATA_LOCKED with the pid of the other process after `timeoutMs`.
+ */
+export async function lockOneOf(folders: readonly string[], waiting: Waiting = {}): Promise<() => void> {
+  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = waiting;
+  const begun = performance.now();
+  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, LONGEST_WAIT_MS)) {
+    if (signal?.aborted) throw new SwarmError('STOPPED', 'stopped while waiting for another process');
+    const isLate = performance.now() - begun >= timeoutMs;
+    const release = lockFirst(folders, isLate);
+    if (release !== undefined) return release;
+    if (waitMs === FIRST_WAIT_MS) waiting.onWait?.();
+    // An aborted wait ends at the check above.
+    await delay(waitMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+  }
+}
+
+/** Undefined if all are in use; with `isLast`, throws instead. */
+function lockFirst(folders: readonly string[], isLast: boolean): (() => void) | undefined {
+  for (const [at, folder] of folders.entries()) {
+    try {
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      return lockFolder(folder);
+    } catch (error) {
+      if (!hasCode(error, 'DATA_LOCKED') || (isLast && at === folders.length - 1)) throw error;
+    }
+  }
+  return undefined;
+}
+
+/** A folder that all processes of this user on this machine share. */
+export function machineFolder(name: string): string {
+  return join(trustFolder(process.env), 'worktrees', name);
+}

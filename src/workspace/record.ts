@@ -1,0 +1,85 @@
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { checked } from '../protocol/checked.ts';
+import { ifMissing } from '../protocol/errors.ts';
+import { parseStored } from '../protocol/stored-format.ts';
+import { rename, writeFile } from '../shell/files.ts';
+import { machineFolder } from './locks.ts';
+import { gitFolder, type RunPlace, refName } from './place.ts';
+
+const recordSchema = z.object({
+  path: z.string(),
+  slot: z.number().int().positive(),
+  /** Wall clock in ms. */
+  openedAt: z.number(),
+  /** False until all files are there. Nothing was done in it before. */
+  isReady: z.boolean(),
+  /** True while we merge `result` into it. A crash then leaves nothing but a part of that merge. */
+  isMerging: z.boolean().optional(),
+  /** Names the `setup` that has succeeded in it, and the dependencies that it has installed. */
+  prepared: z.string().optional(),
+  /** Ignored paths of which it may have the only copy. See `keepFor`. */
+  kept: z.array(z.string()).optional(),
+});
+
+/** What is stored about a worktree, in the folder of its record. */
+export type WorktreeRecord = z.infer<typeof recordSchema>;
+
+/** Folder of all records of a repository. In git's folder, because that stays when people delete worktrees by hand. */
+export function recordsOf(repository: string): string {
+  return join(gitFolder(repository), 'raft-manager', 'worktrees');
+}
+
+/** `name`: of the worktree's folder. */
+export function recordFolder({ repository, run }: RunPlace, name: string): string {
+  return join(recordsOf(repository), refName(run), name);
+}
+
+export function recordFile(folder: string): string {
+  return join(folder, 'worktree.json');
+}
+
+/** @throws SwarmError DATA_FOREIGN when a later release wrote it; DATA_DAMAGED. */
+export async function readRecord(folder: string): Promise<WorktreeRecord | undefined> {
+  const path = recordFile(folder);
+  const text = await readFile(path, 'utf8').catch(ifMissing);
+  if (text === undefined) return undefined;
+  return checked(recordSchema, parseStored(path, text), `${path} is damaged; delete it`, 'DATA_DAMAGED');
+}
+
+/** Replaces the file as a whole. The caller has locked the folder. */
+export async function writeRecord(folder: string, record: WorktreeRecord): Promise<void> {
+  const draft = join(folder, 'draft');
+  await writeFile(draft, JSON.stringify({ format: 1, ...record }), { mode: 0o600, flush: true });
+  await rename(draft, recordFile(folder));
+}
+
+export async function changeRecord(folder: string, changes: Partial<WorktreeRecord>): Promise<void> {
+  const record = await readRecord(folder);
+  if (record !== undefined) await writeRecord(folder, { ...record, ...changes });
+}
+
+/**
+ * False for a record that came with the repository, as a copy or in an archive: this machine has given its slot to another
+ * folder, or to none. Such a record may name any path.
+ */
+export async function isRegistered(folder: string, { slot }: WorktreeRecord): Promise<boolean> {
+  return (await readFile(slotFile(slot), 'utf8').catch(ifMissing)) === folder;
+}
+
+/** Contains the folder of the record that has the slot. */
+function slotFile(slot: number): string {
+  return join(machineFolder('slots'), `slot-${slot}`);
+}
+
+/** The lowest number that no worktree of this machine has. The caller has locked `machineFolder('slots')`. */
+export async function takeSlot(folder: string): Promise<number> {
+  for (let slot = 1; ; slot += 1) {
+    const holder = await readFile(slotFile(slot), 'utf8').catch(ifMissing);
+    if (holder !== undefined && holder !== folder && existsSync(recordFile(holder))) continue;
+    await writeFile(slotFile(slot), folder, { mode: 0o600 });
+    return slot;
+  }
+}
