@@ -1,20 +1,11 @@
-import type { TextBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { afterAwake } from '../../shell/awake-timer.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
-import { followUpLine, notesLine, taskLine } from '../prompt.ts';
+import { resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
-import {
-  type Conversation,
-  decodeConversation,
-  settingOf,
-  situationOf,
-  systemPrompt,
-  withoutThoughts,
-  withRemark,
-} from './conversation.ts';
+import { type Conversation, decodeConversation, settingOf, withoutThoughts, withRemark } from './conversation.ts';
 import { AgentLoop, type LoopEnd } from './loop.ts';
 import { ModelClient, type ModelClientOptions, missingKey } from './model-client.ts';
 import { hasPrice, modelOf } from './models.ts';
@@ -99,7 +90,7 @@ class Attempt {
     if (missing.length > 0) this.#tell(`not available in this executor: ${missing.join(', ')}\n`);
     if (!hasPrice(this.#model)) this.#tell(`the price of ${this.#model} is unknown, and so is the cost of this task\n`);
     const situation = earlier?.situation ?? situationOf(execution);
-    const system = systemPrompt(execution.agent, situation, execution);
+    const system = systemPrompt(execution, { reservations: 'tools', situation });
     const declarations = tools.map(({ declaration }) => declaration);
     const setting = settingOf({ model: this.#model, system, tools: declarations });
     const conversation = earlier === undefined ? this.#fresh({ situation, setting }) : this.#resumed(earlier, setting);
@@ -133,13 +124,16 @@ class Attempt {
   }
 
   #fresh(opening: Pick<Conversation, 'situation' | 'setting'>): Conversation {
-    const messages = [{ role: 'user' as const, content: [taskMessage(this.#execution)] }];
+    const messages: Conversation['messages'] = [
+      { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution) }] },
+    ];
     return { ...opening, turns: 0, messages, seen: {} };
   }
 
   #resumed(earlier: Conversation, setting: string): Conversation {
     const conversation = earlier.setting === setting ? earlier : withoutThoughts(earlier);
-    return withRemark({ ...conversation, setting }, resumedMessage(this.#execution));
+    const text = resumePrompt(this.#execution, 'omit-task');
+    return withRemark({ ...conversation, setting }, { type: 'text', text });
   }
 
   #tell(text: string): void {
@@ -177,23 +171,4 @@ function maxTurnsOf({ maxTurns, agent }: Execution): number {
   const { maxTurns: ofFile } = agent.extra;
   const isCount = typeof ofFile === 'number' && Number.isSafeInteger(ofFile) && ofFile > 0;
   return maxTurns ?? (isCount ? ofFile : DEFAULT_MAX_TURNS);
-}
-
-type Told = Pick<Execution, 'title' | 'prompt' | 'taskId' | 'notes' | 'followUp'>;
-
-/** First message: the task and the notes of earlier attempts, as data. */
-export function taskMessage(told: Told): TextBlockParam {
-  return {
-    type: 'text',
-    text: ['Do this task.', taskLine(told), ...notesLine(told.notes), ...followUpLine(told.followUp)].join('\n\n'),
-  };
-}
-
-/** Added after the last completed turn when another attempt continues. */
-export function resumedMessage(execution: Execution): TextBlockParam {
-  const { instanceId, attempt, fence, coordinator, followUp, notes } = execution;
-  const why =
-    followUp === undefined ? 'The attempt was interrupted here.' : 'The task is not finished: see "follow-up:" below.';
-  const facts = `${why} You are now ${instanceId}, attempt ${attempt}, under fence ${fence}; coordinator: ${coordinator ?? 'none elected now'}. The reservations of the earlier attempt have ended, and files may have changed. Anything you did after this point is not recorded here. Continue.`;
-  return { type: 'text', text: [facts, ...notesLine(notes), ...followUpLine(followUp)].join('\n\n') };
 }

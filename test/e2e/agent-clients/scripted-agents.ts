@@ -41,7 +41,7 @@ export function playAgents(jobs: Jobs, worktrees: string) {
 
 /** The task that an agent was given, as its instructions name it. */
 export function taskIn(text: string): string | undefined {
-  return /You work on the task ([\w-]+), attempt/.exec(text)?.[1];
+  return /You are working on task ([\w-]+), attempt/.exec(text)?.[1];
 }
 
 function hasResults(message: ApiRequest['body']['messages'][number]): boolean {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { promptOf } from '../../../src/executors/agent-cli/prompt.ts';
-import { resumedMessage, taskMessage } from '../../../src/executors/anthropic-api/executor.ts';
+import { resumePrompt, taskPrompt } from '../../../src/executors/prompt.ts';
 import { asData } from '../../../src/tasks/text.ts';
 import {
   openPlayground,
@@ -69,8 +69,8 @@ const notes = [{ at: 0, index: 1, agent: 'a-2', text: NOTE }];
 const hostile = executionOf({ title: LINE, prompt: LONG, notes });
 
 test.each([
-  { place: 'the prompt of the executor claude', text: () => taskMessage(hostile).text },
-  { place: 'its prompt for the next attempt', text: () => resumedMessage(hostile).text },
+  { place: 'the prompt of the executor claude', text: () => taskPrompt(hostile) },
+  { place: 'its prompt for the next attempt', text: () => resumePrompt(hostile, 'omit-task') },
   { place: 'the prompt of other clients', text: () => promptOf(hostile, { kind: 'new' }) },
   { place: 'their prompt for the next attempt', text: () => promptOf(hostile, { kind: 'resumed' }) },
 ])('$place holds the words of others as data', ({ text }) => {

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { promptOf, rulesFor } from '../../../src/executors/agent-cli/prompt.ts';
+import { promptOf } from '../../../src/executors/agent-cli/prompt.ts';
+import { systemPrompt } from '../../../src/executors/prompt.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 
@@ -21,7 +22,7 @@ test('an agent in a worktree knows its branch, its check, and how to end without
   ]);
   const tree = `${cwd}/linked`;
   execFileSync('git', ['-C', cwd, 'worktree', 'add', '--quiet', '-b', 'raft/one/task/roses', tree]);
-  const rules = rulesFor(executionOf({ cwd: tree, worktree: { verify: 'npm test' } }));
+  const rules = systemPrompt(executionOf({ cwd: tree, worktree: { verify: 'npm test' } }), { reservations: 'cli' });
   for (const words of [
     tree,
     'branch raft/one/task/roses',
@@ -32,7 +33,14 @@ test('an agent in a worktree knows its branch, its check, and how to end without
   ]) {
     expect(rules).toContain(words);
   }
-  expect(rulesFor(executionOf({ cwd }))).not.toContain('worktree');
+  expect(systemPrompt(executionOf({ cwd }), { reservations: 'cli' })).not.toContain('worktree');
+});
+
+test('the system prompts of all executors differ only in how files are reserved', () => {
+  const linesFor = (reservations: 'cli' | 'tools') => systemPrompt(executionOf({}), { reservations }).split('\n');
+  const [cli, tools] = [linesFor('cli'), linesFor('tools')];
+  expect(cli.filter((line) => !tools.includes(line))).toEqual([expect.stringContaining('`raft-manager reserve`')]);
+  expect(tools.filter((line) => !cli.includes(line))).toEqual([expect.stringContaining('Reserve files')]);
 });
 
 test('of a long follow-up the beginning and the end are kept', () => {

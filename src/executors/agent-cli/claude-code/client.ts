@@ -1,5 +1,6 @@
 import { usdOf } from '../../../tasks/usage.ts';
 import type { Executor } from '../../port.ts';
+import { systemPrompt } from '../../prompt.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -10,7 +11,7 @@ import {
   type Transcript as Report,
 } from '../client.ts';
 import { type ClientOptions, createClientExecutor } from '../executor.ts';
-import { promptOf, rulesFor } from '../prompt.ts';
+import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { clientArguments, objectionTo, permissionModeOf } from './command-line.ts';
 import { readEvent, Transcript } from './events.ts';
@@ -43,7 +44,7 @@ export const claudeCode: AgentClient = {
       model,
       worktree,
       settings,
-      preamble: rulesFor(execution),
+      systemPrompt: systemPrompt(execution, { reservations: 'cli' }),
       maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
       permissionMode,
     });

@@ -9,8 +9,8 @@ const MAX_INSTRUCTION_BYTES = 120 * 1024;
 
 export interface ClaudeCall {
   readonly agent: AgentDefinition;
-  /** Precedes the agent's own instructions in the system prompt. */
-  readonly preamble: string;
+  /** Appended to the client's own system prompt. */
+  readonly systemPrompt: string;
   readonly session: { readonly kind: 'new' | 'resumed'; readonly id: string };
   readonly model: string | undefined;
   readonly maxTurns: number | undefined;
@@ -23,7 +23,7 @@ export interface ClaudeCall {
 
 /** Values from files and tasks follow a `=`, so that none is read as another flag. The prompt is passed as input. */
 export function clientArguments(call: ClaudeCall): readonly string[] {
-  const { agent, preamble, session, maxTurns, maxCostUsd, permissionMode } = call;
+  const { agent, systemPrompt, session, maxTurns, maxCostUsd, permissionMode } = call;
   const { allowed } = agent.tools;
   const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)];
   const unasked = allowedUnasked(call);
@@ -33,7 +33,7 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     '--output-format=stream-json',
     '--verbose',
     session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
-    `--append-system-prompt=${preamble}\n\n${agent.body.trim()}`,
+    `--append-system-prompt=${systemPrompt}`,
     ...(model === undefined || model === 'inherit' ? [] : [`--model=${model}`]),
     ...(maxTurns === undefined ? [] : [`--max-turns=${maxTurns}`]),
     ...(maxCostUsd === undefined ? [] : [`--max-budget-usd=${maxCostUsd}`]),

@@ -30,7 +30,7 @@ describe.each([CODEX, GEMINI, OPENCODE])('the executor "$client.name"', (recorde
     expect(await setup.execute({ attempt: 2, fence: 9 })).toMatchObject({ outcome: 'completed' });
     const [, second] = setup.calls();
     expect(second?.args.slice(-resumesWith.length)).toEqual(resumesWith);
-    expect(second?.stdin).toMatch(/^You were interrupted\..*under fence 9.*^task: /ms);
+    expect(second?.stdin).toMatch(/^You were interrupted\..*fence 9.*^task: /ms);
   });
 
   test('is told in the same session what a check has found', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { resumedMessage, taskMessage } from '../../../../src/executors/anthropic-api/executor.ts';
+import { resumePrompt, taskPrompt } from '../../../../src/executors/prompt.ts';
 import { says } from '../../../support/anthropic-api/script.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
 import { openGarden, TASK } from './garden.ts';
@@ -19,8 +19,8 @@ test.each([
     line: '{"prompt":"Prune."}',
   },
 ])('a task comes $why', ({ title, prompt, line }) => {
-  const { text } = taskMessage({ taskId: 'roses', title, prompt, notes: [] });
-  expect(text).toBe(`Do this task.\n\ntask: ${line}`);
+  const text = taskPrompt({ taskId: 'roses', title, prompt, notes: [] });
+  expect(text).toBe(`Complete the following task.\n\ntask: ${line}`);
 });
 
 test('a task cannot ask for tools', async () => {
@@ -32,7 +32,11 @@ test('a task cannot ask for tools', async () => {
 
 test('the next attempt gets its identity and the notes', () => {
   const notes = [{ at: 0, index: 1, agent: 'a-1', text: 'mind the thorns' }];
-  const { text } = resumedMessage(executionOf({ ...TASK, attempt: 3, fence: 40, coordinator: undefined, notes }));
-  expect(text).toContain('You are now gardener-1, attempt 3, under fence 40; coordinator: none elected now.');
+  const text = resumePrompt(
+    executionOf({ ...TASK, attempt: 3, fence: 40, coordinator: undefined, notes }),
+    'omit-task',
+  );
+  expect(text).toContain('You are gardener-1,');
+  expect(text).toContain('attempt 3, fence 40. Coordinator: none.');
   expect(text).toMatch(/\n\nnotes: \[{"by":"a-1","text":"mind the thorns"}\]$/);
 });

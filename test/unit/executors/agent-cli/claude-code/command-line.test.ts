@@ -12,7 +12,7 @@ import { agentWith } from '../../../../support/executors/execution.ts';
 
 const CALL: ClaudeCall = {
   agent: agent(),
-  preamble: 'You are gardener-1.',
+  systemPrompt: 'You are gardener-1.\n\nYou prune roses.',
   session: { kind: 'new', id: 'id' },
   model: undefined,
   maxTurns: undefined,
@@ -101,7 +101,7 @@ describe('what the client is told', () => {
     const args = clientArguments({
       ...CALL,
       agent: agent({ tools, model: [flag], body: flag }),
-      preamble: flag,
+      systemPrompt: flag,
     });
     expect(args.filter((arg) => arg.startsWith(flag))).toEqual([]);
   });

@@ -39,7 +39,7 @@ describe('a session', () => {
     const changed = { instanceId: 'gardener-3', attempt: 2, fence: 29, coordinator: 'gardener-1' };
     await garden.execute({ resumed }, changed);
     expect(garden.calls()[1]?.stdin).toMatch(
-      /You are gardener-3,.*task roses, attempt 2, under fence 29\. Coordinator: gardener-1\..*^task: /ms,
+      /You are gardener-3,.*task roses, attempt 2, fence 29\. Coordinator: gardener-1\..*^task: /ms,
     );
   });
 
