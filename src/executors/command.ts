@@ -19,5 +19,5 @@ export const commandExecutor: Executor = {
 };
 
 function needsRun(taskId: string): string {
-  return `task ${taskId} has no run:, which the executor "command" needs`;
+  return `task ${taskId} has no "run" field, which executor "command" requires`;
 }

@@ -124,5 +124,5 @@ function truncated(text: string): string {
   const excess = text.length - MAX_FOLLOW_UP_CHARS;
   if (excess <= 0) return text;
   const tail = text.slice(FOLLOW_UP_HEAD_CHARS + excess).replace(/^[\udc00-\udfff]/, '');
-  return `${clip(text, FOLLOW_UP_HEAD_CHARS)}\n[${excess} characters are left out here]\n${tail}`;
+  return `${clip(text, FOLLOW_UP_HEAD_CHARS)}\n[${excess} characters omitted]\n${tail}`;
 }

@@ -13,7 +13,7 @@ export function ownModeOf({ extra }: AgentDefinition): (typeof MODES)[number] | 
 export function invalidModeError(agent: AgentDefinition): string | undefined {
   const { permissionMode } = agent.extra;
   if (permissionMode == null || ownModeOf(agent) !== undefined) return undefined;
-  return `${agent.source.path} has the unknown permissionMode ${JSON.stringify(permissionMode)}; use one of ${MODES.join(', ')}`;
+  return `${agent.source.path} has an unknown permissionMode ${JSON.stringify(permissionMode)}; expected one of ${MODES.join(', ')}`;
 }
 
 /** Whether the agent file's mode withholds the edits that a worktree allows by default. */

@@ -87,13 +87,13 @@ const MAY_TAKE = 'RAFT_MANAGER_ENV_FROM';
 export function lackingVariable(from: Environment, names: readonly string[]): string | undefined {
   const listed = from[MAY_TAKE]?.split(',').map((name) => name.trim());
   for (const name of names) {
-    if (!mayBeInherited(name)) return `${name} is never passed to a task: it would change what runs`;
+    if (!mayBeInherited(name)) return `${name} cannot be passed to a task: it could change which code runs`;
     if (!(listed?.includes(name) ?? !OWN_KEYS.test(name))) {
-      const why = listed === undefined ? 'is a credential of the swarm' : `is not in ${MAY_TAKE}`;
-      return `${name} ${why}, so no task gets it; to allow it, start the swarm with ${MAY_TAKE}=${[...(listed ?? []), name].join(',')}`;
+      const why = listed === undefined ? 'is a swarm credential' : `is not listed in ${MAY_TAKE}`;
+      return `${name} ${why}, so it is not passed to tasks; to allow it, start the swarm with ${MAY_TAKE}=${[...(listed ?? []), name].join(',')}`;
     }
     if (from[name] === undefined) {
-      return `${name} is not set in the environment from which the swarm was started on this machine; set it, and restart the swarm`;
+      return `${name} is not set in the environment that started the swarm on this machine; set it and restart the swarm`;
     }
   }
   return undefined;
@@ -119,7 +119,7 @@ export function hookEnvironment(context: HookContext, inherited: Readonly<Record
   if (context.TASK.includes('\0')) {
     throw new SwarmError(
       'BAD_INPUT',
-      `the text of task ${context.TASK_ID} has a NUL character, which an environment cannot hold; remove it`,
+      `the text of task ${context.TASK_ID} contains a NUL character, which is not allowed in environment variables; remove it`,
     );
   }
   const bytes = Buffer.from(context.TASK, 'utf8');

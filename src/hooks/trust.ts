@@ -111,7 +111,7 @@ export class TrustStore {
     if (parsed.success) return parsed.data;
     throw new SwarmError(
       'DATA_DAMAGED',
-      `${this.#file} cannot be read as a list of decisions; repair it, or remove it and decide again`,
+      `${this.#file} is not a valid trust file; repair it, or remove it and allow or deny the hooks again`,
     );
   }
 
@@ -124,7 +124,7 @@ export class TrustStore {
     } catch (error) {
       if (isCode(error, 'ENOENT')) return undefined;
       if (error instanceof SwarmError) throw error;
-      const message = `the decisions about hooks cannot be read: ${messageOf(error)}; repair the file first`;
+      const message = `cannot read the hook trust file: ${messageOf(error)}; repair the file first`;
       throw new SwarmError('DATA_DAMAGED', message);
     }
   }
@@ -150,7 +150,7 @@ function realPath(path: string): string {
 function notKept(folder: string, { message }: Error): SwarmError {
   return new SwarmError(
     'DISK_FAILED',
-    `the decision was not saved, because ${folder} cannot be written: ${message}; fix this, or set RAFT_MANAGER_TRUST_DIR to a folder of your own`,
+    `failed to save the trust decision: cannot write to ${folder}: ${message}; make it writable, or set RAFT_MANAGER_TRUST_DIR to a directory that you own`,
     { folder },
   );
 }

@@ -18,7 +18,7 @@ export function trustFolder(environment: Readonly<Record<string, string | undefi
     if (isAbsolute(named)) return named;
     throw new SwarmError(
       'BAD_INPUT',
-      `RAFT_MANAGER_TRUST_DIR must be an absolute path, not "${named}": a repository could bring its own`,
+      `RAFT_MANAGER_TRUST_DIR must be an absolute path, got "${named}"; a relative path would let a repository supply its own trust file`,
     );
   }
   if (isAbsolute(XDG_STATE_HOME)) return join(XDG_STATE_HOME, 'raft-manager');
@@ -46,13 +46,13 @@ export function readPrivate<T>(path: string, read: (fd: number) => T): T {
     if (uid !== own && uid !== root) {
       throw new SwarmError(
         'DATA_DAMAGED',
-        `${path} belongs to another user (uid ${uid}), so it is ignored; remove it, or set RAFT_MANAGER_TRUST_DIR to a folder of your own`,
+        `cannot use ${path}: it is owned by another user (uid ${uid}); remove it, or set RAFT_MANAGER_TRUST_DIR to a directory that you own`,
       );
     }
     if ((mode & 0o022) !== 0) {
       throw new SwarmError(
         'DATA_DAMAGED',
-        `${path} can be written by others, so it is ignored; check its content, then run: chmod go-w ${path}`,
+        `cannot use ${path}: it is writable by other users; check its contents, then run: chmod go-w ${path}`,
       );
     }
     return read(fd);

@@ -113,7 +113,7 @@ export function refusedLink(link: string): SwarmError {
   const target = fs.readlinkSync(link);
   return new SwarmError(
     'BAD_INPUT',
-    `${link} is a link to ${target}, and is not followed: a repository can bring links to any file. Remove the link, or use a path without it. Nothing was written`,
+    `${link} is a symbolic link to ${target}; refusing to follow it, because links in a repository can point to any file. Remove the link or use another path. Nothing was written`,
     { link, target },
   );
 }

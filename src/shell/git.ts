@@ -72,7 +72,7 @@ export function git(args: readonly string[], options: GitOptions = {}): string {
   if (isCode(error, 'ENOENT')) throw notFound();
   if (cause === undefined && status !== null && (status === 0 || exitCodes.includes(status))) return stdout;
   // The name of a real-time signal is empty.
-  const ending = status === null ? `ended by ${signal || 'a signal'}` : `exit code ${status}`;
+  const ending = status === null ? `killed by ${signal || 'a signal'}` : `exit code ${status}`;
   throw new SwarmError('BAD_INPUT', `git: ${cause ?? (stderr.trim() || ending)}`, { exitCode: status });
 }
 
@@ -187,15 +187,15 @@ function failureOf(
 ): SwarmError {
   switch (end.kind) {
     case 'timed-out':
-      return new SwarmError('TIMEOUT', `${command} in ${cwd} did not end within ${timeoutMs / 1000} s`, {
+      return new SwarmError('TIMEOUT', `${command} in ${cwd} timed out after ${timeoutMs / 1000} s`, {
         output: said,
       });
     case 'cancelled':
-      return new SwarmError('STOPPED', `${command} in ${cwd} was stopped`);
+      return new SwarmError('STOPPED', `${command} in ${cwd} was interrupted`);
     case 'could-not-start':
-      return existsSync(cwd) ? notFound() : new SwarmError('BAD_INPUT', `there is no folder ${cwd}`);
+      return existsSync(cwd) ? notFound() : new SwarmError('BAD_INPUT', `directory ${cwd} does not exist`);
     case 'signalled':
-      return new SwarmError('BAD_INPUT', `${command} in ${cwd} was ended by ${end.signal}`);
+      return new SwarmError('BAD_INPUT', `${command} in ${cwd} was killed by ${end.signal}`);
     case 'exited': {
       const code = /No space left on device|Disk quota exceeded/.test(said) ? 'DISK_FULL' : 'BAD_INPUT';
       const reason = said === '' ? `exit code ${end.exitCode}` : said;
@@ -205,7 +205,7 @@ function failureOf(
 }
 
 function notFound(): SwarmError {
-  return new SwarmError('BAD_INPUT', 'git was not found; install it, or add it to PATH');
+  return new SwarmError('BAD_INPUT', 'git was not found; install it or add it to PATH');
 }
 
 /**

@@ -19,7 +19,7 @@ export class OutputTail {
 
   get text(): string {
     if (this.#dropped > 0 || this.#text.length > MAX_OUTPUT_CHARS) this.#cut();
-    return this.#dropped === 0 ? this.#text : `[${this.#dropped} characters before this are not kept]\n${this.#text}`;
+    return this.#dropped === 0 ? this.#text : `[${this.#dropped} earlier characters discarded]\n${this.#text}`;
   }
 
   #cut(): void {

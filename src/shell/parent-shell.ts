@@ -147,7 +147,7 @@ interface ParentShell {
 
 function follow({ child, closed }: Extract<Spawned, { kind: 'running' }>): ParentShell {
   const { stdin, stdout } = child;
-  invariant(stdin !== null && stdout !== null, 'the shell was started with pipes');
+  invariant(stdin !== null && stdout !== null, 'the shell must have stdin and stdout pipes');
   // The shell may have been killed, which `exited` reports.
   stdin.on('error', () => undefined);
   const lines = createInterface({ input: stdout });

@@ -84,7 +84,7 @@ async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotS
   if (spawned.kind === 'failed') return couldNotStart(start, await spawned.error);
   const { child, closed, pid } = spawned;
   const { stdin, stdout, stderr } = child;
-  invariant(stdout !== null && stderr !== null, 'the program was started with pipes');
+  invariant(stdout !== null && stderr !== null, 'the program must have stdout and stderr pipes');
   reportSession(pid, 'begun');
   const exited = new Promise<Exit>((done) => {
     child.once('exit', (code, signal) => {
@@ -103,10 +103,13 @@ function checkEnvironment(environment: ProgramRun['environment']): void {
   for (const [name, value] of Object.entries(environment)) {
     // `BASH_ENV=/some/file` as a name would set another variable than it says.
     if (name === '' || name.includes('=')) {
-      throw new SwarmError('BAD_INPUT', `"${name}" cannot name a variable; use letters, digits and "_"`);
+      throw new SwarmError('BAD_INPUT', `invalid environment variable name "${name}"; use letters, digits and "_"`);
     }
     if (name.includes('\0') || value.includes('\0')) {
-      throw new SwarmError('BAD_INPUT', `${name} holds a NUL character, which no environment can carry; remove it`);
+      throw new SwarmError(
+        'BAD_INPUT',
+        `${name} contains a NUL character, which is not allowed in environment variables; remove it`,
+      );
     }
   }
 }
@@ -218,9 +221,9 @@ export function failureOf(end: ProgramEnd, timeoutMs: Millis): Failure | undefin
       if (end.exitCode === 0) return undefined;
       return { outcome: 'failed', exitCode: end.exitCode, reason: `exit code ${end.exitCode}` };
     case 'signalled':
-      return { outcome: 'failed', exitCode: undefined, reason: `ended by ${end.signal}` };
+      return { outcome: 'failed', exitCode: undefined, reason: `killed by ${end.signal}` };
     case 'timed-out':
-      return { outcome: 'timed-out', exitCode: undefined, reason: `did not end within ${timeoutMs} ms` };
+      return { outcome: 'timed-out', exitCode: undefined, reason: `timed out after ${timeoutMs} ms` };
     case 'cancelled':
       return {
         outcome: 'cancelled',

@@ -39,7 +39,7 @@ export async function takeResult(place: RunPlace, { check, into }: TakeOptions):
   if (from !== undefined && !(await isMergedInto(place, from, to))) {
     const checkout = (await checkoutOf(place, branch)) ?? place.repository;
     const command = `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${result}`;
-    return { kind: 'by-hand', reason: `${branch} has commits that the result lacks`, command };
+    return { kind: 'by-hand', reason: `${branch} has commits that are not in the result branch`, command };
   }
   const reason = await check?.(to);
   if (reason !== undefined) return { kind: 'rejected', reason };
@@ -71,7 +71,7 @@ export async function moveForward(
   const command = `git -C ${shellWord(checkout)} merge --ff-only --no-overwrite-ignore ${to}`;
   const status = await runGit(['status', '--porcelain', '--untracked-files=no'], { cwd: checkout });
   if (status.stdout !== '') {
-    return { reason: `${branch} is checked out in ${checkout}, with changes that are not committed`, command };
+    return { reason: `${branch} is checked out in ${checkout} and has uncommitted changes`, command };
   }
   // By default git replaces an ignored file of the user with a committed one of the same name.
   const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
@@ -79,7 +79,7 @@ export async function moveForward(
     cwd: checkout,
     exitCodes: [1, 128],
   });
-  return exitCode === 0 ? undefined : { reason: `git merge in ${checkout}: ${output.trim()}`, command };
+  return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
 }
 
 /** The folder in which a branch is checked out. */
@@ -102,6 +102,6 @@ export async function moveTakenResult(place: RunPlace, base: string): Promise<vo
 export async function checkBranchName(place: Repository, name: string): Promise<void> {
   const { exitCode } = await gitAt(place, ['check-ref-format', `refs/heads/${name}`], { exitCodes: [1] });
   if (exitCode !== 0 || name.startsWith('-')) {
-    throw new SwarmError('BAD_INPUT', `no branch can be called "${name}"; into: and --into take the name of a branch`);
+    throw new SwarmError('BAD_INPUT', `"${name}" is not a valid branch name; into: and --into require a branch name`);
   }
 }

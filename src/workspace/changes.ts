@@ -111,7 +111,7 @@ const HEAD = ['branch.oid', 'branch.head'];
 function sentence(name: string, before: ReadonlyMap<string, string>, now: ReadonlyMap<string, string>): string {
   if (!HEAD.includes(name)) return `${name} has changed`;
   const what = name === 'branch.oid' ? 'commit' : 'branch';
-  return `the ${what} was ${before.get(name)}, and is ${now.get(name)}`;
+  return `the ${what} changed from ${before.get(name)} to ${now.get(name)}`;
 }
 
 /** Files that differ from the commit, with their state in the index and on disk. */

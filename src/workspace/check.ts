@@ -43,10 +43,7 @@ export async function checkRepository(cwd: string, options: CheckOptions = {}): 
   ]);
   if (raft !== undefined) {
     const remedy = 'Rename it: git branch -m raft NEW-NAME';
-    throw new SwarmError(
-      'BAD_INPUT',
-      `the branch "raft" is in the way of the branches raft/…, which runs need. ${remedy}`,
-    );
+    throw new SwarmError('BAD_INPUT', `branch "raft" conflicts with the raft/… branches that runs create. ${remedy}`);
   }
   return { repository, root, base, notes };
 }
@@ -58,13 +55,13 @@ export async function ensureResult(place: RunPlace, base: string): Promise<void>
   // The empty text: it must not exist, as another process may create it now.
   const { exitCode, output } = await gitAt(place, ['update-ref', result, base, ''], { exitCodes: [1, 128] });
   if (exitCode === 0 || (await commitOf(place, result)) !== undefined) return;
-  throw new SwarmError('BAD_INPUT', `the branch ${resultBranch(place.run)} cannot be created: ${output.trim()}`);
+  throw new SwarmError('BAD_INPUT', `cannot create branch ${resultBranch(place.run)}: ${output.trim()}`);
 }
 
 function checkVersion(text: string): void {
   const [major = 0, minor = 0] = (/(\d+)\.(\d+)/.exec(text)?.slice(1) ?? []).map(Number);
   if (major > OLDEST_GIT[0] || (major === OLDEST_GIT[0] && minor >= OLDEST_GIT[1])) return;
-  throw new SwarmError('BAD_INPUT', `worktrees need git ${OLDEST_GIT.join('.')} or newer, and this is ${text.trim()}`);
+  throw new SwarmError('BAD_INPUT', `worktrees require git ${OLDEST_GIT.join('.')} or newer, found ${text.trim()}`);
 }
 
 /**
@@ -77,16 +74,17 @@ export async function findRepository(cwd: string): Promise<string> {
   if (found.exitCode === 0) return found.stdout.replace(/\r?\n$/, '');
   if (isGitFolder(cwd) && basename(cwd) !== '.git') return realpathSync.native(cwd);
   if (!/not a git repository/.test(found.output)) throw new SwarmError('BAD_INPUT', found.output.trim());
-  const remedy = 'Go to one, or make one: git init && git add --all && git commit --message "Begin"';
-  throw new SwarmError('BAD_INPUT', `${cwd} is in no git repository, which worktrees need. ${remedy}`);
+  const remedy =
+    'Change to a repository, or create one: git init && git add --all && git commit --message "Initial commit"';
+  throw new SwarmError('BAD_INPUT', `${cwd} is not in a git repository, which worktrees require. ${remedy}`);
 }
 
 async function baseCommit(repository: string, name: string | undefined): Promise<string> {
   const commit = await resolveIn(repository, name ?? 'HEAD');
   if (commit !== undefined) return commit;
   if (name !== undefined && /^[0-9a-f]{40,}$/.test(name)) {
-    const remedy = 'On another machine than that of the run, get it with "git fetch"';
-    throw new SwarmError('BAD_INPUT', `${repository} lacks the commit ${name}, at which the work begins. ${remedy}`);
+    const remedy = 'If the run was started on another machine, run "git fetch"';
+    throw new SwarmError('BAD_INPUT', `base commit ${name} does not exist in ${repository}. ${remedy}`);
   }
   if (name !== undefined && (await resolveIn(repository, 'HEAD')) !== undefined) {
     throw new SwarmError(
@@ -94,8 +92,8 @@ async function baseCommit(repository: string, name: string | undefined): Promise
       `${repository} has no branch, tag or commit "${name}"; "git branch --all" lists branches`,
     );
   }
-  const remedy = 'Commit your files first: git add --all && git commit --message "Begin"';
-  throw new SwarmError('BAD_INPUT', `${repository} has no commit yet, so worktrees would be empty. ${remedy}`);
+  const remedy = 'Commit your files first: git add --all && git commit --message "Initial commit"';
+  throw new SwarmError('BAD_INPUT', `${repository} has no commits yet, so worktrees would be empty. ${remedy}`);
 }
 
 /** `HEAD` is that of this checkout, which may be a linked worktree. */
@@ -112,17 +110,17 @@ async function checkRoot(repository: string, { worktrees }: CheckOptions): Promi
   const wanted = resolve(worktrees ?? `${repository}.worktrees`);
   const existing = existingPart(wanted);
   const root = join(realpathSync.native(existing), wanted.slice(existing.length));
-  const remedy = 'Name another folder with --worktrees';
+  const remedy = 'Specify another directory with --worktrees';
   if (isWithin(repository, root) || isWithin(gitFolder(repository), root)) {
     throw new SwarmError(
       'BAD_INPUT',
-      `${root} is in the repository ${repository}, whose tests and packages would mix with those of the worktrees. ${remedy}`,
+      `${root} is inside the repository ${repository}, so the worktrees would interfere with its tests and packages. ${remedy}`,
     );
   }
   try {
     accessSync(existing, constants.W_OK);
   } catch {
-    throw new SwarmError('BAD_INPUT', `${root} cannot be made, as you may not write to ${existing}. ${remedy}`);
+    throw new SwarmError('BAD_INPUT', `cannot create ${root}: ${existing} is not writable. ${remedy}`);
   }
   return root;
 }
@@ -138,8 +136,11 @@ async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: st
   const { bavail, bsize } = await statfs(existingPart(place.root));
   if (bavail * bsize >= needed) return;
   const inMiB = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
-  const found = `${inMiB(bavail * bsize)} MiB are free at ${place.root}, and ${count} worktrees need ${inMiB(needed)} MiB`;
-  throw new SwarmError('DISK_FULL', `${found}. Free some, run fewer agents, or name another disk with --worktrees`);
+  const found = `not enough disk space at ${place.root}: ${inMiB(bavail * bsize)} MiB free, ${inMiB(needed)} MiB required for ${count} worktree${count === 1 ? '' : 's'}`;
+  throw new SwarmError(
+    'DISK_FULL',
+    `${found}. Free up space, run fewer agents, or specify another disk with --worktrees`,
+  );
 }
 
 /** Bytes of all files of a commit; 0 for a partial clone, which would download them to know. */
@@ -159,10 +160,12 @@ async function notesOn(repository: string, base: string, isHead: boolean): Promi
   const notes: string[] = [];
   if (!isGitFolder(repository) && isHead) notes.push(...(await notesOnCheckout(repository)));
   if ((await file('.gitmodules')) !== '') {
-    notes.push('Submodules are empty in worktrees. Tasks that need them: setup: git submodule update --init');
+    notes.push(
+      'Submodules are not checked out in worktrees. If a task needs them, add setup: git submodule update --init',
+    );
   }
   if (/\bfilter=lfs\b/.test(await file('.gitattributes'))) {
-    notes.push('Files in Git LFS are pointers in worktrees. Tasks that need them: setup: git lfs pull');
+    notes.push('Git LFS files are checked out as pointers in worktrees. If a task needs them, add setup: git lfs pull');
   }
   return notes;
 }
@@ -173,8 +176,10 @@ async function notesOnCheckout(repository: string): Promise<readonly string[]> {
   const behind = Number((await ask('rev-list', '--count', 'HEAD..@{upstream}')).stdout);
   return [
     ...(changes > 0
-      ? [`Changes that are not committed are not in worktrees. Files with such changes in ${repository}: ${changes}`]
+      ? [`Worktrees do not include uncommitted changes. Files with uncommitted changes in ${repository}: ${changes}`]
       : []),
-    ...(behind > 0 ? [`This branch is behind its upstream (commits: ${behind}). To begin with them: git pull`] : []),
+    ...(behind > 0
+      ? [`This branch is ${behind} commit${behind === 1 ? '' : 's'} behind its upstream. To update it, run: git pull`]
+      : []),
   ];
 }

@@ -71,7 +71,7 @@ export async function closeWorktree(
   const { branch, path, place, record } = worktree;
   try {
     const state = await stateOfWork({ ...place, branch, path, record, onto: `refs/heads/${resultBranch(place.run)}` });
-    if (state !== 'merged' && !force) return `${path} stays: ${REASONS[state]}`;
+    if (state !== 'merged' && !force) return `${path} was not removed: ${REASONS[state]}`;
     return await removeFolder(place.repository, record);
   } finally {
     worktree.release();
@@ -81,8 +81,8 @@ export async function closeWorktree(
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
 
 const REASONS = {
-  uncommitted: 'it has changes that are not committed; "git status --ignored" there lists them',
-  unmerged: 'it has commits that are not merged',
+  uncommitted: 'it has uncommitted changes; run "git status --ignored" there to list them',
+  unmerged: 'it has unmerged commits',
 } as const;
 
 export interface CleanOptions {
@@ -108,7 +108,7 @@ export interface Cleaned {
 export async function cleanWorktrees(repository: string, options: CleanOptions = {}): Promise<Cleaned> {
   const { force = false, run } = options;
   if (force && run === undefined) {
-    throw new SwarmError('BAD_INPUT', 'name the run whose work may be lost: --run RUN --force');
+    throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
   const all = (await findAll(repository)).filter((entry) => run === undefined || entry.run === run);
   const removed: WorktreeEntry[] = [];
@@ -129,7 +129,7 @@ async function removeOne(
   { entry, force, record }: { readonly entry: WorktreeEntry; readonly force: boolean; readonly record: string },
 ): Promise<string | undefined> {
   const { state, task, usedBy } = entry;
-  if (usedBy !== null) return `process ${usedBy} uses it`;
+  if (usedBy !== null) return `it is in use by process ${usedBy}`;
   // The folder for merges has no work of its own.
   if (state !== 'merged' && task !== null && !force) return REASONS[state];
   if (!existsSync(record)) return undefined;
@@ -247,7 +247,7 @@ async function removeFolder(repository: string, record: string): Promise<string 
   if (known === undefined) return undefined;
   const isOwn = await isRegistered(record, known);
   const state = stateOf(known.path, gitFolder(repository), isOwn);
-  if (state === 'foreign' && isOwn) return 'it is no worktree of this repository any more, so delete it yourself';
+  if (state === 'foreign' && isOwn) return 'it is no longer a worktree of this repository; delete it manually';
   if (state !== 'foreign') {
     const doomed = `${known.path}=removed`;
     await removeAll([doomed]);
@@ -275,5 +275,5 @@ export async function removeAll(paths: readonly string[]): Promise<void> {
   await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+w', ...left], signal });
   const { output } = await runProgram(removal);
   const path = left.find(existsSync);
-  if (path !== undefined) throw new SwarmError('BAD_INPUT', `${path} cannot be removed: ${output.trim()}`);
+  if (path !== undefined) throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim()}`);
 }

@@ -67,13 +67,13 @@ export async function changedPaths(worktree: Worktree, commit: string): Promise<
 async function whereElse(worktree: TaskWorktree): Promise<string | undefined> {
   const folder = gitFolderOf(worktree.path) ?? '';
   if (['rebase-merge', 'rebase-apply'].some((name) => existsSync(join(folder, name)))) {
-    return 'A rebase has not ended. Finish it with "git rebase --continue", or undo it with "git rebase --abort".';
+    return 'A rebase is in progress. Finish it with "git rebase --continue", or abort it with "git rebase --abort".';
   }
   const { stdout } = await gitIn(worktree, ['symbolic-ref', '--quiet', 'HEAD'], { exitCodes: [1] });
   const branch = stdout.trim().replace(/^refs\/heads\//, '');
   if (branch === worktree.branch) return undefined;
-  const at = branch === '' ? 'no branch' : `the branch ${branch}`;
-  return `This worktree is on ${at}, but the work must be on ${worktree.branch}. Run "git switch ${worktree.branch}", and merge what you committed elsewhere.`;
+  const at = branch === '' ? 'a detached HEAD' : `branch ${branch}`;
+  return `This worktree is on ${at}, but the work must be on ${worktree.branch}. Run "git switch ${worktree.branch}" and merge any commits that you made elsewhere.`;
 }
 
 interface StagedChange {
@@ -96,7 +96,7 @@ async function nestedRepository(worktree: Worktree, staged: readonly StagedChang
   // `git submodule add` changes this file, too.
   if (nested.length === 0 || staged.some(({ path }) => path === '.gitmodules')) return undefined;
   await gitIn(worktree, ['--literal-pathspecs', 'reset', '--quiet', '--', ...nested]);
-  return `${nested.join(', ')}: a git repository of its own, whose files cannot be committed here. Remove the .git folder in it, or the whole folder.`;
+  return `${nested.join(', ')}: cannot commit the files of a nested git repository. Remove its .git directory, or remove the whole directory.`;
 }
 
 /** Of the files that differ from both sides of a merge, those with conflict markers. */
@@ -109,7 +109,7 @@ async function leftMarkers(worktree: Worktree, staged: readonly StagedChange[]):
     if (text !== undefined && /^<{7} /m.test(text) && /^>{7} /m.test(text)) marked.push(path);
   }
   if (marked.length === 0) return undefined;
-  return `Conflict markers are left in ${marked.join(', ')}. Decide each conflict, and remove the lines that begin with <<<<<<<, |||||||, ======= and >>>>>>>.`;
+  return `Conflict markers remain in ${marked.join(', ')}. Resolve each conflict and remove the lines that start with <<<<<<<, |||||||, ======= and >>>>>>>.`;
 }
 
 /** Returns what a git hook has said against the commit. */
@@ -128,10 +128,10 @@ async function commitStaged(worktree: Worktree, options: CommitOptions): Promise
     const signing = isSigned ? '--gpg-sign' : '--no-gpg-sign';
     const asked = ['commit', '--quiet', signing, '--cleanup=whitespace', '--file=-'];
     const { exitCode, output } = await gitIn(worktree, asked, run);
-    return exitCode === 0 ? undefined : output.trim() || 'A git hook refused the commit, and printed no reason.';
+    return exitCode === 0 ? undefined : output.trim() || 'A git hook rejected the commit without printing a reason.';
   } catch (error) {
     if (!hasCode(error, 'TIMEOUT')) throw error;
-    return `The git hooks of this repository did not end within ${timeoutMs / 1000} s. They printed:\n${error.details.output}`;
+    return `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
   }
 }
 

@@ -28,7 +28,8 @@ export async function lockOneOf(folders: readonly string[], waiting: Waiting = {
   const { signal, timeoutMs = Number.POSITIVE_INFINITY } = waiting;
   const begun = performance.now();
   for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, LONGEST_WAIT_MS)) {
-    if (signal?.aborted) throw new SwarmError('STOPPED', 'stopped while waiting for another process');
+    if (signal?.aborted)
+      throw new SwarmError('STOPPED', 'interrupted while waiting for a lock held by another process');
     const isLate = performance.now() - begun >= timeoutMs;
     const release = lockFirst(folders, isLate);
     if (release !== undefined) return release;

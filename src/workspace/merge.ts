@@ -72,7 +72,8 @@ export async function mergeTask(
     if (exitCode !== 0) {
       const files = namesIn(await inside('diff', '--name-only', '--diff-filter=U', '-z'));
       await inside('reset', '--quiet', '--hard');
-      if (files.length === 0) throw new SwarmError('BAD_INPUT', `git merge in ${worktree.path}: ${output.trim()}`);
+      if (files.length === 0)
+        throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${output.trim()}`);
       return { kind: 'conflict', files };
     }
     const [merged = '', tree = ''] = (await inside('rev-parse', 'HEAD', 'HEAD^{tree}')).split('\n');
@@ -137,7 +138,7 @@ export async function mergeResultInto(
   const conflicts = await openConflicts(worktree, { signal });
   await changeRecord(record, { isMerging: false });
   if (exitCode !== 0 && conflicts.length === 0) {
-    throw new SwarmError('BAD_INPUT', `git merge in ${worktree.path}: ${output.trim()}`);
+    throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${output.trim()}`);
   }
   return { conflicts };
 }

@@ -46,7 +46,7 @@ export async function readRecord(folder: string): Promise<WorktreeRecord | undef
   const path = recordFile(folder);
   const text = await readFile(path, 'utf8').catch(ifMissing);
   if (text === undefined) return undefined;
-  return checked(recordSchema, parseStored(path, text), `${path} is damaged; delete it`, 'DATA_DAMAGED');
+  return checked(recordSchema, parseStored(path, text), `${path} is corrupt; delete it`, 'DATA_DAMAGED');
 }
 
 /** Replaces the file as a whole. The caller has locked the folder. */

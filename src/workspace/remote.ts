@@ -73,5 +73,5 @@ async function push(
   const { exitCode, output } = await gitAt(place, ['push', '--quiet', '--no-verify', remote, refspec], run);
   if (exitCode === 0) return true;
   if (/non-fast-forward|fetch first|stale info|cannot lock ref/.test(output)) return false;
-  throw new SwarmError('BAD_INPUT', `git push to ${remote}: ${output.trim()}`);
+  throw new SwarmError('BAD_INPUT', `git push to ${remote} failed: ${output.trim()}`);
 }

@@ -92,7 +92,10 @@ const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined,
 export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<StepResult> {
   const { jobs = 1, signal } = step;
   const seats = Array.from({ length: jobs }, (_, at) => machineFolder(`verify-${at + 1}`));
-  const release = await lockOneOf(seats, { signal, onWait: () => step.onOutput?.('waits for another verify\n') });
+  const release = await lockOneOf(seats, {
+    signal,
+    onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
+  });
   try {
     const result = resultOf(await runStep(worktree, step, removeUntracked), step);
     const isSilent = result.kind === 'passed' || result.kind === 'failed';
@@ -165,11 +168,10 @@ function resultOf({ durationMs, end, output }: ProgramResult, { timeoutMs }: Ste
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
   const { exitCode, outcome, reason } = failure;
   if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
-  if (outcome === 'timed-out')
-    return { kind: outcome, reason: `it did not end within ${inWords(timeoutMs)}`, ...common };
+  if (outcome === 'timed-out') return { kind: outcome, reason: `timed out after ${inWords(timeoutMs)}`, ...common };
   // As bash defines them.
-  if (exitCode === 126) return { kind: 'could-not-start', reason: 'a program may not be executed', ...common };
-  if (exitCode === 127) return { kind: 'could-not-start', reason: 'a program was not found', ...common };
+  if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
+  if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
   return { kind: outcome, reason, ...common };
 }
 
@@ -208,5 +210,5 @@ export function whyNothingRan(output: string): string | undefined {
   const text = stripVTControlCharacters(output);
   if (SOME_TESTS.test(text)) return undefined;
   const said = NO_TESTS.map((pattern) => pattern.exec(text)?.[0]).find((match) => match !== undefined);
-  return said === undefined ? undefined : `no test ran ("${said.trim()}"), so nothing is proven`;
+  return said === undefined ? undefined : `no tests ran ("${said.trim()}"), so nothing was verified`;
 }

@@ -62,10 +62,10 @@ function scriptChanges(verify: string, { path, before, after }: FileChange, comm
   const changed = names.filter((name) => was.scripts[name] !== is.scripts[name]);
   return [
     ...changed.map((name) => {
-      const difference = `was ${shown(was.scripts[name])} and is ${shown(is.scripts[name])}`;
+      const difference = `changed from ${shown(was.scripts[name])} to ${shown(is.scripts[name])}`;
       return `${path}: the script "${name}", which verify runs, ${difference}.`;
     }),
-    ...(was.runners === is.runners ? [] : [`${path}: the settings of the test runner have changed.`]),
+    ...(was.runners === is.runners ? [] : [`${path}: the test runner configuration has changed.`]),
   ];
 }
 
@@ -76,7 +76,7 @@ function targetChanges({ path, before, after }: FileChange, commands: string[]):
     const was = recipe(before, target);
     commands.push(was);
     const isSame = was === recipe(after ?? '', target);
-    return isSame ? [] : [`${path}: what the target "${target}" does has changed, and verify runs it.`];
+    return isSame ? [] : [`${path}: the target "${target}", which verify runs, has changed.`];
   });
 }
 
@@ -96,7 +96,7 @@ function fileChanges(changes: readonly FileChange[], commands: readonly string[]
       rule && (rule.lines === undefined || linesWith(rule.lines, before) !== linesWith(rule.lines, after));
     return [
       ...(isScript ? [`${path}, which verify runs, has changed.`] : []),
-      ...(decides ? [`${path}, which tells ${rule.runner} what to run, has changed.`] : []),
+      ...(decides ? [`${path}, which configures ${rule.runner}, has changed.`] : []),
     ];
   });
 }
@@ -214,6 +214,6 @@ function linesWith(pattern: RegExp, text: string | undefined): string {
 }
 
 function shown(command: string | undefined): string {
-  if (command === undefined) return 'missing';
+  if (command === undefined) return '(not defined)';
   return JSON.stringify(command.length > 120 ? `${command.slice(0, 119)}…` : command);
 }

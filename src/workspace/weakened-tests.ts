@@ -40,7 +40,7 @@ export async function weakenedTests({ verify, changes }: Proof): Promise<readonl
     const gone = (unmatched[at] ?? []).filter((one) => !matches.takeSimilar(one, is.cases));
     found.push(...goneTests(path, gone, isGone));
     if (skipsOf(is, names) > skipsOf(was, names)) found.push(`${path}: more tests are skipped than before.`);
-    if (is.focuses > was.focuses) found.push(`${path}: a test is marked as the only one to run.`);
+    if (is.focuses > was.focuses) found.push(`${path}: a focused test was added, so other tests do not run.`);
     await pauses.take();
   }
   return verify === undefined ? found : [...found, ...changedStart(verify, changes)];
@@ -106,5 +106,5 @@ function goneTests(path: string, gone: readonly TestCase[], isFileGone: boolean)
   const count = gone.length === 1 ? 'one test' : `${gone.length} tests`;
   const names = gone.slice(0, MAX_NAMED).map(({ name }) => `"${name.slice(0, MAX_NAME_CHARS)}"`);
   const list = `${names.join(', ')}${gone.length > MAX_NAMED ? ', …' : ''}`;
-  return [isFileGone ? `${path} was deleted, with ${count}: ${list}.` : `${path}: ${count} removed: ${list}.`];
+  return [isFileGone ? `${path} was deleted, including ${count}: ${list}.` : `${path}: ${count} removed: ${list}.`];
 }

@@ -143,7 +143,10 @@ async function locate(
     const state = stateOf(path, gitFolder(place.repository), known === path);
     if (state !== 'foreign') return { path, state };
   }
-  throw new SwarmError('BAD_INPUT', `${usual} is in the way: it is no worktree of ${place.repository}. Move it away`);
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${usual} already exists and is not a worktree of ${place.repository}; move or remove it`,
+  );
 }
 
 /** `isKnown`: this machine has a record of it. */

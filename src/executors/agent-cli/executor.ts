@@ -33,7 +33,7 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
     preflight: async (environment) =>
       findClient(client, environment) === undefined ? missingClient(client, environment) : undefined,
     refuse: ({ id, prompt }) =>
-      prompt === undefined ? `task ${id} has no prompt:, which the executor "${name}" needs` : undefined,
+      prompt === undefined ? `task ${id} has no "prompt" field, which executor "${name}" requires` : undefined,
     async execute(execution) {
       const { result, resetsAt } = await new Attempt(client, execution, options).run();
       return pauses?.apply(result, resetsAt) ?? result;
@@ -70,7 +70,7 @@ class Attempt {
     const begun = systemClock.now();
     const end = await this.#session(program, earlier, timeoutMs);
     if (end.wasFound) return end;
-    onOutput?.('the session of the earlier attempt no longer exists; starting again\n');
+    onOutput?.('the session of the previous attempt no longer exists; starting a new session\n');
     return begin(Math.max(1, timeoutMs - (systemClock.now() - begun)));
   }
 
@@ -79,14 +79,14 @@ class Attempt {
     const { reports, title } = this.#client;
     const { budget, swarmBudget } = this.#execution;
     const limits = [
-      { kind: 'money', isTold: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
-      { kind: 'tokens', isTold: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
+      { kind: 'cost', isTold: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
+      { kind: 'token', isTold: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
     ];
     const missing = limits.find(
       ({ isTold, limit }) => !isTold && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
     );
     if (missing === undefined) return undefined;
-    return `there is a budget in ${missing.kind}, and ${title} does not report what it uses; remove the budget, or choose another executor`;
+    return `cannot enforce the ${missing.kind} budget: ${title} does not report this usage; remove the budget or use another executor`;
   }
 
   async #earlierSession(): Promise<ClientSession | undefined> {
@@ -192,9 +192,10 @@ function findClient(client: Named, ours: Environment): string | undefined {
 function missingClient(client: Named, ours: Environment): string {
   const { name, title, variable } = client;
   const wanted = wantedProgram(client, ours);
-  const where = wanted.includes('/') ? 'is no executable file' : 'is not on the PATH';
-  const remedy = variable === undefined ? 'install it, or give its path' : `install it, or name it in ${variable}`;
-  return `the executor "${name}" needs ${title}, and ${wanted} ${where}; ${remedy}`;
+  const where = wanted.includes('/') ? 'is not an executable file' : 'was not found in PATH';
+  const remedy =
+    variable === undefined ? 'install it or specify its path' : `install it or set ${variable} to its path`;
+  return `executor "${name}" requires ${title}, but ${wanted} ${where}; ${remedy}`;
 }
 
 function wantedProgram({ program, variable }: Named, ours: Environment): string {

@@ -105,7 +105,7 @@ export function unenforcedRestriction({ agent }: Pick<Execution, 'agent'>, title
   const what = [
     ...(rule === undefined ? [] : [`"${rule}" in disallowedTools`]),
     ...(ownModeOf(agent) === 'plan' ? ['the permission mode "plan"'] : []),
-    ...(isReadOnly ? ['a list of tools without Edit, Write or unrestricted Bash'] : []),
+    ...(isReadOnly ? ['a tool list without Edit, Write or unrestricted Bash'] : []),
   ].at(0);
   return what === undefined ? invalidModeError(agent) : cannotEnforce({ agent }, { title, what });
 }
@@ -114,5 +114,5 @@ function cannotEnforce(
   { agent }: Pick<Execution, 'agent'>,
   { title, what }: { readonly title: string; readonly what: string },
 ): string {
-  return `${agent.source.path} has ${what}, which ${title} cannot enforce; remove it, or choose the executor claude-code or claude`;
+  return `${agent.source.path} has ${what}, which ${title} cannot enforce; remove it, or use the claude-code or claude executor`;
 }

@@ -34,6 +34,6 @@ export async function requireInWorktree(cwd: string, name: string, restriction: 
 export function notInWorktree(cwd: string, name: string): SwarmError {
   return new SwarmError(
     'BAD_INPUT',
-    `${name} in your checkout has restrictions that the task's worktree lacks; copy it to ${join(cwd, name)} and retry the task. For new runs, commit it, or ignore it in git and list it in .worktreeinclude`,
+    `${name} in your checkout has restrictions that are missing from the task's worktree; copy it to ${join(cwd, name)} and retry the task. For new runs, either commit it, or add it to both .gitignore and .worktreeinclude`,
   );
 }

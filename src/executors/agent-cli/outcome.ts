@@ -42,11 +42,10 @@ export function verdictOf(
   const end = endIn(transcript, run);
   if (end !== undefined) return { ...judge(end, client), exitCode };
   if (stop === 'budget') return { outcome: 'failed', exitCode, reason: exhausted, ...FAILED.BUDGET };
-  if (stop === 'turns')
-    return { outcome: 'failed', exitCode, reason: 'all its turns are used up', ...FAILED.MAX_TURNS };
+  if (stop === 'turns') return { outcome: 'failed', exitCode, reason: 'turn limit reached', ...FAILED.MAX_TURNS };
   if (run.end.kind === 'timed-out') return { ...failure, exitCode };
   const words = lastWords(run.stderr);
-  const reason = `${client.program} ended without a result: ${failure.reason}${words === '' ? '' : `: ${words}`}`;
+  const reason = `${client.program} exited without a result: ${failure.reason}${words === '' ? '' : `: ${words}`}`;
   return { ...failure, ...failureIn(words), exitCode, reason };
 }
 

@@ -65,7 +65,7 @@ export async function filesIn(folder: string, suffix = ''): Promise<readonly str
 /** Only the first line of the cause: a parser quotes the file below it, which may contain keys. */
 function unreadable(path: string, error: unknown): SwarmError {
   const [cause] = messageOf(error).split('\n');
-  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it, and retry the task`);
+  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it and retry the task`);
 }
 
 /** `path` without symbolic links, if it exists. */

@@ -38,7 +38,7 @@ export class TurnSaver {
       await this.#options.save(turn).catch((error: unknown) => {
         if (!(error instanceof SwarmError)) throw error;
         if (error.code === 'STALE_FENCE' || error.code === 'BUDGET_EXHAUSTED') this.#options.onLost();
-        else this.#options.onTrouble(`turn ${number} was not saved: ${error.message}`);
+        else this.#options.onTrouble(`failed to save turn ${number}: ${error.message}`);
       });
     }
   }

@@ -28,13 +28,13 @@ const DEFAULT_MAX_TURNS = 100;
 
 /** Does tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
 export function createClaudeExecutor(options: ClaudeOptions): Executor {
-  const pauses = new AccountPauses({ login: 'set ANTHROPIC_API_KEY to a valid key and start the swarm again' });
+  const pauses = new AccountPauses({ login: 'set ANTHROPIC_API_KEY to a valid key and restart the swarm' });
   return {
     name: 'claude',
     account: 'claude',
     preflight: async (environment) => missingKey(environment),
     refuse: ({ id, prompt }) =>
-      prompt === undefined ? `task ${id} has no prompt:, which the executor "claude" needs` : undefined,
+      prompt === undefined ? `task ${id} has no "prompt" field, which executor "claude" requires` : undefined,
     execute: async (execution) => pauses.apply(await new Attempt(execution, options).run()),
   };
 }
@@ -87,8 +87,9 @@ class Attempt {
     const earlier = await this.#earlier();
     const seen = new SeenFiles(earlier?.seen ?? {});
     const { tools, missing } = await openToolbox(execution, seen);
-    if (missing.length > 0) this.#tell(`not available in this executor: ${missing.join(', ')}\n`);
-    if (!hasPrice(this.#model)) this.#tell(`the price of ${this.#model} is unknown, and so is the cost of this task\n`);
+    if (missing.length > 0) this.#tell(`tools not supported by this executor: ${missing.join(', ')}\n`);
+    if (!hasPrice(this.#model))
+      this.#tell(`no price is known for ${this.#model}; the cost of this task cannot be calculated\n`);
     const situation = earlier?.situation ?? situationOf(execution);
     const system = systemPrompt(execution, { reservations: 'tools', situation });
     const declarations = tools.map(({ declaration }) => declaration);
@@ -118,8 +119,8 @@ class Attempt {
     if (saved === undefined) return undefined;
     const earlier = decodeConversation(saved.state);
     if (earlier === undefined)
-      this.#tell('the saved state of the earlier attempt is not readable here; starting again\n');
-    else this.#tell(`continuing after turn ${earlier.turns}\n`);
+      this.#tell('cannot read the saved state of the previous attempt; starting a new conversation\n');
+    else this.#tell(`resuming after turn ${earlier.turns}\n`);
     return earlier;
   }
 
@@ -157,7 +158,7 @@ class Attempt {
     const { signal, timeoutMs } = this.#execution;
     if (signal.aborted)
       return { ...this.#end(), outcome: 'cancelled', reason: 'the task was cancelled or its lease was lost' };
-    return { ...this.#end(), outcome: 'timed-out', reason: `did not end within ${timeoutMs} ms` };
+    return { ...this.#end(), outcome: 'timed-out', reason: `timed out after ${timeoutMs} ms` };
   }
 
   #end(): Pick<ExecutionResult, 'exitCode' | 'output' | 'durationMs'> {

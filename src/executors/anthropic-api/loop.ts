@@ -27,7 +27,7 @@ const MAX_BROKEN_ANSWERS = 2;
 /** Requests for a shorter answer, as many as Claude Code makes. */
 const MAX_LONG_ANSWERS = 3;
 
-const TOO_LONG = `Your last answer exceeded ${MAX_ANSWER_TOKENS} tokens. It was dropped, and its tools did not run. Take smaller steps: write a large file in several parts.`;
+const TOO_LONG = `Your last response exceeded ${MAX_ANSWER_TOKENS} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;
 
 export interface LoopOptions {
   readonly execution: Pick<Execution, 'taskId' | 'budget' | 'checkpoint' | 'worktree'>;
@@ -88,7 +88,7 @@ export class AgentLoop {
     if (text !== '') this.#lastText = text;
     const failure = this.#failureIn(message);
     if (failure?.code === 'MAX_TOKENS' && this.#longAnswers++ < MAX_LONG_ANSWERS) {
-      this.#options.tell(`${failure.reason}; asking for a shorter one\n`);
+      this.#options.tell(`${failure.reason}; requesting a shorter one\n`);
       this.#conversation = withRemark(this.#conversation, { type: 'text', text: TOO_LONG });
       return undefined;
     }
@@ -117,12 +117,12 @@ export class AgentLoop {
       const { failure, stage } = answer;
       if (failure.code === 'BAD_REQUEST' && hasThoughts(this.#conversation)) {
         // The most likely cause is thinking blocks of an earlier attempt that used another account.
-        tell('the request was refused; trying again without earlier thinking blocks\n');
+        tell('request rejected; retrying without earlier thinking blocks\n');
         this.#conversation = withoutThoughts(this.#conversation);
       } else if (stage === 'refused' || failure.next !== 'retry' || broken >= MAX_BROKEN_ANSWERS) {
         return { kind: 'failed', failure };
       } else {
-        tell(`${failure.reason}; asking again\n`);
+        tell(`${failure.reason}; retrying\n`);
         await delay(pauseMs * 2 ** broken++, undefined, { signal });
       }
     }
@@ -186,7 +186,7 @@ export class AgentLoop {
   async #runTool(call: { readonly name: string; readonly input: unknown }, key: string): Promise<ToolOutcome> {
     const { tools, signal, tell } = this.#options;
     const tool = tools.find(({ name }) => name === call.name);
-    if (tool === undefined) return { kind: 'refused', text: `there is no tool ${call.name} here` };
+    if (tool === undefined) return { kind: 'refused', text: `unknown tool: ${call.name}` };
     const outcome = await tool.call(call.input, { key, signal });
     if (outcome.kind === 'refused') tell(`  ${outcome.text.split('\n')[0] ?? ''}\n`);
     return outcome;

@@ -158,8 +158,8 @@ const ACCOUNT_VARIABLES = [
 export function missingKey(environment: Environment): string | undefined {
   if (ACCOUNT_VARIABLES.some((name) => (environment[name] ?? '').trim() !== '')) return undefined;
   return (
-    'the executor "claude" needs a key for the Messages API: set ANTHROPIC_API_KEY' +
-    ' (or ANTHROPIC_AUTH_TOKEN, or ANTHROPIC_PROFILE for a profile that is stored on this machine)'
+    'executor "claude" requires an API key; set ANTHROPIC_API_KEY' +
+    ' (or ANTHROPIC_AUTH_TOKEN, or ANTHROPIC_PROFILE for a profile stored on this machine)'
   );
 }
 

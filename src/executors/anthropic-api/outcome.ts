@@ -41,7 +41,7 @@ const OUT_OF_MONEY = /ramp_limit|billing|credit balance/i;
 /** The consequences of a failed request for the task. */
 export function failureOf(error: unknown): Failure {
   const words = clip(messageOf(error), MAX_REASON_CHARS);
-  return { ...verdictOn(error), reason: `the Messages API: ${words}` };
+  return { ...verdictOn(error), reason: `Messages API request failed: ${words}` };
 }
 
 function verdictOn(error: unknown): Cause {
@@ -63,7 +63,7 @@ function isOutOfMoney({ status, errorCode, message }: InstanceType<typeof Anthro
 
 /** For an answer that stopped sending data. */
 export function silenceAfter(idleMs: number): Failure {
-  return { ...FAILED.MODEL_TIMEOUT, reason: `the Messages API sent no data for ${idleMs} ms during an answer` };
+  return { ...FAILED.MODEL_TIMEOUT, reason: `Messages API response timed out: no data received for ${idleMs} ms` };
 }
 
 /** The failure that a complete answer reports; undefined for a tool call or the end of the work. */
@@ -71,18 +71,18 @@ export function failureIn({ stop_reason, stop_details }: Message): Failure | und
   const why = stop_details?.explanation ?? stop_details?.category;
   switch (stop_reason) {
     case 'refusal':
-      return { ...FAILED.REFUSED, reason: `the model refuses${why == null ? '' : `: ${why}`}` };
+      return { ...FAILED.REFUSED, reason: `the model refused the request${why == null ? '' : `: ${why}`}` };
     case 'max_tokens':
-      return { ...FAILED.MAX_TOKENS, reason: 'the answer reached its maximum length' };
+      return { ...FAILED.MAX_TOKENS, reason: 'the response reached the output token limit' };
     case 'model_context_window_exceeded':
       return { ...FAILED.CONTEXT_FULL, reason: 'the conversation exceeds the context window of the model' };
     default:
-      return stop_reason === null ? { ...FAILED.BROKEN_ANSWER, reason: 'the answer is incomplete' } : undefined;
+      return stop_reason === null ? { ...FAILED.BROKEN_ANSWER, reason: 'the response is incomplete' } : undefined;
   }
 }
 
 export function outOfTurns(maxTurns: number): Failure {
-  const reason = `not done after ${maxTurns} turns; "task retry" continues from there`;
+  const reason = `turn limit of ${maxTurns} reached; run "task retry" to resume`;
   return { ...FAILED.MAX_TURNS, reason };
 }
 
@@ -92,6 +92,6 @@ export function outOfBudget(exhausted: string): Failure {
 
 /** For a budget in money and a model without a known price. */
 export function withoutPrice(model: string, whose: 'task' | 'swarm'): Failure {
-  const reason = `the ${whose} has a budget in money, and the price of the model ${model} is unknown; use a budget in tokens, or another model`;
+  const reason = `cannot enforce the ${whose}'s cost budget: no price is known for model ${model}; use a token budget or another model`;
   return { code: 'UNKNOWN_PRICE', next: 'park', reason };
 }

@@ -173,7 +173,7 @@ class AttemptRun {
     const open = () => openTaskWorktree(spec, { cwd, worktrees, taskId: record.id, signal });
     this.#worktree = await this.#measure('worktree', open, () => ({}));
     for (const pattern of this.#worktree.missing) {
-      context.reportProgress(`.worktreeinclude: no ignored file of the checkout matches ${pattern}\n`);
+      context.reportProgress(`.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`);
     }
   }
 
@@ -365,7 +365,9 @@ function answerTo({ notes }: TaskRecord): Pick<Execution, 'followUp'> {
 }
 
 function saidIn(notes: TaskRecord['notes']): string | undefined {
-  const said = notes.filter(({ isAnswer }) => isAnswer === true).map(({ agent, text }) => `${agent} says: ${text}`);
+  const said = notes
+    .filter(({ isAnswer }) => isAnswer === true)
+    .map(({ agent, text }) => `Comment from ${agent}: ${text}`);
   return said.length === 0 ? undefined : said.join('\n\n');
 }
 

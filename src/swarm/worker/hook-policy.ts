@@ -16,7 +16,7 @@ export function openTrustStore(): TrustStore {
 
 const WHY_NOT: Readonly<Record<Exclude<TrustVerdict, 'allowed' | 'packaged'>, string>> = {
   denied: 'were denied on this machine',
-  changed: 'were decided on with other content; the file has changed since',
+  changed: 'need approval: the file has changed since they were last allowed or denied',
   unknown: 'have not been allowed on this machine',
 };
 
@@ -27,7 +27,7 @@ export async function decideHooks(definition: AgentDefinition, required: boolean
   if (hooks.pre.length + hooks.post.length === 0) return { kind: 'allowed' };
   const verdict = openTrustStore().check(source);
   if (verdict === 'allowed' || verdict === 'packaged') return { kind: 'allowed' };
-  const reason = `the hooks of ${name} ${WHY_NOT[verdict]}; to let them run: raft-manager hooks allow ${shellWord(source.path)}`;
+  const reason = `the hooks of ${name} ${WHY_NOT[verdict]}; to allow them, run: raft-manager hooks allow ${shellWord(source.path)}`;
   return { kind: 'denied', reason, required };
 }
 

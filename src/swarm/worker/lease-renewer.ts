@@ -90,7 +90,7 @@ export class LeaseRenewer {
       if (why !== undefined) onLost(lease, why);
       else if (refused !== undefined) renewedAt.set(keyOf(lease), requestedAt);
       else if (bootTimeOf(clock) - this.#lastRenewal(lease) > lease.durationMs)
-        onLost(lease, 'the swarm could not be reached for as long as the lease lasts');
+        onLost(lease, 'the swarm was unreachable for the whole lease duration');
     }
     this.#renewedAt = renewedAt;
   }

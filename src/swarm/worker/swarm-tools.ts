@@ -79,7 +79,10 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       if (reservation === undefined) return;
       const { holder, fence } = reservation;
       if (holder !== instanceId) {
-        throw new SwarmError('RESERVED', `reservation ${reservationId} is held by ${holder}, who alone may release it`);
+        throw new SwarmError(
+          'RESERVED',
+          `reservation ${reservationId} is held by ${holder}; only the holder can release it`,
+        );
       }
       await session.execute({ kind: 'release-reservation', reservationId, fence });
     },

@@ -59,7 +59,7 @@ export class TaskCheckpoint implements Checkpoint {
       }
     });
     if (outcome?.state === 'parked') {
-      throw new SwarmError('BUDGET_EXHAUSTED', `the budget of ${this.#task.taskId} is used up; it is parked`);
+      throw new SwarmError('BUDGET_EXHAUSTED', `task ${this.#task.taskId} exhausted its budget and was parked`);
     }
   }
 

@@ -44,7 +44,7 @@ export async function verifyResult(
     ] as const) {
       const command = task.worktree?.[name];
       if (command === undefined) continue;
-      onOutput(`${name} of the result: ${command}\n`);
+      onOutput(`${name} on the result branch: ${command}\n`);
       const { kind, reason } = await run(worktree, {
         command,
         environment,
@@ -54,7 +54,7 @@ export async function verifyResult(
       });
       if (kind === 'cancelled')
         throw new SwarmError('STOPPED', 'interrupted while verifying the result; resume the run');
-      if (kind !== 'passed') return `in a clean checkout, "${firstLine(command)}" did not pass: ${reason ?? kind}`;
+      if (kind !== 'passed') return `in a clean checkout, "${firstLine(command)}" failed: ${reason ?? kind}`;
     }
     await markVerified(place, commit);
     return undefined;

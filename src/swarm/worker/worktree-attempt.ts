@@ -183,10 +183,10 @@ export class WorktreeAttempt {
   async #again(reason: string, message: string): Promise<ExecutionResult> {
     const { record, report, signal, worktree } = this.#options;
     if (isPrompt(record.spec)) {
-      report(`${reason}; the agent is told\n`);
+      report(`${reason}; sending feedback to the agent\n`);
       return this.#ask(message);
     }
-    report(`${reason}; the command runs again on the merged files\n`);
+    report(`${reason}; rerunning the command on the merged files\n`);
     await beginAgain(worktree, { signal });
     return this.#ask();
   }
@@ -212,13 +212,13 @@ export class WorktreeAttempt {
     const files = await changedPaths(worktree, commit);
     const reserved = await right.waitForFiles(files, { signal, timeoutMs: RESERVED_TIMEOUT_MS });
     if (reserved !== undefined) {
-      const reason = `it changes files that ${reserved.holder} has reserved: ${reserved.paths.join(', ')}`;
+      const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
       return { kind: 'person', code: 'RESERVED', reason, commit };
     }
     const tree = await this.#treeOf(commit);
     const fault = this.#passed.has(tree) ? undefined : await this.#verify(worktree);
     if (fault !== undefined) {
-      const text = `${fault.reason}. Mend the cause; do not delete, skip or weaken tests. The end of its output:`;
+      const text = `${fault.reason}. Fix the cause. Do not delete, skip or weaken tests. Last lines of output:`;
       return { kind: 'again', about: 'check', ...fault, commit, message: `${text}\n${told(this.#output)}` };
     }
     this.#passed.add(tree);
@@ -246,7 +246,7 @@ export class WorktreeAttempt {
     if (found.length === 0) return result;
     const shown = found.slice(0, MAX_TOLD_CHANGES).join('; ') + (found.length > MAX_TOLD_CHANGES ? '; …' : '');
     await note(
-      `In your checkout, while the agent worked: ${shown}. If that was not you, it wrote outside its worktree.`,
+      `Your checkout changed while the agent was running: ${shown}. If you did not make these changes, the agent wrote outside its worktree.`,
     );
     return result;
   }
@@ -378,7 +378,7 @@ export class WorktreeAttempt {
     this.#options.signal.throwIfAborted();
     if (kind === 'passed') return undefined;
     this.#output = output;
-    return { code, reason: `"${firstLine(command)}" did not pass: ${reason ?? kind}` };
+    return { code, reason: `"${firstLine(command)}" failed: ${reason ?? kind}` };
   }
 
   #step(command: string): Step {
@@ -403,8 +403,8 @@ export class WorktreeAttempt {
 }
 
 function conflictIn(files: readonly string[]): Rejection {
-  const reason = `it conflicts with merged work in ${files.join(', ')}`;
-  const message = `Other tasks were merged meanwhile, and their work is in your worktree now. Check ${files.join(', ')}.`;
+  const reason = `merge conflict in ${files.join(', ')}`;
+  const message = `Other tasks have been merged, and their changes are now in your worktree. Review ${files.join(', ')}.`;
   return { code: 'MERGE_CONFLICT', about: 'merge', reason, message };
 }
 

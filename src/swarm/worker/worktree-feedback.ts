@@ -10,8 +10,8 @@ const MAX_PATHS = { message: 40, line: 3 } as const;
 export function conflictText(conflicts: readonly Conflict[]): string {
   const files = conflicts.map(({ file, theirs }) => `${file}, changed by:\n${theirs}`);
   return [
-    'Other tasks were merged meanwhile, and have changed the same lines as you. Both sides are in these files now, between conflict markers.',
-    'Edit them so that the work of the others and yours are both kept, and remove the markers. Do not run git merge, rebase or stash.',
+    'Other tasks have been merged and changed the same lines as you. The files below now contain conflict markers.',
+    'Resolve each conflict so that both their changes and yours are kept, and remove the markers. Do not run git merge, rebase or stash.',
     ...files,
   ].join('\n');
 }
@@ -28,24 +28,24 @@ interface CleanFailure {
 
 /** One line for the user. */
 export function cleanFailureReason({ hasOtherWork, ignored, reason }: CleanFailure): string {
-  const where = hasOtherWork ? 'merged with the other tasks' : 'in a clean checkout';
+  const where = hasOtherWork ? 'after merging with other tasks' : 'in a clean checkout';
   return `${where}, ${reason}${ignoredClause(ignored)}`;
 }
 
 /** For the agent. */
 export function cleanFailureText({ hasOtherWork, ignored, output, reason }: CleanFailure): string {
   const what = hasOtherWork
-    ? `Other tasks were merged meanwhile, and their work is in your worktree now. Merged with them, ${reason}. Fix it so that all work together.`
-    : `In a clean checkout of your commit, ${reason}. That checkout has only the committed files, those of .worktreeinclude and the output of setup.`;
-  return [what, ...ignoredLines(ignored), 'The end of the output:', told(output)].join('\n');
+    ? `Other tasks have been merged, and their changes are now in your worktree. After the merge, ${reason}. Fix the failure so that their changes and yours work together.`
+    : `In a clean checkout of your commit, ${reason}. That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
+  return [what, ...ignoredLines(ignored), 'Last lines of output:', told(output)].join('\n');
 }
 
 /** For an agent that has nothing to commit. `ignored`: the paths that it has created. */
 export function noChanges(ignored: readonly string[]): { readonly reason: string; readonly message: string } {
   const message =
-    'Nothing has changed in this worktree. Do the task, or end your answer with the line "NO CHANGES: " and the reason why none is needed.';
+    'You made no changes in this worktree. Complete the task or, if it requires no changes, end your final message with the line "NO CHANGES: " followed by the reason.';
   return {
-    reason: `the agent has changed nothing, and does not say why${ignoredClause(ignored)}`,
+    reason: `the agent made no changes and gave no reason${ignoredClause(ignored)}`,
     message: [message, ...ignoredLines(ignored)].join('\n'),
   };
 }
@@ -58,17 +58,17 @@ function ignoredLines(ignored: readonly string[]): readonly string[] {
   if (ignored.length === 0) return [];
   return [
     `Git ignores these paths in your worktree, so they were not committed: ${listed(ignored, MAX_PATHS.message)}`,
-    'If the work needs a source file among them, move it to a path that is not ignored, or add an exception to .gitignore.',
-    'If it needs a package that you installed, declare it in the manifest and the lock file.',
-    'Never commit secrets, installed packages or build output: if those are still missing, say so in your answer.',
+    'If one of them is a required source file, move it to a path that is not ignored, or add an exception to .gitignore.',
+    'If your changes require a package that you installed, declare it in the manifest and the lock file.',
+    'Never commit secrets, installed packages or build output. If any of these are still missing, report that in your final message.',
   ];
 }
 
 /** A note for the user. `folder`: the task's worktree. */
 export function ignoredNote(ignored: readonly string[], folder: string): string {
   const remedy =
-    'Source files need an exception in the .gitignore of that folder; packages must be declared, and installed by setup. Then retry the task, or ask the agent to do it.';
-  return `Ignored by git, so only in ${folder}: ${listed(ignored, MAX_PATHS.message)}. ${remedy}`;
+    'For source files, add an exception to .gitignore in that directory; for packages, declare them and install them in setup. Then retry the task, or ask the agent to do it.';
+  return `These paths are ignored by git and exist only in ${folder}: ${listed(ignored, MAX_PATHS.message)}. ${remedy}`;
 }
 
 function listed(paths: readonly string[], most: number): string {

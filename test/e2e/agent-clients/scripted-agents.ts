@@ -55,7 +55,7 @@ export function editsLeft(
 ): readonly Edit[] {
   const { edits = {}, whenRed = {} } = jobs[task] ?? {};
   const [run = ''] = readdirSync(worktrees);
-  return Object.entries(told.includes('did not pass') ? whenRed : edits).flatMap(([file, edit]) => {
+  return Object.entries(told.includes('Last lines of output') ? whenRed : edits).flatMap(([file, edit]) => {
     const path = join(worktrees, run, task, file);
     const isNew = !existsSync(path);
     const before = isNew ? '' : readFileSync(path, 'utf8');

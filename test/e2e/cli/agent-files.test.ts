@@ -93,7 +93,7 @@ describe('hooks of a file that comes from elsewhere', () => {
 
     appendFileSync(agent, '\nOne more word.\n');
     const changed = await runOneTask(project, args);
-    expect(changed.stderr).toContain('were decided on with other content');
+    expect(changed.stderr).toContain('the file has changed since they were last allowed or denied');
     expect(changed.task.hooks).toEqual([expect.objectContaining({ outcome: 'denied' })]);
   });
 });

@@ -93,7 +93,7 @@ describe('a swarm whose work Claude Code does', () => {
     expect(await project.run(RUN)).toEqual({
       exitCode: 2,
       stdout: '',
-      stderr: expect.stringContaining('/nowhere/claude is no executable file'),
+      stderr: expect.stringContaining('/nowhere/claude is not an executable file'),
     });
     expect(project.processes()).toEqual([]);
   });

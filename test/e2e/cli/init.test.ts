@@ -128,7 +128,7 @@ describe('nothing is written, and the message says why, where', () => {
       why: 'a link leads out of the repository',
       prepare: ({ folder }: Project) => symlinkSync(tmpdir(), join(folder, '.claude')),
       args: [],
-      says: /\.claude is a link to .*, and is not followed: a repository can bring links/,
+      says: /\.claude is a symbolic link to .*; refusing to follow it, because links in a repository/,
     },
     {
       why: '.claude is a file',

@@ -60,7 +60,7 @@ test.each([
   {
     why: 'a client that is not installed',
     options: ['--worker', 'command=1', '--worker', 'codex=2'],
-    says: /needs Codex/,
+    says: /requires Codex/,
   },
   { why: 'an unknown executor', options: ['--worker', 'codec=2'], says: /expected command, claude, .*codex/ },
   { why: 'two ways to say it', options: ['--worker', 'command=1', '--executor', 'command'], says: /not both/ },

@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 const { TASK_ID: task } = process.env;
 const file = task === 'left' || task === 'right' ? 'shared.txt' : task + '.txt';
 const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
-const told = readFileSync(process.argv[2], 'utf8').includes('between conflict markers');
+const told = readFileSync(process.argv[2], 'utf8').includes('contain conflict markers');
 if (told) writeFileSync(file, text.replaceAll(/^[<|=>]{7}.*\\n/gm, ''));
 else if (!text.includes(task)) writeFileSync(file, text + task + '\\n');
 writeFileSync(import.meta.dirname + '/begun-' + task, '');
@@ -66,8 +66,8 @@ test('a resumed run keeps what its options said about worktrees', async () => {
 const STAND_IN = ['--executor', 'exec: touch begun'];
 
 test.each([
-  { why: 'no repository', prepare: () => undefined, at: '..', options: STAND_IN, says: /is in no git repository/ },
-  { why: 'no commit yet', prepare: () => undefined, options: STAND_IN, says: /has no commit yet/ },
+  { why: 'no repository', prepare: () => undefined, at: '..', options: STAND_IN, says: /is not in a git repository/ },
+  { why: 'no commit yet', prepare: () => undefined, options: STAND_IN, says: /has no commits yet/ },
   {
     why: 'a branch in the way',
     prepare: (repository: TestRepository) => repository.git('branch', 'raft', repository.commit({ a: 'a' })),
@@ -78,13 +78,13 @@ test.each([
     why: 'a name that no branch can have',
     prepare: (repository: TestRepository) => repository.commit({ a: 'a' }),
     options: [...STAND_IN, '--into', 'my branch..x'],
-    says: /no branch can be called "my branch\.\.x"/,
+    says: /"my branch\.\.x" is not a valid branch name/,
   },
   {
     why: 'a client that is not installed',
     prepare: (repository: TestRepository) => repository.commit({ a: 'a' }),
     options: ['--executor', 'claude-code'],
-    says: /needs Claude Code, and \/nowhere/,
+    says: /requires Claude Code, but \/nowhere/,
   },
 ])('$why is told before an agent begins', async ({ at = '.', options, prepare, says }) => {
   const repository = new TestRepository();

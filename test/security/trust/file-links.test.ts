@@ -112,7 +112,7 @@ describe('a link that a repository holds is not written through', () => {
     await expect((async () => write(link))()).rejects.toMatchObject({
       code: 'BAD_INPUT',
       message: expect.stringMatching(
-        new RegExp(`^${link} is a link to ${join(home, 'mine', target)}.*Remove the link`),
+        new RegExp(`^${link} is a symbolic link to ${join(home, 'mine', target)}.*Remove the link`),
       ),
     });
     expectMineUntouched();
@@ -121,7 +121,7 @@ describe('a link that a repository holds is not written through', () => {
   test('in an archive, which has no folder of git', () => {
     rmSync(join(repository, '.git'), { recursive: true });
     const link = checkOut('.raft-manager/up.log', 'notes');
-    expect(() => files.openSync(link, 'a')).toThrow(/ is a link to /);
+    expect(() => files.openSync(link, 'a')).toThrow(/ is a symbolic link to /);
     expectMineUntouched();
   });
 });

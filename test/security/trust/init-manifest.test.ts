@@ -182,7 +182,7 @@ describe('a link in a repository', () => {
     const { contents, init } = openRepository({ links });
     const before = contents();
     for (const options of [{}, { force: true }, { dryRun: true }] as const) {
-      expect(() => init(options)).toThrow(/ is a link to .*Nothing was written/);
+      expect(() => init(options)).toThrow(/ is a symbolic link to .*Nothing was written/);
     }
     expect(contents()).toEqual(before);
   });
@@ -193,7 +193,7 @@ describe('a link in a repository', () => {
       links: { [SERVERS]: '../mine.json' },
       files: { [MANIFEST_PATH]: manifest({ [SERVERS]: merged(text, { before: '{}', isOurs: true }) }) },
     });
-    expect(() => init({ undo: true, force: true })).toThrow(/ is a link to/);
+    expect(() => init({ undo: true, force: true })).toThrow(/ is a symbolic link to/);
     expect(read('../mine.json')).toBe(text);
   });
 
@@ -209,7 +209,7 @@ describe('a link in a repository', () => {
     init({ undo: true });
     expect(read('scripts/check.sh')).toBe('#!/bin/sh\nnpm test\n');
     execFileSync('git', ['config', 'core.hooksPath', '.husky'], { cwd: folder });
-    expect(() => init({ preCommit: true })).toThrow(/\.husky\/pre-commit is a link to/);
+    expect(() => init({ preCommit: true })).toThrow(/\.husky\/pre-commit is a symbolic link to/);
     rmSync(hook);
   });
 });

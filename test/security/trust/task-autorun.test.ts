@@ -6,7 +6,7 @@ import { type Bench, openBench } from '../../support/executors/anthropic-api/too
 import { ownFolder } from '../../support/shell/playground.ts';
 
 const ALL = 'Read, Write, Edit';
-const REFUSED = { kind: 'refused', text: expect.stringMatching(/ was not written: .*could run commands/) };
+const REFUSED = { kind: 'refused', text: expect.stringMatching(/^cannot write .*could execute commands/) };
 const DONE = { kind: 'done' };
 
 const write = (bench: Bench, file_path: string, content = 'x') => bench.use('Write', { file_path, content });
@@ -88,9 +88,9 @@ describe('an agent that may only write files', () => {
   test('is told what the matter is, and what would allow it', async () => {
     const { text } = await write(await openBench(ALL), '.envrc');
     expect(text).toBe(
-      '.envrc was not written: shells run it when they start, or enter the folder. Writing it could run commands, so' +
-        " a person must change it, or allow it by name: Write(.envrc) among the tools in this agent's file." +
-        ' Do the rest of your task without it, and say in your result what the file should contain',
+      'cannot write .envrc: shells run it on startup or when entering the directory. Because writing it could execute commands,' +
+        " the user must edit it or add Write(.envrc) to the tools in this agent's file." +
+        ' Complete the rest of the task without it, and state in your result what the file should contain',
     );
   });
 

@@ -33,7 +33,7 @@ describe('a variable that a task takes from the machine that does it', () => {
     const { stdout } = await project.run(['task', 'show', 'lack', '--json']);
     expect(JSON.parse(stdout)).toMatchObject({
       code: 'MISSING_VARIABLE',
-      reason: expect.stringMatching(/NOT_HERE is not set in the environment from which the swarm was started/),
+      reason: expect.stringMatching(/NOT_HERE is not set in the environment that started the swarm/),
     });
     await project.run(['down']);
   });
@@ -46,7 +46,7 @@ describe('a variable that a task takes from the machine that does it', () => {
       why: 'no key of the model',
       env: { ANTHROPIC_API_KEY: 'k' },
       names: ['ANTHROPIC_API_KEY'],
-      lacks: /no task gets it/,
+      lacks: /is not passed to tasks/,
     },
     {
       why: 'no login of Claude Code',
@@ -58,7 +58,7 @@ describe('a variable that a task takes from the machine that does it', () => {
       why: 'no secret of the swarm',
       env: { RAFT_MANAGER_TOKEN: 'k' },
       names: ['RAFT_MANAGER_TOKEN'],
-      lacks: /no task gets it/,
+      lacks: /is not passed to tasks/,
     },
     {
       why: 'a key that a person has named',
@@ -82,7 +82,7 @@ describe('a variable that a task takes from the machine that does it', () => {
       why: 'nothing that changes what runs',
       env: { LD_PRELOAD: 'x' },
       names: ['LD_PRELOAD'],
-      lacks: /never passed/,
+      lacks: /cannot be passed to a task/,
     },
   ])('may be $why', ({ env, names, lacks }) => {
     expect(lackingVariable(env, names) ?? 'nothing').toMatch(lacks);

@@ -21,7 +21,7 @@ describe('the executor "command"', () => {
     { run: 'false | true', end: { outcome: 'failed', exitCode: 1, reason: 'exit code 1', output: '' } },
     {
       run: 'kill -s TERM $$',
-      end: { outcome: 'failed', exitCode: undefined, reason: 'ended by SIGTERM', output: '' },
+      end: { outcome: 'failed', exitCode: undefined, reason: 'killed by SIGTERM', output: '' },
     },
   ])('runs $run', async ({ run, end }) => {
     expect(await execute(run)).toEqual({ ...end, durationMs: expect.any(Number) });
@@ -33,7 +33,7 @@ describe('the executor "command"', () => {
     {
       why: 'a prompt is for a model',
       task: { id: 'roses', prompt: 'prune' },
-      refusal: 'task roses has no run:, which the executor "command" needs',
+      refusal: 'task roses has no "run" field, which executor "command" requires',
     },
   ])('says beforehand what it cannot do: $why', ({ task, refusal }) => {
     expect(commandExecutor.refuse(task)).toBe(refusal);
@@ -44,7 +44,7 @@ describe('the executor "command"', () => {
     expect(await execute(undefined, { cwd })).toMatchObject({
       outcome: 'failed',
       exitCode: undefined,
-      reason: 'task roses has no run:, which the executor "command" needs',
+      reason: 'task roses has no "run" field, which executor "command" requires',
     });
     expect(readdirSync(cwd)).toEqual([]);
   });
@@ -54,7 +54,7 @@ describe('the executor "command"', () => {
     expect(end).toMatchObject({
       outcome: 'timed-out',
       exitCode: undefined,
-      reason: 'did not end within 50 ms',
+      reason: 'timed out after 50 ms',
     });
   });
 
@@ -89,7 +89,7 @@ describe('the executor "command"', () => {
   test('keeps the end of what was said, within the bound of an attempt', async () => {
     const { output } = await execute('seq 1 100000; echo the end; exit 1');
     expect(output.length).toBeLessThanOrEqual(MAX_OUTPUT_CHARS);
-    expect(output).toMatch(/^\[\d+ characters before this are not kept\]\n/);
+    expect(output).toMatch(/^\[\d+ earlier characters discarded\]\n/);
     expect(output.endsWith('100000\nthe end\n')).toBe(true);
   });
 

@@ -47,7 +47,5 @@ test('of a long follow-up the beginning and the end are kept', () => {
   const followUp = `npm test failed:\n${'x'.repeat(1_000_000)}\n3 tests failed`;
   const prompt = promptOf(executionOf({ followUp }), { kind: 'resumed' });
   expect(prompt.length).toBeLessThan(40_000);
-  expect(prompt).toMatch(
-    /^follow-up: {"text":"npm test failed:\\nx.*characters are left out here.*x\\n3 tests failed"}$/m,
-  );
+  expect(prompt).toMatch(/^follow-up: {"text":"npm test failed:\\nx.*characters omitted.*x\\n3 tests failed"}$/m);
 });

@@ -54,14 +54,14 @@ describe('the scripts of one phase', () => {
     expect(report).toMatchObject({
       outcome: 'timed-out',
       exitCode: undefined,
-      reason: 'did not end within 1000 ms',
+      reason: 'timed out after 1000 ms',
     });
     expect(existsSync(join(cwd, 'three'))).toBe(false);
   });
 
   test('report the signal that ended them', async () => {
     const report = await hook('kill -s KILL $$');
-    expect(report).toMatchObject({ outcome: 'failed', exitCode: undefined, reason: 'ended by SIGKILL' });
+    expect(report).toMatchObject({ outcome: 'failed', exitCode: undefined, reason: 'killed by SIGKILL' });
   });
 
   test('report why they could not start', async () => {

@@ -108,7 +108,7 @@ describe('a decision', () => {
     const store = new TrustStore(join(source.path, 'state'));
     await expect(store.allow(source)).rejects.toMatchObject({
       code: 'DISK_FAILED',
-      message: expect.stringMatching(/was not saved.*ENOTDIR.*RAFT_MANAGER_TRUST_DIR/),
+      message: expect.stringMatching(/failed to save.*ENOTDIR.*RAFT_MANAGER_TRUST_DIR/),
       details: { folder: join(root, 'agent.md', 'state') },
     });
   });

@@ -144,7 +144,7 @@ describe('output', () => {
     expect(stdout.length).toBeGreaterThan(MAX_OUTPUT_CHARS - 100);
     expect(stdout.endsWith('199999\n200000\nthe end\n')).toBe(true);
     const [notice = '', ...lines] = stdout.split('\n');
-    const dropped = Number(/^\[(\d+) characters before this are not kept\]$/.exec(notice)?.[1]);
+    const dropped = Number(/^\[(\d+) earlier characters discarded\]$/.exec(notice)?.[1]);
     const printed = Array.from({ length: 200_000 }, (_, at) => `${at + 1}\n`).join('');
     expect(dropped + lines.join('\n').length).toBe(`${printed}the end\n`.length);
     expect(stderr).toBe('short\n');

@@ -17,7 +17,7 @@ test.each([
     const cwd = ownFolder();
     writeFileSync(join(cwd, 'git'), `#!/bin/sh\necho half; kill -${signal} $$`, { mode: 0o700 });
     vi.stubEnv('PATH', `${cwd}:${PATH}`);
-    expect(() => git(['status'], { cwd })).toThrow(`git: ended by ${synchronous}`);
-    await expect(runGit(['status'], { cwd })).rejects.toThrow(`git status in ${cwd} was ended by ${asynchronous}`);
+    expect(() => git(['status'], { cwd })).toThrow(`git: killed by ${synchronous}`);
+    await expect(runGit(['status'], { cwd })).rejects.toThrow(`git status in ${cwd} was killed by ${asynchronous}`);
   },
 );

@@ -5,7 +5,7 @@ import { OutputTail } from '../../../src/shell/output.ts';
 
 /** The number of dropped characters in the notice, and the text after it. */
 function read(text: string): { readonly dropped: number; readonly kept: string } {
-  const notice = /^\[(\d+) characters before this are not kept\]\n/.exec(text);
+  const notice = /^\[(\d+) earlier characters discarded\]\n/.exec(text);
   return { dropped: Number(notice?.[1] ?? 0), kept: text.slice(notice?.[0].length ?? 0) };
 }
 

@@ -37,7 +37,7 @@ describe('work that needs a file which git ignores', () => {
     const { git, top } = swarm.repository;
     const { fix } = await swarm.work({ fix: writes(NEEDS_IGNORED) }, { fix: { run: 'x' } });
     const reason =
-      'in a clean checkout, "cat main.* | bash" did not pass: exit code 1; ignored by git, so not committed: src/lib/util.sh';
+      'in a clean checkout, "cat main.* | bash" failed: exit code 1; ignored by git, so not committed: src/lib/util.sh';
     const parked = { state: 'parked', code: 'VERIFY_FAILED', merged: false, reason };
     expect(fix).toMatchObject(parked);
     expect(fix?.notes).toMatchObject([

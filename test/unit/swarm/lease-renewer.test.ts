@@ -51,7 +51,7 @@ test('reports a lease as lost once the swarm was out of reach for as long as it 
   await clock.pass(1_000);
   expect(lost).toEqual([]);
   await clock.pass(250);
-  expect(lost).toEqual(['task a: the swarm could not be reached for as long as the lease lasts']);
+  expect(lost).toEqual(['task a: the swarm was unreachable for the whole lease duration']);
 });
 
 test('renews more leases than one command may name', async () => {

@@ -51,7 +51,7 @@ describe('verify', () => {
     const swarm = new WorktreeSwarm({ verify: 'false' });
     const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
     expect(fix).toMatchObject({ state: 'parked', code: 'VERIFY_FAILED', merged: false, commit: expect.any(String) });
-    expect(fix?.reason).toBe('"false" did not pass: exit code 1');
+    expect(fix?.reason).toBe('"false" failed: exit code 1');
     expect(swarm.told.get('fix')).toHaveLength(4);
     expect(() => result(swarm, 'b.txt')).toThrow();
   });
@@ -71,7 +71,7 @@ describe('verify', () => {
     expect(Object.values(tasks).map(({ state }) => state)).toEqual(['completed', 'completed']);
     const repaired = [...swarm.told.values()].flat().filter((text) => text !== undefined);
     // The second one may also have begun after the first was merged.
-    for (const text of repaired) expect(text).toContain('did not pass');
+    for (const text of repaired) expect(text).toContain('" failed: ');
     expect(hasBegun).toBe(3);
   });
 });
@@ -95,7 +95,7 @@ test('a conflict goes to the agent with both sides, and both changes are kept', 
     { state: 'completed', merged: true },
   ]);
   expect(result(swarm, 'a.txt')).toBe('one\nleft\nright\nthree');
-  expect([...swarm.told.values()].flat().join('\n')).toContain('between conflict markers');
+  expect([...swarm.told.values()].flat().join('\n')).toContain('contain conflict markers');
 });
 
 test('a conflict is told again to an agent that was interrupted while it resolved it', async () => {
@@ -117,7 +117,7 @@ test('a conflict is told again to an agent that was interrupted while it resolve
   await swarm.execute({ kind: 'resume' });
   await work;
   const [, conflict, again] = [...swarm.told.values()].find(({ length }) => length > 1) ?? [];
-  expect(conflict).toContain('between conflict markers');
+  expect(conflict).toContain('contain conflict markers');
   expect(again).toBe(conflict);
   expect(result(swarm, 'a.txt')).toBe('left\nright');
 });
@@ -149,7 +149,7 @@ describe('without a change', () => {
     const swarm = new WorktreeSwarm();
     const { look } = await swarm.work({ look: () => 'all done!' });
     expect(look).toMatchObject({ state: 'parked', code: 'NO_CHANGES' });
-    expect(swarm.told.get('look')?.[1]).toContain('Nothing has changed');
+    expect(swarm.told.get('look')?.[1]).toContain('You made no changes');
   });
 });
 
@@ -164,7 +164,10 @@ test('a repository without the commit of the run is named before an agent begins
   const swarm = new WorktreeSwarm();
   const worktree = { run: 'r1', base: 'f'.repeat(40) };
   const { fix } = await swarm.work({ fix: edits({ b: 'b' }) }, { fix: { retries: 0, worktree } });
-  expect(fix).toMatchObject({ state: 'failed', reason: expect.stringContaining(`lacks the commit ${worktree.base}`) });
+  expect(fix).toMatchObject({
+    state: 'failed',
+    reason: expect.stringContaining(`base commit ${worktree.base} does not exist`),
+  });
   expect(swarm.told.size).toBe(0);
 });
 
@@ -205,7 +208,7 @@ test('the answer of a person reaches the agent, which continues in its worktree'
   const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
   expect(fix?.state).toBe('parked');
   swarm.scripts.set('fix', ({ cwd, followUp }) => {
-    if (followUp === 'ann says: make the file "allowed"') write(cwd, { allowed: '' });
+    if (followUp === 'Comment from ann: make the file "allowed"') write(cwd, { allowed: '' });
     return 'done';
   });
   await swarm.execute({ kind: 'retry', taskId: 'fix', answer: { by: 'ann', text: 'make the file "allowed"' } });
@@ -228,7 +231,7 @@ test('what people say while the agent works reaches it before its work is merged
     },
   });
   expect(fix).toMatchObject({ state: 'completed', merged: true, attempts: 1 });
-  expect(swarm.told.get('fix')).toEqual([undefined, 'ann says: in verse', 'ann says: and shorter']);
+  expect(swarm.told.get('fix')).toEqual([undefined, 'Comment from ann: in verse', 'Comment from ann: and shorter']);
   expect(result(swarm, 'b.txt')).toBe('3');
 });
 

@@ -15,8 +15,8 @@ interface Refusal {
 }
 
 const REFUSALS: readonly Refusal[] = [
-  { why: 'no repository', prepare: ({ folder }) => folder, message: /is in no git repository.*git init/ },
-  { why: 'no commit yet', prepare: () => undefined, message: /has no commit yet.*git commit/ },
+  { why: 'no repository', prepare: ({ folder }) => folder, message: /is not in a git repository.*git init/ },
+  { why: 'no commit yet', prepare: () => undefined, message: /has no commits yet.*git commit/ },
   {
     why: 'a base that does not exist',
     prepare: (repository) => void repository.commit(FILES),
@@ -36,7 +36,7 @@ const REFUSALS: readonly Refusal[] = [
     why: 'worktrees inside of the repository',
     prepare: (repository) => void repository.commit(FILES),
     options: { worktrees: 'project/worktrees' },
-    message: /is in the repository.*--worktrees/,
+    message: /is inside the repository.*--worktrees/,
   },
   {
     why: 'a full disk',
@@ -60,7 +60,7 @@ const REFUSALS: readonly Refusal[] = [
       vi.stubEnv('PATH', folder);
       return undefined;
     },
-    message: /need git 2\.\d+ or newer/,
+    message: /require git 2\.\d+ or newer/,
   },
 ];
 
@@ -105,7 +105,7 @@ test('tells what worktrees will lack', async () => {
   write(repository.top, { 'a.txt': 'b', '.gitmodules': '[submodule "x"]' });
   repository.git('commit', '--quiet', '-m', 'x', '.gitmodules');
   expect((await checkRepository(repository.top)).notes).toEqual([
-    expect.stringContaining('not committed'),
+    expect.stringContaining('uncommitted changes'),
     expect.stringContaining('git submodule update'),
     expect.stringContaining('git lfs pull'),
   ]);
@@ -118,5 +118,5 @@ test('tells that the branch is behind its upstream', async () => {
   repository.git('clone', '--quiet', '.', clone);
   repository.commit({ 'b.txt': '' });
   repository.in(clone, 'fetch', '--quiet');
-  expect((await checkRepository(clone)).notes).toEqual([expect.stringContaining('is behind its upstream')]);
+  expect((await checkRepository(clone)).notes).toEqual([expect.stringContaining('is 1 commit behind its upstream')]);
 });

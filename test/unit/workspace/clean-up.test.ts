@@ -15,7 +15,7 @@ test('a merged worktree is removed at once, and unmerged or uncommitted work nev
 
   const dirty = await finish(place, 'dirty', { 'c.txt': 'c' });
   write(dirty.path, { 'notes.txt': 'only here' });
-  expect(await closeWorktree(dirty)).toMatch(/stays: .* not committed/);
+  expect(await closeWorktree(dirty)).toMatch(/was not removed: .* uncommitted changes/);
   expect(existsSync(join(dirty.path, 'notes.txt'))).toBe(true);
   const again = await openWorktree(place, 'dirty');
   expect(await closeWorktree(again, { force: true })).toBeUndefined();
@@ -38,12 +38,12 @@ test('lists what each run has left, and removes all of a run once its result was
   expect((await sizesOf([done.path])).get(done.path)).toBeGreaterThan(0);
   expect(await cleanWorktrees(top)).toMatchObject({
     removed: [{ task: 'Done' }, { task: null }],
-    kept: [{ task: 'open', reason: expect.stringContaining(`process ${process.pid} uses it`) }],
+    kept: [{ task: 'open', reason: expect.stringContaining(`in use by process ${process.pid}`) }],
     branches: [],
   });
   open.release();
   expect((await cleanWorktrees(top, { run: 'r1' })).kept).toMatchObject([
-    { reason: expect.stringContaining('not committed') },
+    { reason: expect.stringContaining('uncommitted changes') },
   ]);
   rmSync(join(open.path, 'c.txt'));
   expect(await takeResult(place, { into: 'main' })).toMatchObject({ kind: 'taken' });
@@ -85,7 +85,7 @@ test('the result is taken only where nothing of a person is in the way', async (
   write(top, { 'a.txt': 'mine\n' });
   expect(await takeResult(place, { into: 'main' })).toEqual({
     kind: 'by-hand',
-    reason: expect.stringContaining('not committed'),
+    reason: expect.stringContaining('uncommitted changes'),
     command: `git -C ${top} merge --ff-only --no-overwrite-ignore ${result}`,
   });
   repository.git('checkout', '--quiet', 'a.txt');
@@ -135,7 +135,7 @@ test('a submodule with changes keeps its worktree', async () => {
   const worktree = await openWorktree(place, 't');
   repository.in(worktree.path, ...allow, 'submodule', '--quiet', 'update', '--init');
   write(worktree.path, { 'library/a.txt': 'changed' });
-  expect(await closeWorktree(worktree)).toMatch(/not committed/);
+  expect(await closeWorktree(worktree)).toMatch(/uncommitted changes/);
   const again = await openWorktree(place, 't');
   write(worktree.path, { 'library/a.txt': '' });
   expect(await closeWorktree(again)).toBeUndefined();

@@ -30,7 +30,7 @@ const REFUSED: readonly Refused[] = [
   {
     why: 'a git hook does not end',
     prepare: (repository) => hook(repository, 'echo waiting; sleep 60'),
-    refused: /did not end within 0\.5 s(.|\n)*waiting/,
+    refused: /timed out after 0\.5 s(.|\n)*waiting/,
     mend: (repository) => hook(repository, 'true'),
   },
   {
@@ -41,7 +41,7 @@ const REFUSED: readonly Refused[] = [
       git(join(path, 'app'), 'add', '.');
       git(join(path, 'app'), 'commit', '--quiet', '-m', 'x');
     },
-    refused: /^app: a git repository of its own/,
+    refused: /^app: cannot commit the files of a nested git repository/,
     mend: (_, { path }) => rmSync(join(path, 'app/.git'), { recursive: true }),
   },
   {

@@ -65,7 +65,7 @@ test('one verify runs at a time, unless more are allowed', async () => {
 test.each([
   { command: 'exit 1', kind: 'failed' },
   { command: 'no-such-program', kind: 'could-not-start' },
-  { command: 'sleep 60', timeoutMs: 50, kind: 'timed-out', says: /^it did not end within 0\.05 s$/ },
+  { command: 'sleep 60', timeoutMs: 50, kind: 'timed-out', says: /^timed out after 0\.05 s$/ },
   { command: 'echo "No test files found, exiting with code 0"', kind: 'could-not-start' },
 ])('verify "$command": $kind', async ({ command, kind, says = /./, timeoutMs = 60_000 }) => {
   const { place } = await startedRun({ 'a.txt': '1' });
@@ -94,7 +94,7 @@ describe('output in which no test ran', () => {
     ['rspec', '0 examples, 0 failures'],
     ['minitest', '0 runs, 0 assertions, 0 failures, 0 errors, 0 skips'],
     ['npm init', 'Error: no test specified'],
-  ])('%s', (_, output) => expect(whyNothingRan(output)).toContain('no test ran'));
+  ])('%s', (_, output) => expect(whyNothingRan(output)).toContain('no tests ran ('));
 });
 
 describe('output in which tests ran, or that is not of tests', () => {

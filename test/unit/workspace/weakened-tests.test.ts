@@ -145,7 +145,7 @@ const STARTS: readonly Row[] = [
     why: 'settings of the runner in package.json',
     verify: 'npx jest',
     changes: [file('package.json', pkg({}), pkg({}, { jest: { testMatch: [] } }))],
-    found: [/settings of the test runner/],
+    found: [/test runner configuration/],
   },
   {
     why: 'a runner that verify does not use',

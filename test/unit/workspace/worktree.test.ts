@@ -99,7 +99,7 @@ test.each(DAMAGES)('the next attempt goes on after: $why', async ({ damage, keep
 test('a folder of another program is never used', async () => {
   const { place } = await startedRun({ a: '' });
   write(join(place.root, 'r1/t'), { 'thesis.txt': 'the only copy' });
-  await expect(openWorktree(place, 't')).rejects.toThrow('is in the way');
+  await expect(openWorktree(place, 't')).rejects.toThrow('already exists and is not a worktree');
   expect(read(place.root, 'r1/t/thesis.txt')).toBe('the only copy');
 });
 

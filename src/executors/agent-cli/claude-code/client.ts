@@ -30,7 +30,7 @@ export const claudeCode: AgentClient = {
   variable: 'RAFT_MANAGER_CLAUDE',
   variables: CLIENT_VARIABLES,
   folderVariable: 'CLAUDE_CONFIG_DIR',
-  login: 'run "claude" and log in there, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and start the swarm again',
+  login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
   reports: 'cost',
   objectionTo: ({ agent }, ours) => objectionTo(agent, ours),
   command: async ({ environment, execution, ours, session }) => {
@@ -48,7 +48,7 @@ export const claudeCode: AgentClient = {
       maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
       permissionMode,
     });
-    const notice = `the mode "${settings.defaultMode}" of your settings applies; RAFT_MANAGER_CLAUDE_PERMISSION_MODE chooses another`;
+    const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
     const carried = await checkoutSettings(cwd);
     return {

@@ -108,9 +108,9 @@ export function permissionModeOf(
 export function objectionTo(agent: AgentDefinition, ours: Environment): string | undefined {
   const mode = ownModeOf(agent);
   if (mode === 'bypassPermissions' && ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
-    return `${agent.source.path} asks for the permission mode "${mode}", which only you may give: set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} if you mean it`;
+    return `${agent.source.path} requests permission mode "${mode}", which an agent file cannot grant; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} to allow it`;
   }
   const bytes = Buffer.byteLength(agent.body);
   if (bytes <= MAX_INSTRUCTION_BYTES) return invalidModeError(agent);
-  return `the instructions in ${agent.source.path} have ${bytes} bytes, and Claude Code can be given ${MAX_INSTRUCTION_BYTES}; move material into files that the agent reads`;
+  return `the instructions in ${agent.source.path} are ${bytes} bytes, but the limit for Claude Code is ${MAX_INSTRUCTION_BYTES}; move some content into files that the agent can read`;
 }

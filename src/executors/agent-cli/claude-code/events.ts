@@ -261,7 +261,7 @@ export class Transcript {
       case 'said':
         return this.#addSaid(event);
       case 'retrying':
-        return `the request failed${event.status === undefined ? '' : ` with status ${event.status}`}; trying again (${event.attempt})\n`;
+        return `request failed${event.status === undefined ? '' : ` with status ${event.status}`}; retrying (attempt ${event.attempt})\n`;
       case 'answered':
         for (const id of event.refused) this.refused.add(id);
         return '';

@@ -57,13 +57,13 @@ export function endOf(
 /** The last text of the model, and the tools that were denied, which often explain an incomplete result. */
 function done({ denied, text }: EndedEvent): ClientEnd {
   const tools = [...new Set(denied.map(({ tool }) => tool))];
-  return { kind: 'done', answer: tools.length === 0 ? text : `${text}\n[not allowed to use: ${tools.join(', ')}]` };
+  return { kind: 'done', answer: tools.length === 0 ? text : `${text}\n[permission denied for: ${tools.join(', ')}]` };
 }
 
 export const ASK_FOR_EDITS =
-  'allow it with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits when you start the swarm, or with `permissionMode: acceptEdits` in the agent file, and retry the task';
+  'start the swarm with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits or set `permissionMode: acceptEdits` in the agent file, then retry the task';
 export const ASK_FOR_ALL =
-  'it changes such files only with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; set that when you start the swarm, or make this change yourself, and retry the task';
+  'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it or make the change yourself, then retry the task';
 
 /** Maximum number of denied edits in a reason, and their length. The rest of the line says what to do. */
 const MAX_NAMED = 3;
@@ -74,7 +74,12 @@ function withoutPermission(edits: EndedEvent['denied'], remedy: string): ClientE
   const calls = [...new Set(edits.map(({ tool, file = '' }) => `${tool} ${file}`.trim()))];
   const more = calls.length > MAX_NAMED ? ` and ${calls.length - MAX_NAMED} more` : '';
   const which = clip(calls.slice(0, MAX_NAMED).join(', '), MAX_NAMED_CHARS);
-  return { kind: 'failed', reason: `denied ${which}${more}; ${remedy}`, code: 'PERMISSION_DENIED', next: 'park' };
+  return {
+    kind: 'failed',
+    reason: `permission denied: ${which}${more}; ${remedy}`,
+    code: 'PERMISSION_DENIED',
+    next: 'park',
+  };
 }
 
 function named(error: string | undefined, words: string, status: number | undefined): ClientFailure {

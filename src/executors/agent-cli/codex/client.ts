@@ -31,7 +31,7 @@ export const codex: AgentClient = {
   variables:
     /^(CODEX_(HOME|API_KEY|ACCESS_TOKEN|CA_CERTIFICATE)|OPENAI_(API_KEY|BASE_URL|ORGANIZATION|PROJECT)|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   folderVariable: 'CODEX_HOME',
-  login: 'run "codex login", or set CODEX_API_KEY and start the swarm again',
+  login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
   reports: 'tokens',
   objectionTo: (execution) => objectionToRules(execution, 'Codex'),
   command: async ({ environment, execution, session }) => {

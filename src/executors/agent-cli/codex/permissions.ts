@@ -37,7 +37,7 @@ function sandboxFlag({ edits }: Grants, { isUntrusted, sandbox }: CodexSettings)
     if (edits === 'allowed') return [];
     throw new SwarmError(
       'BAD_INPUT',
-      'the agent may not edit, and a read-only sandbox would replace your permission profile in Codex (default_permissions); use a CODEX_HOME without it, or choose another executor',
+      'cannot run a read-only agent with Codex: the read-only sandbox would replace your permission profile (default_permissions); use a CODEX_HOME without that profile, or use another executor',
     );
   }
   if (edits === 'denied' || sandbox === 'read-only') return ['--sandbox=read-only'];
@@ -99,9 +99,9 @@ function disabledServers({ rules }: Grants, { servers }: CodexSettings): readonl
 function noticesOf(grants: Grants, { isUntrusted, sandbox }: CodexSettings): readonly string[] {
   const isReadOnly = grants.edits === 'allowed' && (isUntrusted || sandbox === 'read-only');
   return [
-    ...(isReadOnly ? ['your configuration of Codex allows no edits in this project'] : []),
+    ...(isReadOnly ? ['your Codex configuration does not allow edits in this project'] : []),
     ...(isConfined(grants) && hasShell(grants)
-      ? ['Codex has no list of allowed commands; its sandbox limits them instead']
+      ? ['Codex does not support a command allowlist; its sandbox restricts commands instead']
       : []),
   ];
 }

@@ -23,13 +23,16 @@ const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
 export function customClient(name: ExecutorName): AgentClient {
   const [program = '', ...args] = splitWords(name.replace(/^exec:/, ''));
   if (program === '') {
-    throw new SwarmError('BAD_INPUT', `"${name}" names no program; write "exec: my-agent --prompt-file {promptFile}"`);
+    throw new SwarmError(
+      'BAD_INPUT',
+      `"${name}" does not specify a program; expected a command such as "exec: my-agent --prompt-file {promptFile}"`,
+    );
   }
   const named = [program, ...args].flatMap((word) => [...word.matchAll(PLACEHOLDER)].map(([, one = '']) => one));
   const unknown = named.find((one) => !PLACEHOLDERS.some((known) => known === one));
   if (unknown !== undefined) {
     const known = PLACEHOLDERS.map((one) => `{${one}}`).join(', ');
-    throw new SwarmError('BAD_INPUT', `"${name}" has {${unknown}}, which is not known here; there are ${known}`);
+    throw new SwarmError('BAD_INPUT', `unknown placeholder {${unknown}} in "${name}"; expected one of ${known}`);
   }
   const needsModel = named.includes('model');
   return {
@@ -43,7 +46,7 @@ export function customClient(name: ExecutorName): AgentClient {
       if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
         return unenforcedRestriction(execution, program);
       }
-      return `"${name}" needs the name of a model; give one with --model, or as model: of the task`;
+      return `"${name}" requires a model; specify one with --model or with model: in the task`;
     },
     command: async ({ execution, folder, session }) => {
       const prompt = promptWithRules(execution, session);
@@ -56,7 +59,7 @@ export function customClient(name: ExecutorName): AgentClient {
       };
       const { source, tools } = execution.agent;
       return {
-        notices: tools.allowed === undefined ? [] : [`"tools" in ${source.path} does not limit ${program}`],
+        notices: tools.allowed === undefined ? [] : [`"tools" in ${source.path} is not enforced for ${program}`],
         args: args.map((word) => word.replaceAll(PLACEHOLDER, (_text, one: Placeholder) => values[one])),
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };

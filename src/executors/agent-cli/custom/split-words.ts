@@ -20,12 +20,12 @@ export function splitWords(text: string): readonly string[] {
   PIECE.lastIndex = 0;
   for (let at = 0; /\S/.test(text.slice(at)); at = PIECE.lastIndex) {
     const found = PIECE.exec(text);
-    if (found === null) throw refusalOf(text, 'a quote or a backslash at its end closes nothing');
+    if (found === null) throw refusalOf(text, 'unterminated quote or trailing backslash');
     const [, space, single, double, escaped, plain] = found;
     const [special] = OF_A_SHELL.exec(plain ?? '') ?? IN_DOUBLE_QUOTES.exec(double ?? '') ?? [];
     if (special !== undefined) {
-      const why = `no shell runs it, so "${special}" has no meaning`;
-      throw refusalOf(text, `${why}: put it in single quotes, or the command in a script`);
+      const why = `"${special}" is not supported because the command does not run in a shell`;
+      throw refusalOf(text, `${why}; put it in single quotes, or move the command into a script`);
     }
     const begun = space === '' ? words.pop() : undefined;
     words.push(`${begun ?? ''}${single ?? plain ?? escaped ?? unescaped(double ?? '')}`);
@@ -39,5 +39,5 @@ function unescaped(text: string): string {
 }
 
 function refusalOf(text: string, why: string): SwarmError {
-  return new SwarmError('BAD_INPUT', `cannot split this command into words: ${text.trim()}; ${why}`);
+  return new SwarmError('BAD_INPUT', `cannot parse command "${text.trim()}": ${why}`);
 }

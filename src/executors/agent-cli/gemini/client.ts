@@ -30,7 +30,7 @@ export const gemini: AgentClient = {
   variables:
     /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   folderVariable: 'GEMINI_CLI_HOME',
-  login: 'run "gemini" and log in there, or set GEMINI_API_KEY and start the swarm again',
+  login: 'run "gemini" and log in, or set GEMINI_API_KEY and restart the swarm',
   reports: 'tokens',
   objectionTo: (execution) => objectionToRules(execution, 'Gemini CLI'),
   command: async ({ environment, execution, folder, ours, session }) => {

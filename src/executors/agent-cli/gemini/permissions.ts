@@ -48,7 +48,7 @@ export function geminiPermissions(
     files,
     notices:
       isPlanning && wanted.edits === 'allowed'
-        ? ['the approval mode "plan" in your settings of Gemini CLI allows no edits']
+        ? ['approval mode "plan" in your Gemini CLI settings does not allow edits']
         : [],
   };
 }
@@ -61,10 +61,7 @@ function policyFiles(stem: string, groups: readonly (readonly PolicyRule[])[]): 
 
 function policyFlag(path: string): string {
   if (!path.includes(',')) return `--policy=${path}`;
-  throw new SwarmError(
-    'BAD_INPUT',
-    `Gemini CLI would split the policy path ${path} at the comma and ignore it; rename it`,
-  );
+  throw new SwarmError('BAD_INPUT', `cannot pass policy path ${path} to Gemini CLI: it contains a comma; rename it`);
 }
 
 function denyRules(grants: Grants, settings: GeminiSettings): readonly PolicyRule[] {

@@ -119,7 +119,7 @@ async function checkTrust(
   const untrusted = (cause: string): SwarmError =>
     new SwarmError(
       'BAD_INPUT',
-      `Gemini CLI does not work in an untrusted folder, and ${cause}; change that, or choose another executor`,
+      `cannot run Gemini CLI in an untrusted directory: ${cause}; change that setting or use another executor`,
     );
   if (ours.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
   if (ours.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
@@ -146,7 +146,7 @@ function expanded(path: string, environment: Environment): string {
       if (value !== undefined) return value;
       throw new SwarmError(
         'BAD_INPUT',
-        `the policy path "${path}" of Gemini CLI needs ${name}; pass it to the task with envFrom`,
+        `Gemini CLI policy path "${path}" requires the variable ${name}; pass it to the task with envFrom`,
       );
     });
 }

@@ -30,7 +30,7 @@ export const openCode: AgentClient = {
   variables:
     /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   folderVariable: 'XDG_DATA_HOME',
-  login: 'run "opencode auth login", or set the key of your provider and start the swarm again',
+  login: 'run "opencode auth login", or set the API key of your provider and restart the swarm',
   reports: 'cost',
   objectionTo: (execution) => objectionToRules(execution, 'OpenCode'),
   command: async ({ environment, execution, query, session }) => {
@@ -148,6 +148,6 @@ function failureOf(error: OpenCodeEvent['error']): ClientFailure & { readonly re
   const seconds = /"resets_at": ?(\d{10})\b/.exec(responseBody)?.[1];
   const resetsAt = seconds === undefined ? {} : { resetsAt: Number(seconds) * 1_000 };
   // It hides the cause of some errors, such as a model that it does not know.
-  const more = error?.name === 'UnknownError' ? '; "opencode run --print-logs" shows the cause' : '';
-  return { ...failure, ...resetsAt, reason: `${message || error?.name || 'an error'}${more}` };
+  const more = error?.name === 'UnknownError' ? '; run "opencode run --print-logs" for details' : '';
+  return { ...failure, ...resetsAt, reason: `${message || error?.name || 'unknown error'}${more}` };
 }

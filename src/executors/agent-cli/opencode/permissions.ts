@@ -46,7 +46,7 @@ export async function openCodePermissions(
   if (config === undefined) {
     throw new SwarmError(
       'BAD_INPUT',
-      'the permissions in "opencode debug config" have an unknown format; update raft-manager, or choose another executor',
+      'unrecognized permission format in the output of "opencode debug config"; update raft-manager or use another executor',
     );
   }
   const tools = [
@@ -147,6 +147,6 @@ function objectIn(source: string, text: string): Readonly<Record<string, unknown
   if (data !== undefined && errors.length === 0) return data;
   throw new SwarmError(
     'BAD_INPUT',
-    `${source} is not a JSON object, so your permissions of OpenCode are unknown; fix it, and retry the task`,
+    `cannot read your OpenCode permissions: ${source} is not a JSON object; fix it and retry the task`,
   );
 }

@@ -18,7 +18,7 @@ const AUTORUN: readonly Autorun[] = [
   {
     // `git~1` is the short name of `.git` on Windows disks.
     names: ['.git', 'git~*', '.gitconfig', '.gitmodules', '.config/git'],
-    why: 'git runs commands that it names',
+    why: 'git runs commands configured in it',
   },
   {
     names: [
@@ -32,7 +32,7 @@ const AUTORUN: readonly Autorun[] = [
       '.lintstagedrc*',
       'lint-staged.config.*',
     ],
-    why: 'git hooks run it with the next commit',
+    why: 'git hooks run it on the next commit',
   },
   {
     names: [
@@ -45,7 +45,7 @@ const AUTORUN: readonly Autorun[] = [
       '.z{shrc,profile,shenv,login,logout}',
       '.profile',
     ],
-    why: 'shells run it when they start, or enter the folder',
+    why: 'shells run it on startup or when entering the directory',
   },
   {
     names: [
@@ -63,7 +63,7 @@ const AUTORUN: readonly Autorun[] = [
       '.devcontainer.json',
       '.gitpod.yml',
     ],
-    why: 'editors run tasks and programs that it names when they open the folder',
+    why: 'editors run tasks and programs configured in it when they open the directory',
   },
   {
     names: [
@@ -103,7 +103,7 @@ const AUTORUN: readonly Autorun[] = [
       '.qwen',
       '.trae',
     ],
-    why: 'coding agents follow it, and run the hooks and servers that it names',
+    why: 'coding agents follow its instructions and run the hooks and servers configured in it',
   },
   {
     names: [
@@ -122,15 +122,15 @@ const AUTORUN: readonly Autorun[] = [
       '.bazeliskrc',
       '.bazelversion',
     ],
-    why: 'package managers and build tools run programs that it names, with any command',
+    why: 'package managers and build tools run programs configured in it on any invocation',
   },
   {
     names: ['node_modules', 'site-packages', '*.pth', '{site,user}customize.py'],
-    why: 'editors, git hooks and every program that imports it run what is installed there',
+    why: 'code installed there is run by editors, git hooks and any program that imports it',
   },
   {
     names: ['.gdbinit', '.irbrc', '.pryrc', '.rprofile', '.ripgreprc'],
-    why: 'the program that it belongs to runs it when it starts in the folder',
+    why: 'the associated program runs it when started in this directory',
   },
   {
     names: [
@@ -150,7 +150,7 @@ const AUTORUN: readonly Autorun[] = [
       'azure-pipelines.yml',
       'bitbucket-pipelines.yml',
     ],
-    why: 'a CI service runs it with the next push, where it has secrets',
+    why: 'a CI service runs it on the next push, with access to secrets',
   },
 ];
 
@@ -178,7 +178,7 @@ const PARTLY_RUN: readonly PartlyRun[] = [
   {
     // A folder with `HEAD`, `objects` and `refs` is a repository to git, which runs the commands in its `config`.
     names: ['head'],
-    why: 'git takes a folder with such a file for a repository, and runs commands that its config names',
+    why: 'git treats a directory with this file as a repository and runs commands from its config',
     part: (text) => (isGitHead(text) ? text : undefined),
   },
 ];
@@ -201,7 +201,7 @@ export function autorunByChange(path: string, before: string | undefined, after:
   const partly = PARTLY_RUN.find((rule) => holdsName(rule, file) && changes(rule.part));
   if (partly !== undefined) return partly;
   return changes(agentFileOf)
-    ? { names: ['agents', file], why: 'it defines an agent: what it may use, and which hooks run' }
+    ? { names: ['agents', file], why: 'it defines an agent, including its permissions and hooks' }
     : undefined;
 }
 

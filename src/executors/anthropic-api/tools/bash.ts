@@ -39,11 +39,11 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
   if (grant.kind === 'none') return undefined;
   return defineTool({
     name: 'Bash',
-    description: `Runs a command with bash in the workspace. Each call starts a new shell: the folder, variables and background processes do not persist.${restriction(grant)}`,
+    description: `Runs a bash command in the workspace. Each call starts a new shell: the working directory, variables and background processes do not persist.${restriction(grant)}`,
     input: z.object({
       command: z.string().min(1).max(100_000),
-      timeout: z.int().min(1).max(MAX_TIMEOUT_MS).optional().describe('in milliseconds; default 120000'),
-      description: z.string().optional().describe('its purpose, in a few words'),
+      timeout: z.int().min(1).max(MAX_TIMEOUT_MS).optional().describe('timeout in milliseconds (default: 120000)'),
+      description: z.string().optional().describe('short description of what the command does'),
     }),
     async run({ command, timeout = DEFAULT_TIMEOUT_MS }, { signal }) {
       if (grant.kind === 'listed') await options.checkNewNames(checkedWords(grant, command));
@@ -62,7 +62,7 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
 
 function restriction(grant: ShellGrant): string {
   return grant.kind === 'listed'
-    ? ` One plain command at a time, without operators, variables or unquoted wildcards, and only: ${grant.allowed.join('; ')}.`
+    ? ` Run one simple command per call, without operators, variables or unquoted wildcards. Allowed commands: ${grant.allowed.join('; ')}.`
     : '';
 }
 
@@ -75,18 +75,18 @@ function checkedWords(grant: Extract<ShellGrant, { kind: 'listed' }>, command: s
   if (words === undefined) {
     throw new SwarmError(
       'BAD_INPUT',
-      'only one plain command is allowed: no ; & | < > $ ` \\ ( ) { }, no unquoted * ? [ ~ # !, no second line',
+      'only a single simple command is allowed: no ; & | < > $ ` \\ ( ) { }, no unquoted * ? [ ~ # !, no line breaks',
     );
   }
   if (isGranted(grant.allowed, words) && !mayBeDenied(grant.denied, words)) return words;
-  throw new SwarmError('BAD_INPUT', `this command is not allowed; allowed are: ${grant.allowed.join('; ')}`);
+  throw new SwarmError('BAD_INPUT', `this command is not allowed; allowed commands: ${grant.allowed.join('; ')}`);
 }
 
 /** Keeps the end, where errors are usually reported. */
 function tail(output: string): string {
   if (output.length <= MAX_OUTPUT_CHARS) return output.trimEnd();
   const cut = output.slice(-MAX_OUTPUT_CHARS).replace(/^[\udc00-\udfff]/, '');
-  return `[${output.length - cut.length} characters before this are not shown]\n${cut.trimEnd()}`;
+  return `[${output.length - cut.length} earlier characters omitted]\n${cut.trimEnd()}`;
 }
 
 /**

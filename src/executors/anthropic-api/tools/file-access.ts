@@ -41,7 +41,7 @@ export async function placeToWrite(access: FileAccess, tool: string, path: strin
   const { holder, id, mode, paths } = inTheWay;
   throw new SwarmError(
     'RESERVED',
-    `${place.inside} is reserved (${mode}) by ${holder} as ${id}: ${asData(paths)}; work on something else, or try again later`,
+    `${place.inside} is reserved (${mode}) by ${holder} as ${id}: ${asData(paths)}; work on other files or retry later`,
   );
 }
 
@@ -78,9 +78,9 @@ function readFile(place: Place, maxBytes: number): Promise<Buffer> {
 }
 
 function faultOf(found: Stats, maxBytes: number): string | undefined {
-  if (found.isDirectory()) return 'is a folder; use Glob to see what is in it';
-  if (!found.isFile()) return 'is no regular file';
-  return found.size > maxBytes ? `has ${found.size} bytes, more than the ${maxBytes} that are read` : undefined;
+  if (found.isDirectory()) return 'is a directory; use Glob to list its contents';
+  if (!found.isFile()) return 'is not a regular file';
+  return found.size > maxBytes ? `is too large: ${found.size} bytes (limit: ${maxBytes})` : undefined;
 }
 
 /** Keeps a byte order mark, so that an edit does not remove it. */
@@ -166,13 +166,13 @@ function checkAutorun(
   if (autorun === undefined || permissions.allowsAutorun(autorun, inside)) return;
   throw new SwarmError(
     'BAD_INPUT',
-    `${inside} was not written: ${autorun.why}. Writing it could run commands, so a person must change it, or allow it by name: Write(${inside}) among the tools in this agent's file. Do the rest of your task without it, and say in your result what the file should contain`,
+    `cannot write ${inside}: ${autorun.why}. Because writing it could execute commands, the user must edit it or add Write(${inside}) to the tools in this agent's file. Complete the rest of the task without it, and state in your result what the file should contain`,
   );
 }
 
 function checkGrant({ permissions }: FileAccess, tool: string, { inside }: Place): void {
   if (permissions.allowsPath(tool, inside)) return;
-  throw new SwarmError('BAD_INPUT', `this agent may not use ${tool} on ${inside}`);
+  throw new SwarmError('BAD_INPUT', `this agent is not allowed to use ${tool} on ${inside}`);
 }
 
 /** A reservation that prevents the write. Shared ones do not if this instance has one for the file, too. */
@@ -208,8 +208,8 @@ export class GitFolders {
       const place = this.#workspace.placeOf(at);
       if (place === undefined) return undefined;
       const names = [folded(place.inside)];
-      if (at === this.#hooks) return { names, why: 'git runs the hooks in this folder' };
-      if (await hasHead(at)) return { names, why: 'git takes this folder for a repository of its own' };
+      if (at === this.#hooks) return { names, why: 'git runs the hooks in this directory' };
+      if (await hasHead(at)) return { names, why: 'git treats this directory as a separate repository' };
     }
   }
 }
@@ -266,7 +266,8 @@ export class SeenFiles {
    */
   check(path: string, { sha256 }: Pick<TextFile, 'sha256'>): void {
     const known = this.#hashes.get(path);
-    if (known === undefined) throw new SwarmError('BAD_INPUT', `Read ${path} before you change it`);
+    if (known === undefined)
+      throw new SwarmError('BAD_INPUT', `${path} has not been read yet; Read it before modifying it`);
     if (known !== sha256) {
       throw new SwarmError('BAD_INPUT', `${path} has changed since you read it; Read it again`);
     }

@@ -15,11 +15,11 @@ function readTool(access: FileAccess): AgentTool {
   return defineTool({
     name: 'Read',
     description:
-      'Reads a text file of the workspace, with line numbers. At most 2000 lines at a time: use offset and limit for more.',
+      'Reads a text file in the workspace and returns it with line numbers. Returns up to 2000 lines per call; use offset and limit to read more.',
     input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
-      offset: z.int().min(1).optional().describe('the first line, from 1'),
-      limit: z.int().min(1).optional().describe('how many lines'),
+      file_path: z.string().describe('file path, absolute or relative to the workspace'),
+      offset: z.int().min(1).optional().describe('line number to start at (1-based)'),
+      limit: z.int().min(1).optional().describe('number of lines to read'),
     }),
     async run({ file_path, offset = 1, limit = DEFAULT_LINES }) {
       const place = await placeToRead(access, 'Read', file_path);
@@ -41,7 +41,7 @@ function numbered(text: string, offset: number, limit: number): string {
     shown.push(`${String(offset + shown.length).padStart(6)}\t${cut}`);
   }
   const next = offset + shown.length;
-  if (shown.length === 0) return `there are ${lines.length} lines, so there is no line ${offset}`;
+  if (shown.length === 0) return `offset ${offset} is past the end of the file (${lines.length} lines)`;
   if (next > lines.length) return shown.join('\n');
   return `${shown.join('\n')}\n[lines ${offset} to ${next - 1} of ${lines.length}; continue with offset ${next}]`;
 }
@@ -52,9 +52,9 @@ function writeTool(access: FileAccess): AgentTool {
   return defineTool({
     name: 'Write',
     description:
-      'Writes a whole text file of the workspace and creates its folders. An existing file must have been read before. Prefer Edit for changes.',
+      'Creates or overwrites a text file in the workspace, creating parent directories as needed. Read an existing file before overwriting it. Prefer Edit for partial changes.',
     input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
+      file_path: z.string().describe('file path, absolute or relative to the workspace'),
       content: z.string().max(MAX_CONTENT_CHARS),
     }),
     async run({ file_path, content }, { signal }) {
@@ -72,10 +72,10 @@ function editTool(access: FileAccess): AgentTool {
   return defineTool({
     name: 'Edit',
     description:
-      'Replaces text in a file of the workspace that was read before. old_string must match exactly, and only once unless replace_all is true.',
+      'Replaces text in a workspace file. Read the file first. old_string must match exactly, and must be unique unless replace_all is true.',
     input: z.object({
-      file_path: z.string().describe('absolute, or relative to the workspace'),
-      old_string: z.string().min(1).describe('without the line numbers of Read'),
+      file_path: z.string().describe('file path, absolute or relative to the workspace'),
+      old_string: z.string().min(1).describe('text to replace, without the line numbers that Read adds'),
       new_string: z.string(),
       replace_all: z.boolean().optional(),
     }),
@@ -86,19 +86,23 @@ function editTool(access: FileAccess): AgentTool {
       const [from, to] = inLineEndsOf(before.text, old_string, new_string);
       const pieces = before.text.split(from);
       checkCount(pieces.length - 1, place.inside, replace_all === true ? 'all' : 'one');
-      if (from === to) throw new SwarmError('BAD_INPUT', 'old_string and new_string are the same');
+      if (from === to) throw new SwarmError('BAD_INPUT', 'old_string and new_string are identical');
       signal.throwIfAborted();
       await writeText(access, place, { before, after: pieces.join(to) });
-      return `replaced ${pieces.length - 1} in ${place.inside}`;
+      return `replaced ${pieces.length - 1} occurrence${pieces.length === 2 ? '' : 's'} in ${place.inside}`;
     },
   });
 }
 
 function checkCount(count: number, path: string, wanted: 'one' | 'all'): void {
-  if (count === 0) throw new SwarmError('BAD_INPUT', `old_string is not in ${path}; Read it again and copy it exactly`);
+  if (count === 0)
+    throw new SwarmError(
+      'BAD_INPUT',
+      `old_string was not found in ${path}; Read the file again and copy the text exactly`,
+    );
   if (count > 1 && wanted === 'one') {
-    const hint = 'make it longer so that it is unique, or set replace_all';
-    throw new SwarmError('BAD_INPUT', `old_string is ${count} times in ${path}; ${hint}`);
+    const hint = 'include more context to make it unique, or set replace_all';
+    throw new SwarmError('BAD_INPUT', `old_string occurs ${count} times in ${path}; ${hint}`);
   }
 }
 

@@ -15,10 +15,10 @@ export function globTool(access: FileAccess): AgentTool {
   return defineTool({
     name: 'Glob',
     description:
-      'Finds files of the workspace by a pattern such as src/**/*.ts, those changed last first, at most 100. .git and node_modules are left out unless path names them.',
+      'Finds workspace files that match a glob pattern such as src/**/*.ts. Returns up to 100 paths, most recently modified first. Skips .git and node_modules unless path points into them.',
     input: z.object({
       pattern: z.string().min(1).max(1_000),
-      path: z.string().optional().describe('the folder to search; default: the workspace'),
+      path: z.string().optional().describe('directory to search (default: the workspace)'),
     }),
     async run({ pattern, path = '.' }, { signal }) {
       const from = await folderToSearch(access, 'Glob', path);
@@ -30,15 +30,15 @@ export function globTool(access: FileAccess): AgentTool {
       );
       const sorted = await byLastChange(found);
       const shown = sorted.slice(0, MAX_FILES).map(({ inside }) => asPath(inside));
-      if (shown.length === 0) return 'no file matches';
+      if (shown.length === 0) return 'no files found';
       const left = sorted.length - shown.length;
-      const more = left > 0 ? [`[${left} more are not shown]`] : [];
+      const more = left > 0 ? [`[${left} more files omitted]`] : [];
       return [...shown, ...more, ...(isComplete ? [] : [INCOMPLETE])].join('\n');
     },
   });
 }
 
-const INCOMPLETE = '[the search is incomplete, because there are too many files; name a folder in path]';
+const INCOMPLETE = '[search incomplete: too many files; set path to a subdirectory]';
 
 /** A search may begin in any folder, because permissions are checked for each file. */
 function folderToSearch(access: FileAccess, tool: string, path: string): Promise<Place> {
@@ -83,19 +83,23 @@ const EXTENSIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const input = z.object({
-  pattern: z.string().min(1).max(2_000).describe("one of JavaScript's regular expressions"),
-  path: z.string().optional().describe('file or folder; default: the workspace'),
-  glob: z.string().max(1_000).optional().describe('only files such as *.ts or src/**/*.md'),
-  type: z.string().max(40).optional().describe('only files of a language, such as ts or py'),
+  pattern: z.string().min(1).max(2_000).describe('regular expression in JavaScript syntax'),
+  path: z.string().optional().describe('file or directory to search (default: the workspace)'),
+  glob: z
+    .string()
+    .max(1_000)
+    .optional()
+    .describe('search only files that match this glob, such as *.ts or src/**/*.md'),
+  type: z.string().max(40).optional().describe('search only files of this type, such as ts or py'),
   output_mode: z.enum(['content', 'files_with_matches', 'count']).optional(),
-  '-i': z.boolean().optional().describe('whatever the case'),
-  '-n': z.boolean().optional().describe('with line numbers; default true'),
-  '-A': z.int().min(0).max(100).optional().describe('lines after each'),
-  '-B': z.int().min(0).max(100).optional().describe('lines before each'),
-  '-C': z.int().min(0).max(100).optional().describe('lines around each'),
-  multiline: z.boolean().optional().describe('across ends of lines'),
-  head_limit: z.int().min(0).optional().describe('lines to show; default 250'),
-  offset: z.int().min(0).optional().describe('lines to leave out first'),
+  '-i': z.boolean().optional().describe('ignore case'),
+  '-n': z.boolean().optional().describe('show line numbers (default: true)'),
+  '-A': z.int().min(0).max(100).optional().describe('number of lines to show after each match'),
+  '-B': z.int().min(0).max(100).optional().describe('number of lines to show before each match'),
+  '-C': z.int().min(0).max(100).optional().describe('number of lines to show before and after each match'),
+  multiline: z.boolean().optional().describe('allow matches to span lines'),
+  head_limit: z.int().min(0).optional().describe('maximum number of output lines (default: 250)'),
+  offset: z.int().min(0).optional().describe('number of output lines to skip'),
 });
 
 type Input = z.output<typeof input>;
@@ -104,7 +108,7 @@ export function grepTool(access: FileAccess): AgentTool {
   return defineTool({
     name: 'Grep',
     description:
-      'Searches the text files of the workspace. output_mode: files_with_matches (default), content, or count. .git and node_modules are left out unless path names them.',
+      'Searches text files in the workspace for a regular expression. output_mode is files_with_matches (default), content or count. Skips .git and node_modules unless path points into them.',
     input,
     async run(wanted, { signal }) {
       const from = await folderToSearch(access, 'Grep', wanted.path ?? '.');
@@ -113,7 +117,7 @@ export function grepTool(access: FileAccess): AgentTool {
         ({ inside }) => access.permissions.allowsPath('Grep', inside) && isWanted(inside, wanted),
       );
       const { lines, remarks } = await searchAll(candidates, wanted, signal);
-      if (lines.length === 0) return ['nothing found', ...remarks].join('\n');
+      if (lines.length === 0) return ['no matches found', ...remarks].join('\n');
       return [...page(lines, wanted), ...remarks, ...(isComplete ? [] : [INCOMPLETE])].join('\n');
     },
   });
@@ -136,14 +140,17 @@ async function searchAll(files: readonly Place[], wanted: Input, signal: AbortSi
   for (const [index, place] of files.entries()) {
     signal.throwIfAborted();
     if (performance.now() > until) {
-      return { lines, remarks: [`[stopped after ${index} of ${files.length} files; name a folder in path]`] };
+      return {
+        lines,
+        remarks: [`[search timed out after ${index} of ${files.length} files; set path to a subdirectory]`],
+      };
     }
     const text = await textOf(place);
     const found = text === undefined ? [] : search.find(text, MAX_FOUND);
     if (found === undefined) slow.push(asPath(place.inside));
     else if (found.length > 0 && text !== undefined) lines.push(...excerpt(place, { text, found }, wanted));
   }
-  const remark = `[the expression takes too long on ${slow.slice(0, 5).join(', ')}; write a simpler one]`;
+  const remark = `[the pattern timed out on ${slow.slice(0, 5).join(', ')}; use a simpler pattern]`;
   return { lines, remarks: slow.length === 0 ? [] : [remark] };
 }
 
@@ -195,7 +202,7 @@ function page(lines: readonly string[], { head_limit, offset = 0 }: Input): read
   const limit = head_limit === undefined || head_limit === 0 ? DEFAULT_LINES : head_limit;
   const some = lines.slice(offset, offset + limit);
   const left = lines.length - offset - some.length;
-  return left > 0 ? [...some, `[${left} more; continue with offset ${offset + some.length}]`] : some;
+  return left > 0 ? [...some, `[${left} more lines; continue with offset ${offset + some.length}]`] : some;
 }
 
 /** Maximum time that one text may block this process, which also takes part in elections. */
@@ -278,6 +285,6 @@ function compiled(pattern: string, flags: string): RegExp {
     return new RegExp(pattern, flags);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new SwarmError('BAD_INPUT', `${error.message}; use JavaScript's syntax`);
+    throw new SwarmError('BAD_INPUT', `${error.message}; use JavaScript regular expression syntax`);
   }
 }

@@ -34,7 +34,7 @@ function statusTool({ swarm, taskId }: SwarmAccess): AgentTool {
   return defineTool({
     name: 'swarm_status',
     description:
-      'Shows the swarm: coordinator, instances, reservations, how many tasks are in which state. With task_ids, shows those tasks and their output; with wait_seconds, waits for them to end.',
+      'Returns the status of the swarm: coordinator, instances, reservations and task counts by state. With task_ids, returns those tasks and their output instead; add wait_seconds to wait for them to finish.',
     input: z.object({
       task_ids: z.array(z.string()).max(MAX_ASKED).optional(),
       wait_seconds: z.int().min(0).max(MAX_WAIT_SECONDS).optional(),
@@ -42,7 +42,7 @@ function statusTool({ swarm, taskId }: SwarmAccess): AgentTool {
     async run({ task_ids = [], wait_seconds = 0 }, { signal }) {
       if (task_ids.length === 0) return overview(await swarm.status());
       if (wait_seconds > 0 && task_ids.includes(taskId)) {
-        throw new SwarmError('BAD_INPUT', `${taskId} is your own task: it cannot end while you wait for it`);
+        throw new SwarmError('BAD_INPUT', `cannot wait for ${taskId}: it is your own task`);
       }
       const tasks = await settled(swarm, task_ids, { until: performance.now() + wait_seconds * 1000, signal });
       return tasks.map(({ id, task }) => (task === undefined ? `${id}: no such task` : inWords(task))).join('\n');
@@ -92,9 +92,9 @@ function inWords({ id, title, state, agent, output, reason }: TaskDetail): strin
 
 function overview({ coordinator, term, paused, counts, instances, reservations, usage }: SwarmGlance): string {
   return [
-    `coordinator: ${coordinator ?? 'none elected now'}, term ${term}${paused === null ? '' : `; paused: ${asData(paused)}`}`,
+    `coordinator: ${coordinator ?? 'none'}, term ${term}${paused === null ? '' : `; paused: ${asData(paused)}`}`,
     `tasks: ${countsText(counts) || 'none'}`,
-    `used: ${usage.turns} turns, ${costText(usage)}`,
+    `usage: ${usage.turns} turns, ${costText(usage)}`,
     `instances: ${asData(instances)}`,
     `reservations: ${asData(reservations)}`,
   ].join('\n');
@@ -103,28 +103,28 @@ function overview({ coordinator, term, paused, counts, instances, reservations, 
 const draft = z.object({
   id: z.string().regex(ID_PATTERN),
   title: z.string().max(500).optional(),
-  prompt: z.string().min(1).max(MAX_WORK_CHARS).optional().describe('work for an agent'),
-  run: z.string().min(1).max(MAX_WORK_CHARS).optional().describe('a shell command, for agents that may run any'),
-  requires: z.array(z.string()).max(20).optional().describe('capabilities that the worker must have'),
+  prompt: z.string().min(1).max(MAX_WORK_CHARS).optional().describe('instructions for an agent'),
+  run: z.string().min(1).max(MAX_WORK_CHARS).optional().describe('shell command; requires unrestricted Bash access'),
+  requires: z.array(z.string()).max(20).optional().describe('capabilities required to run the task'),
   priority: z.enum(PRIORITIES).optional(),
-  depends_on: z.array(z.string()).max(MAX_TASKS).optional().describe('tasks that must be completed first'),
+  depends_on: z.array(z.string()).max(MAX_TASKS).optional().describe('IDs of tasks that must complete first'),
 });
 
 function submitTool({ swarm, shell }: SwarmAccess): AgentTool {
   return defineTool({
     name: 'task_submit',
     description:
-      'Submits tasks for other instances of the swarm, all or none. Ids must be new. Use swarm_status with task_ids to see their results.',
+      'Submits tasks for other instances in the swarm to run. Either all tasks are accepted or none. Task IDs must not already exist. Use swarm_status with task_ids to get the results.',
     input: z.object({ tasks: z.array(draft).min(1).max(MAX_TASKS) }),
     async run({ tasks }, { key }) {
       if (shell === 'closed' && tasks.some(({ run }) => run !== undefined)) {
         throw new SwarmError(
           'BAD_INPUT',
-          'this agent may not run commands, nor submit tasks that do; describe the work in prompt',
+          'this agent is not allowed to run arbitrary commands or submit tasks that do; use prompt instead of run',
         );
       }
       const idle = tasks.find(({ run, prompt }) => run === undefined && prompt === undefined);
-      if (idle !== undefined) throw new SwarmError('BAD_INPUT', `task ${idle.id} needs a prompt`);
+      if (idle !== undefined) throw new SwarmError('BAD_INPUT', `task ${idle.id} requires a prompt`);
       const drafts = tasks.map(({ depends_on: dependsOn, ...spec }) => present({ ...spec, dependsOn }));
       const ids = await swarm.submit(drafts, key);
       return `submitted: ${ids.join(', ')}`;
@@ -135,11 +135,11 @@ function submitTool({ swarm, shell }: SwarmAccess): AgentTool {
 function noteTool({ swarm }: SwarmAccess): AgentTool {
   return defineTool({
     name: 'task_note',
-    description: 'Adds a note to your task, for people and for the next attempt.',
+    description: 'Adds a note to your task. Notes are visible to users and to later attempts.',
     input: z.object({ text: z.string().min(1).max(MAX_NOTE_CHARS) }),
     async run({ text }) {
       await swarm.note(text);
-      return 'noted';
+      return 'note added';
     },
   });
 }
@@ -148,10 +148,10 @@ function reserveTool({ swarm }: SwarmAccess): AgentTool {
   return defineTool({
     name: 'reserve_files',
     description:
-      'Reserves paths of the repository (globs such as src/wal/**) so that no other instance writes them. Reserves all or none, until you release them or your task ends.',
+      'Reserves repository paths (globs such as src/wal/**) so that no other instance can write to them. Either all paths are reserved or none. The reservation lasts until you release it or your task finishes.',
     input: z.object({
       paths: z.array(z.string().min(1).max(MAX_PATTERN_CHARS)).min(1).max(MAX_PATTERNS),
-      mode: z.enum(['exclusive', 'shared']).optional().describe('default exclusive'),
+      mode: z.enum(['exclusive', 'shared']).optional().describe('reservation mode (default: exclusive)'),
     }),
     async run({ paths, mode = 'exclusive' }) {
       return `reserved as ${await swarm.reserve(paths, mode)}`;

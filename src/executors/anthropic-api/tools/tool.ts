@@ -45,7 +45,7 @@ export function defineTool<Input>({ name, description, input, run }: ToolDefinit
     async call(given, call) {
       call.signal.throwIfAborted();
       const parsed = input.safeParse(given);
-      if (!parsed.success) return refused(`wrong input: ${z.prettifyError(parsed.error)}`);
+      if (!parsed.success) return refused(`invalid input: ${z.prettifyError(parsed.error)}`);
       try {
         const text = await run(parsed.data, call);
         call.signal.throwIfAborted();
@@ -70,7 +70,7 @@ function reasonOf(error: unknown): string {
 }
 
 function bounded(text: string): string {
-  if (text.length <= MAX_RESULT_CHARS) return text === '' ? '(nothing)' : text;
+  if (text.length <= MAX_RESULT_CHARS) return text === '' ? '(no output)' : text;
   const shown = clip(text, MAX_RESULT_CHARS);
-  return `${shown}\n[${text.length - shown.length} more characters are not shown; request less at a time]`;
+  return `${shown}\n[${text.length - shown.length} more characters omitted; request a smaller range]`;
 }

@@ -50,7 +50,8 @@ export class Workspace {
   /** @throws SwarmError BAD_INPUT for paths outside the workspace, secret paths and broken links. */
   async toRead(path: string): Promise<Place> {
     const place = await this.#locate(path);
-    if (this.isSecret(place)) throw new SwarmError('BAD_INPUT', `${path} belongs to the swarm, and is not shown`);
+    if (this.isSecret(place))
+      throw new SwarmError('BAD_INPUT', `access denied: ${path} contains the swarm's internal state`);
     return place;
   }
 
@@ -60,7 +61,7 @@ export class Workspace {
     if (!(await this.#isFixed(place))) return place;
     throw new SwarmError(
       'BAD_INPUT',
-      `${path} is the definition of this agent, which decides what it may do; only a person may change it`,
+      `cannot write ${path}: it defines this agent's permissions, and only the user may change it`,
     );
   }
 
@@ -76,10 +77,10 @@ export class Workspace {
   }
 
   async #locate(path: string): Promise<Place> {
-    if (path.includes('\0')) throw new SwarmError('BAD_INPUT', 'a path cannot hold a NUL character');
+    if (path.includes('\0')) throw new SwarmError('BAD_INPUT', 'a path cannot contain a NUL character');
     const place = this.placeOf(await realPathOf(resolve(this.#root, path)));
     if (place !== undefined) return place;
-    throw new SwarmError('BAD_INPUT', `${path} is outside the workspace ${this.#root}; stay inside it`);
+    throw new SwarmError('BAD_INPUT', `${path} is outside the workspace ${this.#root}; use a path inside it`);
   }
 
   async #isFixed({ real }: Place): Promise<boolean> {
@@ -100,7 +101,7 @@ async function realPathOf(path: string): Promise<string> {
 /** @throws SwarmError BAD_INPUT for a broken link, because writing through it could create a file anywhere. */
 async function followed(path: string): Promise<string> {
   const real = await realpath(path).catch(ifMissing);
-  if (real === undefined) throw new SwarmError('BAD_INPUT', `${path} is a broken link`);
+  if (real === undefined) throw new SwarmError('BAD_INPUT', `${path} is a broken symbolic link`);
   return real;
 }
 

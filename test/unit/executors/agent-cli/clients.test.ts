@@ -48,7 +48,7 @@ describe.each([CODEX, GEMINI, OPENCODE])('the executor "$client.name"', (recorde
     const worktree = { verify: undefined };
     await setup.execute({ worktree });
     expect(await setup.execute({ worktree, followUp: 'one more rose' })).toMatchObject({ outcome: 'completed' });
-    expect(setup.progress()).toContain('the session of the earlier attempt no longer exists');
+    expect(setup.progress()).toContain('the session of the previous attempt no longer exists');
     const [, , third] = setup.calls();
     expect(third?.stdin).toMatch(/You look after roses\..*^task: .*^follow-up: {"text":"one more rose"}/ms);
   });
@@ -126,7 +126,7 @@ describe('permissions', () => {
     expect(await setup.execute({ worktree: { verify } })).toMatchObject({
       outcome: 'failed',
       next: 'park',
-      reason: expect.stringContaining('your permissions of OpenCode are unknown'),
+      reason: expect.stringContaining('cannot read your OpenCode permissions'),
     });
   });
 

@@ -61,8 +61,8 @@ describe('what an agent may do in another client', () => {
 test.each([
   { lines: ['disallowedTools: Write'], told: '"Write" in disallowedTools, which my-agent cannot enforce' },
   { lines: ['permissionMode: plan'], told: 'the permission mode "plan"' },
-  { lines: ['permissionMode: Plan'], told: 'the unknown permissionMode "Plan"' },
-  { lines: ['tools: Read, Grep'], told: 'a list of tools without Edit, Write or unrestricted Bash' },
+  { lines: ['permissionMode: Plan'], told: 'an unknown permissionMode "Plan"' },
+  { lines: ['tools: Read, Grep'], told: 'a tool list without Edit, Write or unrestricted Bash' },
   { lines: ['tools: Read, Edit'], told: 'none' },
   { lines: [], told: 'none' },
 ])('a program with unknown tools is not started with a restriction: $lines', ({ lines, told }) => {

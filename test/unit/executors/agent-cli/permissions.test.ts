@@ -116,7 +116,7 @@ describe('Codex', () => {
       'features.apps=false',
       'mcp_servers={"other"={enabled=false,url="disabled"}}',
     ]);
-    expect(notices).toEqual(['Codex has no list of allowed commands; its sandbox limits them instead']);
+    expect(notices).toEqual(['Codex does not support a command allowlist; its sandbox restricts commands instead']);
   });
 
   test.each<Given & { told: RegExp }>([
@@ -204,7 +204,7 @@ describe('Gemini CLI', () => {
     },
     { ours: { GEMINI_CLI_TRUST_WORKSPACE: 'false' }, told: /GEMINI_CLI_TRUST_WORKSPACE is false/ },
     { files: () => ({ '.gemini/settings.json': { policyPaths: ['$RULES/a'] } }), told: /needs RULES/ },
-    { files: () => ({ '.gemini/settings.json': { policyPaths: ['/a,b'] } }), told: /at the comma/ },
+    { files: () => ({ '.gemini/settings.json': { policyPaths: ['/a,b'] } }), told: /contains a comma/ },
   ])('is not started: $told', async (given) => {
     await expect(commandOf(gemini, given)).rejects.toThrow(given.told);
   });

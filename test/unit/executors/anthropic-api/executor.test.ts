@@ -97,8 +97,8 @@ describe('a task', () => {
     expect(results.map(({ is_error }) => is_error)).toEqual([true, true, true]);
     expect(results.map(({ content }) => content)).toEqual([
       expect.stringContaining('no such file'),
-      expect.stringContaining('wrong input'),
-      'there is no tool WebFetch here',
+      expect.stringContaining('invalid input'),
+      'unknown tool: WebFetch',
     ]);
   });
 

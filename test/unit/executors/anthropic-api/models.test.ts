@@ -194,12 +194,12 @@ describe('a budget', () => {
     {
       why: 'of the task',
       changed: { budget: { maxCostMicros: 1_000_000, spent: NO_USAGE } },
-      reason: 'the task has a budget in money, and the price of the model some-gateway/model is unknown',
+      reason: "cannot enforce the task's cost budget: no price is known for model some-gateway/model",
     },
     {
       why: 'of the swarm',
       changed: { swarmBudget: { maxCostMicros: 1_000_000 } },
-      reason: 'the swarm has a budget in money, and the price of the model some-gateway/model is unknown',
+      reason: "cannot enforce the swarm's cost budget: no price is known for model some-gateway/model",
     },
   ])('in money $why is refused for an unknown price', async ({ changed, reason }) => {
     const garden = await openGarden([]);
@@ -226,7 +226,7 @@ describe('a budget', () => {
     });
     expect(garden.api.requests[0]?.body).toMatchObject({ model: 'some-gateway/model', max_tokens: 32_000 });
     expect(garden.api.requests[0]?.body).not.toHaveProperty('thinking');
-    expect(garden.told()).toContain('the price of some-gateway/model is unknown');
+    expect(garden.told()).toContain('no price is known for some-gateway/model');
   });
 });
 

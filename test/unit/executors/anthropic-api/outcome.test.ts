@@ -109,7 +109,7 @@ describe('an attempt that fails', () => {
       reply: stops('refusal', 'I can', 'this could do harm'),
       code: 'REFUSED',
       next: 'final',
-      reason: /^the model refuses: this could do harm$/,
+      reason: /^the model refused the request: this could do harm$/,
     },
     {
       why: 'a full context window',
@@ -130,7 +130,7 @@ describe('an attempt that fails', () => {
     const long = () => stops('max_tokens');
     const garden = await openGarden([long(), long(), long(), says('done')]);
     expect(await garden.work()).toMatchObject({ outcome: 'completed', output: 'done' });
-    expect(JSON.stringify(garden.api.requests.at(-1)?.body.messages)).toContain('Take smaller steps');
+    expect(JSON.stringify(garden.api.requests.at(-1)?.body.messages)).toContain('Work in smaller steps');
     const worse = await openGarden([long(), long(), long(), long()]);
     expect(await worse.work()).toMatchObject({ outcome: 'failed', code: 'MAX_TOKENS', next: 'final' });
   });

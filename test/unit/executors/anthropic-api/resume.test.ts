@@ -28,7 +28,7 @@ describe('the next attempt', () => {
     expect(second).toMatchObject({ outcome: 'completed', output: 'all four', usage: { turns: 2 } });
     expect(garden.checkpoint.saved.map(({ turn }) => turn)).toEqual([1, 2, 3, 4]);
     expect(readFileSync(join(garden.folder, 'done.txt'), 'utf8')).toBe('one\ntwo\nthree\nfour\n');
-    expect(garden.told()).toContain('continuing after turn 3\n');
+    expect(garden.told()).toContain('resuming after turn 3\n');
   });
 
   test('keeps the beginning unchanged and adds its own identity at the end', async () => {
@@ -106,7 +106,7 @@ describe('the next attempt', () => {
     garden.checkpoint.saved.push({ turn: 4, usage: NO_USAGE, state: new TextEncoder().encode(state) });
     expect(await garden.work({ attempt: 2 })).toMatchObject({ outcome: 'completed' });
     expect(garden.api.requests[0]?.body.messages).toHaveLength(1);
-    expect(garden.told()).toContain('starting again');
+    expect(garden.told()).toContain('starting a new conversation');
   });
 });
 
@@ -176,7 +176,7 @@ describe('an attempt whose lease is lost', () => {
 test('an attempt stops at its timeout', async () => {
   const garden = await openGarden([silence]);
   const result = await garden.work({ timeoutMs: 300 });
-  expect(result).toMatchObject({ outcome: 'timed-out', reason: 'did not end within 300 ms' });
+  expect(result).toMatchObject({ outcome: 'timed-out', reason: 'timed out after 300 ms' });
   await garden.api.requests[0]?.hungUp;
 });
 
@@ -193,5 +193,5 @@ test('a missing key is reported with its variable before anything starts', async
 test('it accepts only tasks with a prompt', () => {
   const { refuse } = createClaudeExecutor({ environment: {} });
   expect(refuse({ id: 'roses', prompt: 'prune' })).toBeUndefined();
-  expect(refuse({ id: 'roses', run: 'true' })).toMatch(/has no prompt:/);
+  expect(refuse({ id: 'roses', run: 'true' })).toMatch(/has no "prompt" field/);
 });

@@ -55,7 +55,7 @@ describe('the executor "claude-code"', () => {
         'model claude-test-1',
         'I look first.',
         '→ Bash: ls -la roses',
-        'the request failed with status 529; trying again (1)',
+        'request failed with status 529; retrying (attempt 1)',
         'The roses are pruned.',
         '',
       ].join('\n'),
@@ -128,7 +128,7 @@ describe('the executor "claude-code"', () => {
   test('says which tools were denied', async () => {
     const denials = [{ tool_name: 'Bash' }, { tool_name: 'Bash' }, { tool_name: 'WebFetch' }];
     const { output } = await openGarden().execute({ begun: [line.result({ permission_denials: denials })] });
-    expect(output).toBe('The roses are pruned.\n[not allowed to use: Bash, WebFetch]');
+    expect(output).toBe('The roses are pruned.\n[permission denied for: Bash, WebFetch]');
   });
 
   test('works when the client does not read the prompt', async () => {
@@ -151,26 +151,26 @@ describe('a client without a result', () => {
     {
       why: 'it crashes within a line',
       begun: [...WORK.slice(0, 4), { raw: '{"type":"assist' }, { killed: 'SIGKILL' }],
-      end: { exitCode: undefined, reason: 'claude ended without a result: ended by SIGKILL', next: 'retry' },
+      end: { exitCode: undefined, reason: 'claude exited without a result: killed by SIGKILL', next: 'retry' },
     },
     {
       why: 'it is killed after reporting success',
       begun: [...WORK, { killed: 'SIGKILL' }],
-      end: { exitCode: undefined, reason: 'claude ended without a result: ended by SIGKILL', next: 'retry' },
+      end: { exitCode: undefined, reason: 'claude exited without a result: killed by SIGKILL', next: 'retry' },
     },
     {
       why: 'it fails at the start',
       begun: [{ stderr: 'one\nerror: unknown option --tools\n' }, { exit: 1 }],
       end: {
         exitCode: 1,
-        reason: 'claude ended without a result: exit code 1: error: unknown option --tools',
+        reason: 'claude exited without a result: exit code 1: error: unknown option --tools',
         next: 'retry',
       },
     },
     {
       why: 'it prints nothing',
       begun: [],
-      end: { exitCode: 0, reason: 'claude ended without a result: exit code 0' },
+      end: { exitCode: 0, reason: 'claude exited without a result: exit code 0' },
     },
     {
       why: 'no account is logged in',
@@ -198,7 +198,7 @@ describe('a client without a result', () => {
 
   test('is stopped at the timeout', async () => {
     const end = await openGarden().execute({ begun: [...WORK.slice(0, 2), { hang: true }] }, { timeoutMs: 400 });
-    expect(end).toMatchObject({ outcome: 'timed-out', reason: 'did not end within 400 ms' });
+    expect(end).toMatchObject({ outcome: 'timed-out', reason: 'timed out after 400 ms' });
   });
 
   test('ends with all its processes when the task is cancelled', async () => {

@@ -13,7 +13,7 @@ describe('before anything starts', () => {
     {
       why: 'a command is not',
       work: { id: 'roses', run: 'true' },
-      refusal: 'task roses has no prompt:, which the executor "claude-code" needs',
+      refusal: 'task roses has no "prompt" field, which executor "claude-code" requires',
     },
   ])('$why', ({ work, refusal }) => {
     const environment = { RAFT_MANAGER_CLAUDE: CLIENT };
@@ -27,22 +27,22 @@ describe('before anything starts', () => {
       environment: (folder) => ({ PATH: `${folder}/bin`, RAFT_MANAGER_CLAUDE: 'claude' }),
     },
     { why: 'by its path', environment: () => ({ RAFT_MANAGER_CLAUDE: CLIENT }) },
-    { why: 'nowhere', environment: () => ({ PATH }), missing: /claude is not on the PATH; install it/ },
-    { why: 'nowhere without a PATH', environment: () => ({}), missing: /claude is not on the PATH/ },
+    { why: 'nowhere', environment: () => ({ PATH }), missing: /claude was not found in PATH; install it/ },
+    { why: 'nowhere without a PATH', environment: () => ({}), missing: /claude was not found in PATH/ },
     {
       why: 'not in a folder that depends on where we are',
       environment: () => ({ PATH: `.:bin:${PATH}` }),
-      missing: /claude is not on the PATH/,
+      missing: /claude was not found in PATH/,
     },
     {
       why: 'not where a plain file is',
       environment: (folder) => ({ RAFT_MANAGER_CLAUDE: `${folder}/plain` }),
-      missing: /plain is no executable file/,
+      missing: /plain is not an executable file/,
     },
     {
       why: 'not where a folder is',
       environment: (folder) => ({ RAFT_MANAGER_CLAUDE: `${folder}/bin` }),
-      missing: /bin is no executable file/,
+      missing: /bin is not an executable file/,
     },
   ])('finds the client $why', async ({ environment, missing }) => {
     const folder = ownFolder();
@@ -57,7 +57,7 @@ describe('before anything starts', () => {
     const garden = openGarden({ RAFT_MANAGER_CLAUDE: '/nowhere/claude' });
     expect(await garden.execute({ begun: WORK })).toMatchObject({
       outcome: 'failed',
-      reason: expect.stringContaining('/nowhere/claude is no executable file'),
+      reason: expect.stringContaining('/nowhere/claude is not an executable file'),
       next: 'retry',
     });
   });

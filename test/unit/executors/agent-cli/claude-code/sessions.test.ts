@@ -85,7 +85,7 @@ describe('a session', () => {
       { checkpoint: { load: async () => elsewhere.at(-1), save: async () => undefined }, onOutput: hearAll },
     );
     expect(end).toMatchObject({ outcome: 'completed', output: 'The roses are pruned.' });
-    expect(said()).toContain('the session of the earlier attempt no longer exists; starting again\n');
+    expect(said()).toContain('the session of the previous attempt no longer exists; starting a new session\n');
     expect(garden.calls().map(({ args }) => args[3]?.split('=')[0])).toEqual([
       '--session-id',
       '--resume',
@@ -142,7 +142,7 @@ describe('a session', () => {
     expect(await openGarden().execute({ begun: WORK }, { checkpoint, onOutput: hearAll })).toMatchObject({
       outcome: 'completed',
     });
-    expect(said()).toContain('turn 1 was not saved: no majority\n');
+    expect(said()).toContain('failed to save turn 1: no majority\n');
   });
 
   test('ends when its tokens are used up', async () => {

@@ -102,7 +102,7 @@ describe('the workspace', () => {
     const outcome = await bench.use('Write', { file_path, content: '' });
     expect(outcome).toEqual({
       kind: 'refused',
-      text: expect.stringContaining('a person must change it'),
+      text: expect.stringContaining('the user must edit it'),
     });
     expect(existsSync(join(bench.folder, file_path))).toBe(false);
   });
@@ -119,7 +119,7 @@ describe('the workspace', () => {
     await bench.use('Read', { file_path: 'agents/a.md' });
     expect(await bench.use('Write', { file_path: 'agents/a.md', content: '' })).toEqual({
       kind: 'refused',
-      text: expect.stringContaining('the definition of this agent'),
+      text: expect.stringContaining("it defines this agent's permissions"),
     });
   });
 
@@ -218,7 +218,10 @@ describe('Write and Edit', () => {
   test('change only what was read, as it was read', async () => {
     const bench = await openBench(ALL, { files: { 'a.txt': 'one' } });
     const write = () => bench.use('Write', { file_path: 'a.txt', content: 'mine' });
-    expect(await write()).toEqual({ kind: 'refused', text: 'Read a.txt before you change it' });
+    expect(await write()).toEqual({
+      kind: 'refused',
+      text: 'a.txt has not been read yet; Read it before modifying it',
+    });
     await bench.use('Read', { file_path: 'a.txt' });
     bench.write('a.txt', 'another agent');
     expect(await write()).toMatchObject({
@@ -271,7 +274,7 @@ describe('Write and Edit', () => {
       edit: { old_string: 'b', new_string: 'c' },
       told: /is 2 times in x/,
     },
-    { why: 'not with itself', text: 'b', edit: { old_string: 'b', new_string: 'b' }, told: /are the same/ },
+    { why: 'not with itself', text: 'b', edit: { old_string: 'b', new_string: 'b' }, told: /are identical/ },
   ])('replace $why', async ({ text, edit, after = text, told }) => {
     const bench = await openBench(ALL, { files: { x: text } });
     await bench.use('Read', { file_path: 'x' });
@@ -367,14 +370,14 @@ describe('Glob', () => {
       kind: 'done',
       text: 'node_modules/x/b.ts',
     });
-    expect(await bench.use('Glob', { pattern: '*.py' })).toEqual({ kind: 'done', text: 'no file matches' });
+    expect(await bench.use('Glob', { pattern: '*.py' })).toEqual({ kind: 'done', text: 'no files found' });
   });
 
   test('shows a hundred at most', async () => {
     const files = Object.fromEntries(Array.from({ length: 130 }, (_, at) => [`${at}.txt`, '']));
     const { text } = await (await openBench(ALL, { files })).use('Glob', { pattern: '*' });
     expect(text.split('\n')).toHaveLength(101);
-    expect(text).toMatch(/\[30 more are not shown\]$/);
+    expect(text).toMatch(/\[30 more files omitted\]$/);
   });
 });
 
@@ -413,7 +416,7 @@ describe('Grep', () => {
     { why: 'in files by name', input: { pattern: 'two', glob: '*.md' }, text: 'src/b.md' },
     { why: 'in files by language', input: { pattern: 'two', type: 'ts' }, text: 'a.ts' },
     { why: 'in one file', input: { pattern: 'two', path: 'src/b.md' }, text: 'src/b.md' },
-    { why: 'line by line', input: { pattern: 'one\\s+Two' }, text: 'nothing found' },
+    { why: 'line by line', input: { pattern: 'one\\s+Two' }, text: 'no matches found' },
     {
       why: 'across lines',
       input: { pattern: 'one.Two', multiline: true, output_mode: 'content' },
@@ -422,7 +425,7 @@ describe('Grep', () => {
     {
       why: 'some at a time',
       input: { pattern: 'two', head_limit: 1 },
-      text: 'a.ts\n[1 more; continue with offset 1]',
+      text: 'a.ts\n[1 more lines; continue with offset 1]',
     },
     { why: 'the rest', input: { pattern: 'two', head_limit: 1, offset: 1 }, text: 'src/b.md' },
   ])('finds $why', async ({ input, text }) => {
@@ -442,7 +445,7 @@ describe('Grep', () => {
     const bench = await openBench(ALL, { files: { 'evil.txt': `${'a'.repeat(60)}b`, 'good.txt': 'aaa' } });
     expect(await bench.use('Grep', { pattern: '^(a+)+$' })).toEqual({
       kind: 'done',
-      text: 'good.txt\n[the expression takes too long on evil.txt; write a simpler one]',
+      text: 'good.txt\n[the pattern timed out on evil.txt; use a simpler pattern]',
     });
   });
 });
@@ -474,14 +477,14 @@ describe('Bash', () => {
     const bench = await openBench('Bash');
     expect(await bench.use('Bash', { command: 'echo begun; sleep 60', timeout: 100 })).toMatchObject({
       kind: 'refused',
-      text: expect.stringContaining('did not end within 100 ms'),
+      text: expect.stringContaining('timed out after 100 ms'),
     });
   });
 
   test('shows the end of much', async () => {
     const { text } = await (await openBench('Bash')).use('Bash', { command: 'seq 1 20000' });
     expect(text.length).toBeLessThan(31_000);
-    expect(text).toMatch(/^\[\d+ characters before this are not shown\]/);
+    expect(text).toMatch(/^\[\d+ earlier characters omitted\]/);
     expect(text).toMatch(/\n20000$/);
   });
 });

@@ -221,7 +221,7 @@ describe('a command', () => {
     {
       why: 'that is not allowed does not run',
       command: 'ls',
-      outcome: { kind: 'refused', text: expect.stringContaining('not allowed; allowed are: echo *') },
+      outcome: { kind: 'refused', text: expect.stringContaining('not allowed; allowed commands: echo *') },
     },
     {
       why: 'that is denied does not run',
@@ -231,7 +231,7 @@ describe('a command', () => {
     {
       why: 'followed by another one does not run',
       command: 'echo a; ls',
-      outcome: { kind: 'refused', text: expect.stringContaining('only one plain command') },
+      outcome: { kind: 'refused', text: expect.stringContaining('only a single simple command') },
     },
   ])('$why', async ({ command, outcome }) => {
     const bench = await openBench("{allowed: ['Bash(echo *)'], denied: ['Bash(echo loud)']}");
