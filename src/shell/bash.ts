@@ -1,5 +1,5 @@
 import { existsSync, lstatSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { processFolder, rm, writeFile } from './files.ts';
 import { absolutePath, type ProgramResult, type ProgramRun, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
@@ -14,12 +14,19 @@ export interface BashRun extends Pick<ProgramRun, 'environment' | 'cwd' | 'timeo
  *
  * @throws SwarmError BAD_INPUT when the environment cannot be given to any process.
  */
-export function runBash(run: BashRun): Promise<ProgramResult> {
+export async function runBash(run: BashRun): Promise<ProgramResult> {
   const program = findBash(absolutePath(run.environment.PATH));
-  return withScriptFile(run.script, (file) => {
+  const result = await withScriptFile(run.script, (file) => {
     const args = ['--noprofile', '--norc', '-eu', '-o', 'pipefail', file];
     return runProgram({ ...run, program, args });
   });
+  if (result.end.kind !== 'could-not-start' || program !== 'bash' || !isBashMissing(run)) return result;
+  const reason = `cannot run the script: bash was not found in PATH (${run.environment.PATH}); install bash or add its directory to PATH`;
+  return { ...result, end: { kind: 'could-not-start', reason } };
+}
+
+function isBashMissing({ cwd, environment }: BashRun): boolean {
+  return environment.PATH?.split(':').every((directory) => !existsSync(resolve(cwd, directory, 'bash'))) ?? false;
 }
 
 /** Where Homebrew and MacPorts install bash. */

@@ -79,8 +79,12 @@ describe('a script that cannot run', () => {
   });
 
   test('is reported with its reason: no bash in the PATH', async () => {
-    const { end } = await bash('echo on', { environment: { PATH: ownFolder() } });
-    expect(end).toEqual({ kind: 'could-not-start', reason: expect.stringContaining('ENOENT') });
+    const empty = ownFolder();
+    const { end } = await bash('echo on', { environment: { PATH: empty } });
+    expect(end).toEqual({
+      kind: 'could-not-start',
+      reason: `cannot run the script: bash was not found in PATH (${empty}); install bash or add its directory to PATH`,
+    });
   });
 
   test.each([
