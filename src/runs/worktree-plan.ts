@@ -7,9 +7,10 @@ import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import type { TaskDefaults, Workspace } from '../swarm/task-file/fields.ts';
 import type { TaskFile } from '../swarm/task-file/task-file.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
-import { checkBranchName, fetchRun, moveTakenResult, pushResult } from '../workspace/branches.ts';
+import { checkBranchName, moveTakenResult } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
+import { fetchRun, pushResult } from '../workspace/remote.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface WorktreeOptions {
