@@ -85,7 +85,7 @@ async function finish(
     spec: { run: worktree.place.run, base },
     agent: { run, takeComments: () => undefined },
     record: { id, spec: { title: id, prompt: id } } as unknown as TaskRecord,
-    right: { take, waitForFiles: async () => undefined },
+    mergeLock: { take, waitForFiles: async () => undefined },
     environment: {},
     measure: (_part, merge) => merge(),
     verifyJobs: undefined,

@@ -7,14 +7,14 @@ const MINUTE: Millis = 60_000;
 
 interface Pause {
   readonly code: NonNullable<ExecutionResult['hold']>['code'];
-  /** Of the first pause. Each one that follows without completed work is twice as long. */
+  /** Length of the first pause. It doubles with each further pause until a task completes. */
   readonly firstMs: Millis;
 }
 
-/** Failures of an account, by their code. Every task would fail alike. */
+/** Account-level failures by error code. They would affect every task. */
 const PAUSES: ReadonlyMap<string | undefined, Pause> = new Map([
   ['USAGE_LIMIT', { code: 'USAGE_LIMIT', firstMs: 15 * MINUTE }],
-  // The client has waited and asked again several times before it reports this.
+  // The client has already retried several times when it reports this.
   ['RATE_LIMITED', { code: 'USAGE_LIMIT', firstMs: 2 * MINUTE }],
   ['API_KEY', { code: 'LOGIN', firstMs: 5 * MINUTE }],
 ]);
@@ -22,13 +22,13 @@ const PAUSES: ReadonlyMap<string | undefined, Pause> = new Map([
 const MAX_PAUSE_MS: Millis = 2 * 60 * MINUTE;
 
 interface AccountOptions {
-  /** What to do when no account is logged in, for people. */
+  /** Login instructions for the user. */
   readonly login: string;
   /** Wall clock in ms. */
   readonly now?: () => number;
 }
 
-/** Turns failures of an account into pauses for it. Where the service does not say when a limit ends, they grow. */
+/** Pauses an account after account-level failures, with exponential backoff if the service reports no reset time. */
 export class AccountPauses {
   readonly #login: string;
   readonly #now: () => number;
@@ -39,21 +39,21 @@ export class AccountPauses {
     this.#now = now;
   }
 
-  /** Adds the hold to a result that needs one. `resetsAt`: when the limit ends, if the service says so. */
+  /** Adds the hold to a result that needs one. `resetsAt`: when the limit resets, if the service reports it. */
   apply(result: ExecutionResult, resetsAt?: number): ExecutionResult {
     if (result.outcome === 'completed') this.#pauses = 0;
     const pause = result.outcome === 'failed' ? PAUSES.get(result.code) : undefined;
     if (pause === undefined) return result;
     const now = this.#now();
-    const growing = Math.min(MAX_PAUSE_MS, pause.firstMs * 2 ** this.#pauses);
+    const backoffMs = Math.min(MAX_PAUSE_MS, pause.firstMs * 2 ** this.#pauses);
     const isKnown = resetsAt !== undefined && resetsAt > now;
     if (!isKnown) this.#pauses += 1;
-    const until = Math.ceil(isKnown ? resetsAt : now + growing);
+    const until = Math.ceil(isKnown ? resetsAt : now + backoffMs);
     return { ...result, hold: { code: pause.code, until, reason: this.#reasonFor(pause.code, result.reason ?? '') } };
   }
 
-  #reasonFor(code: Pause['code'], words: string): string {
+  #reasonFor(code: Pause['code'], message: string): string {
     const remedy = code === 'LOGIN' ? `; ${this.#login}` : '';
-    return `${clip(words.replaceAll(/\s+/g, ' ').trim(), MAX_REASON_CHARS - remedy.length)}${remedy}`;
+    return `${clip(message.replaceAll(/\s+/g, ' ').trim(), MAX_REASON_CHARS - remedy.length)}${remedy}`;
   }
 }

@@ -4,7 +4,7 @@ import { clip } from '../tasks/text.ts';
 const MAX_CALL_CHARS = 160;
 
 /** Arguments that best describe a tool call, in order of preference. */
-const TELLING = [
+const SUMMARY_KEYS = [
   'command',
   'file_path',
   'filePath',
@@ -18,10 +18,10 @@ const TELLING = [
   'description',
 ];
 
-/** A tool call for people who watch, for example `→ Bash: npm test`. */
+/** Formats a tool call as progress output, for example `→ Bash: npm test`. */
 export function callLine({ name, input }: { readonly name: string; readonly input: unknown }): string {
-  const given: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
-  const [telling] = TELLING.map((key) => given[key]).filter((value) => typeof value === 'string');
-  const words = telling === undefined ? `→ ${name}` : `→ ${name}: ${telling.replaceAll(/\s+/g, ' ').trim()}`;
-  return words.length <= MAX_CALL_CHARS ? words : `${clip(words, MAX_CALL_CHARS - 1)}…`;
+  const fields: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
+  const [summary] = SUMMARY_KEYS.map((key) => fields[key]).filter((value) => typeof value === 'string');
+  const line = summary === undefined ? `→ ${name}` : `→ ${name}: ${summary.replaceAll(/\s+/g, ' ').trim()}`;
+  return line.length <= MAX_CALL_CHARS ? line : `${clip(line, MAX_CALL_CHARS - 1)}…`;
 }

@@ -8,19 +8,19 @@ export const FAILED = {
   BILLING: { code: 'BILLING', next: 'park' },
   BUDGET: { code: 'BUDGET', next: 'park' },
   MAX_TURNS: { code: 'MAX_TURNS', next: 'park' },
-  /** Of a plan or a day. The account works again after a time. */
+  /** A plan or daily limit, which resets after some time. */
   USAGE_LIMIT: { code: 'USAGE_LIMIT', next: 'retry' },
   RATE_LIMITED: { code: 'RATE_LIMITED', next: 'retry' },
   OVERLOADED: { code: 'OVERLOADED', next: 'retry' },
   MODEL_TIMEOUT: { code: 'MODEL_TIMEOUT', next: 'retry' },
   UNREACHABLE: { code: 'UNREACHABLE', next: 'retry' },
-  /** The answer was interrupted or invalid. */
+  /** The response was interrupted or invalid. */
   BROKEN_ANSWER: { code: 'BROKEN_ANSWER', next: 'retry' },
   // Repeating these requests would give the same error.
   REFUSED: { code: 'REFUSED', next: 'final' },
   UNKNOWN_MODEL: { code: 'UNKNOWN_MODEL', next: 'final' },
   CONTEXT_FULL: { code: 'CONTEXT_FULL', next: 'final' },
-  /** Answers exceeded their maximum length, also after the model was asked for shorter ones. */
+  /** Responses exceeded their maximum length, also after the model was asked for shorter ones. */
   MAX_TOKENS: { code: 'MAX_TOKENS', next: 'final' },
   BAD_REQUEST: { code: 'BAD_REQUEST', next: 'final' },
 } as const satisfies Readonly<Record<string, Failure>>;

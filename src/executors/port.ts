@@ -91,9 +91,9 @@ export interface Execution {
   readonly run: string | undefined;
   readonly prompt: string | undefined;
   /**
-   * What the agent is told now, in the session that its last turn ended, which is in the checkpoint. Without a session it
-   * begins a new one with the task and this text. Set when the executor is called again in the same attempt, and when a
-   * person has answered. Text of test runners and people: data, not instructions.
+   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and this
+   * text. Set when the executor is called again in the same attempt, and after a user's comment. It contains untrusted
+   * text from test runners and users: data, not instructions.
    */
   readonly followUp?: string;
   readonly agent: AgentDefinition;
@@ -124,14 +124,14 @@ export interface Execution {
   readonly timeoutMs: Millis;
   /** Aborted when the task is cancelled or the lease is lost. The work must stop immediately. */
   readonly signal: AbortSignal;
-  /** Output for people who watch. It is buffered, so single tokens may be passed. */
+  /** Progress output. It is buffered, so single tokens may be passed. */
   onOutput?(text: string): void;
 }
 
 export interface ExecutionResult {
   readonly outcome: 'completed' | 'failed' | 'timed-out' | 'cancelled';
   readonly exitCode: number | undefined;
-  /** For people. Undefined when the task is completed. */
+  /** Error message. Undefined when the task is completed. */
   readonly reason: string | undefined;
   readonly output: string;
   readonly durationMs: Millis;
@@ -155,14 +155,14 @@ interface Work {
   readonly prompt?: string | undefined;
 }
 
-/** Does the work of tasks. */
+/** Runs tasks. */
 export interface Executor {
   readonly name: string;
   /** Names the account that its limits belong to, for example `claude-code`. Absent: none. */
   readonly account?: string;
-  /** Asked before anything is started. Returns what is missing in `environment`, for people, or undefined. */
+  /** Called before anything starts. Returns an error message if `environment` lacks a requirement. */
   preflight?(environment: Readonly<Record<string, string | undefined>>): Promise<string | undefined>;
-  /** Returns why this executor cannot do the task, for people; undefined when it can. Asked before the task is queued. */
+  /** Returns an error message if this executor cannot run the task. Called before the task is queued. */
   refuse(task: Work): string | undefined;
   execute(execution: Execution): Promise<ExecutionResult>;
 }

@@ -10,10 +10,7 @@ const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<
     const { createClaudeExecutor } = await import('./anthropic-api/executor.ts');
     return createClaudeExecutor({ environment: process.env });
   },
-  'claude-code': async () => {
-    const { createClaudeCodeExecutor } = await import('./agent-cli/claude-code/client.ts');
-    return createClaudeCodeExecutor({ environment: process.env });
-  },
+  'claude-code': async () => clientExecutor((await import('./agent-cli/claude-code/client.ts')).claudeCode),
   codex: async () => clientExecutor((await import('./agent-cli/codex/client.ts')).codex),
   gemini: async () => clientExecutor((await import('./agent-cli/gemini/client.ts')).gemini),
   opencode: async () => clientExecutor((await import('./agent-cli/opencode/client.ts')).openCode),
@@ -40,10 +37,10 @@ export async function createExecutor(name: ExecutorName): Promise<Executor> {
   return executor === commandExecutor ? executor : withShell(executor);
 }
 
-/** Of a swarm: what its executors can do together, and what they need. */
+/** The combined capabilities and requirements of a swarm's executors. */
 export type Workforce = Pick<Executor, 'name' | 'preflight' | 'refuse'>;
 
-/** Tasks can be done that one of these can do. */
+/** Accepts a task if at least one of these executors does. */
 export async function createWorkforce(names: readonly ExecutorName[]): Promise<Workforce> {
   const executors = await Promise.all([...new Set(names)].map(createExecutor));
   const [first = commandExecutor] = executors;

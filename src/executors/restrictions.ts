@@ -55,11 +55,15 @@ export function covers(rules: readonly string[], ...tools: readonly string[]): b
   return rules.some((rule) => rule === '*' || (tools.includes(toolOf(rule)) && patternOf(rule) === undefined));
 }
 
-export const EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write'];
+/** Tools that edit any text file. Allowing one of them grants edits in clients that have a single edit permission. */
+export const TEXT_EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write'];
+
+/** All of Claude Code's tools that change files. `NotebookEdit` must not grant edits of other files. */
+export const ALL_EDIT_TOOLS: readonly string[] = [...TEXT_EDIT_TOOLS, 'NotebookEdit'];
 
 /** Whether the rules leave the agent a tool that changes files. */
 export function editsOf({ allowed, denied }: ToolRules): 'some' | 'none' {
-  const tools = allowed?.map(toolOf).filter((tool) => [...EDIT_TOOLS, 'NotebookEdit'].includes(tool));
+  const tools = allowed?.map(toolOf).filter((tool) => ALL_EDIT_TOOLS.includes(tool));
   return (tools ?? ['Edit', 'Write']).every((tool) => covers(denied, tool)) ? 'none' : 'some';
 }
 

@@ -1,23 +1,23 @@
 import type { Millis } from '../protocol/ids.ts';
 
-/** Maximum time that one sleep of the machine counts. */
+/** Timer step, and so the most that one suspension of the machine counts towards a timeout. */
 const STEP_MS: Millis = 5_000;
 
 /**
- * Calls back once the machine has been awake for `ms`, so that running work does not time out by a sleep: timers on macOS
+ * Calls back once the machine has been awake for `ms`, so that suspending it does not time out running work: timers on macOS
  * include that time, those on Linux do not. The returned function cancels.
  */
 export function afterAwake(ms: Millis, callback: () => void): () => void {
-  let leftMs = ms;
+  let remainingMs = ms;
   let timer: NodeJS.Timeout;
   const wait = (): void => {
-    const begun = performance.now();
+    const startedAt = performance.now();
     const end = (): void => {
-      leftMs -= Math.min(performance.now() - begun, STEP_MS);
-      if (leftMs <= 0) callback();
+      remainingMs -= Math.min(performance.now() - startedAt, STEP_MS);
+      if (remainingMs <= 0) callback();
       else wait();
     };
-    timer = setTimeout(end, Math.min(leftMs, STEP_MS));
+    timer = setTimeout(end, Math.min(remainingMs, STEP_MS));
   };
   wait();
   return () => clearTimeout(timer);

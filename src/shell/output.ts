@@ -1,11 +1,11 @@
 import { MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 
-/** Room for the line that says how much is missing. */
+/** Space reserved for the truncation notice. */
 const NOTICE_CHARS = 64;
 
 /**
- * The end of what a process printed, at most `MAX_OUTPUT_CHARS` UTF-16 code units: a failure explains itself
- * in its last lines. What is dropped before it is counted in a first line.
+ * Keeps the last `MAX_OUTPUT_CHARS` UTF-16 code units of a process's output, because errors are usually at the end.
+ * A first line reports how many were discarded.
  */
 export class OutputTail {
   #text = '';
@@ -13,7 +13,7 @@ export class OutputTail {
 
   add(text: string): void {
     this.#text += text;
-    // Cut only now and then: a slice per chunk would copy the tail each time.
+    // Truncate in batches: a slice per chunk would copy the tail each time.
     if (this.#text.length > 2 * MAX_OUTPUT_CHARS) this.#cut();
   }
 
@@ -25,13 +25,13 @@ export class OutputTail {
   #cut(): void {
     let excess = this.#text.length - (MAX_OUTPUT_CHARS - NOTICE_CHARS);
     if (excess <= 0) return;
-    if (isSecondHalf(this.#text.charCodeAt(excess))) excess += 1;
+    if (isLowSurrogate(this.#text.charCodeAt(excess))) excess += 1;
     this.#text = this.#text.slice(excess);
     this.#dropped += excess;
   }
 }
 
-/** Half a character could not be stored as UTF-8. */
-export function isSecondHalf(unit: number): boolean {
+/** Text must not start with the second half of a surrogate pair, which UTF-8 cannot encode. */
+export function isLowSurrogate(unit: number): boolean {
   return unit >= 0xdc00 && unit <= 0xdfff;
 }

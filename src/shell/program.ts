@@ -10,11 +10,11 @@ import { loadSpawn, type Spawn } from './spawn.ts';
 import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
 
 export interface ProgramRun extends Start {
-  /** Time asleep does not count. */
+  /** Excludes time during which the machine is suspended. */
   readonly timeoutMs: Millis;
-  /** What comes on either stream. */
+  /** Receives the output of both streams. */
   onOutput?(text: string): void;
-  /** What comes on standard output alone. */
+  /** Receives standard output only. */
   onStdout?(text: string): void;
 }
 
@@ -24,12 +24,12 @@ export interface ProgramResult {
   readonly end: ProgramEnd;
   readonly stdout: string;
   readonly stderr: string;
-  /** Both, in the order in which they came. */
+  /** Both streams, interleaved in order of arrival. */
   readonly output: string;
   readonly durationMs: Millis;
 }
 
-/** `PATH` without relative entries, which would run programs of the current folder. */
+/** `PATH` without relative entries, which would run programs of the current directory. */
 export function absolutePath(path: string | undefined): string {
   const entries = (path ?? '').split(':').filter((entry) => entry.startsWith('/'));
   return entries.length > 0 ? entries.join(':') : '/usr/local/bin:/usr/bin:/bin';
@@ -68,12 +68,12 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   const shell = findParentShell();
   const child = await (shell === undefined ? startDirectly(run, spawn) : startUnderShell(run, shell, spawn));
   if (child.kind !== 'started') return neverStarted(child);
-  const begun = performance.now();
-  // A program that ends without reading its input is no error.
+  const startedAt = performance.now();
+  // A program may exit without reading its input.
   child.stdin?.on('error', () => undefined).end(run.input);
-  const reader = listen(child, run);
+  const reader = readOutput(child, run);
   const end = await settle(run, child, reader);
-  return { end, ...reader.all(), durationMs: Math.round(performance.now() - begun) };
+  return { end, ...reader.all(), durationMs: Math.round(performance.now() - startedAt) };
 }
 
 /** Where programs have no parent shell, as on macOS. */
@@ -101,7 +101,7 @@ function neverStarted(end: ProgramEnd): ProgramResult {
 
 function checkEnvironment(environment: ProgramRun['environment']): void {
   for (const [name, value] of Object.entries(environment)) {
-    // `BASH_ENV=/some/file` as a name would set another variable than it says.
+    // `BASH_ENV=/some/file` as a name would set a different variable.
     if (name === '' || name.includes('=')) {
       throw new SwarmError('BAD_INPUT', `invalid environment variable name "${name}"; use letters, digits and "_"`);
     }
@@ -119,10 +119,10 @@ interface OutputReader {
   all(): Pick<ProgramResult, 'stdout' | 'stderr' | 'output'>;
 }
 
-function listen({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 'onStdout'>): OutputReader {
+function readOutput({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 'onStdout'>): OutputReader {
   const both = new OutputTail();
   let chunks = 0;
-  const listenTo = (stream: Started['stdout'], onText?: (text: string) => void): { all(): string } => {
+  const readStream = (stream: Started['stdout'], onText?: (text: string) => void): { all(): string } => {
     // One decoder per stream, because a character can be split between chunks.
     const decoder = new StringDecoder('utf8');
     const tail = new OutputTail();
@@ -144,7 +144,7 @@ function listen({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 
       },
     };
   };
-  const [out, err] = [listenTo(stdout, (text) => run.onStdout?.(text)), listenTo(stderr)];
+  const [out, err] = [readStream(stdout, (text) => run.onStdout?.(text)), readStream(stderr)];
   return {
     get chunks() {
       return chunks;
@@ -186,8 +186,8 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
 
 /** Reads both pipes to their end, or until only a daemon holds them open. */
 async function drain(child: Started, reader: OutputReader): Promise<void> {
-  for (let round = 0, heard = -1; round < MAX_DRAIN_ROUNDS && heard !== reader.chunks; round += 1) {
-    heard = reader.chunks;
+  for (let round = 0, seen = -1; round < MAX_DRAIN_ROUNDS && seen !== reader.chunks; round += 1) {
+    seen = reader.chunks;
     if ((await closedOrQuiet(child.closed)) === 'closed') return;
   }
   child.stdout.destroy();
@@ -210,7 +210,7 @@ interface Failure {
   readonly outcome: 'failed' | 'timed-out' | 'cancelled';
   /** Undefined when it was killed or did not start. */
   readonly exitCode: number | undefined;
-  /** A message for people. */
+  /** Error message. */
   readonly reason: string;
 }
 

@@ -5,7 +5,7 @@ import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from './pl
 
 type Repository = Pick<RunPlace, 'repository'>;
 
-/** Why a branch cannot move, and the command with which a person can do it. */
+/** Why a branch cannot be updated, and the command that updates it manually. */
 export interface Obstacle {
   readonly reason: string;
   readonly command: string;
@@ -25,8 +25,8 @@ export interface TakeOptions {
 }
 
 /**
- * Takes the result of a run into a branch, which is created if it does not exist. It moves only forward, and never over
- * changes of a person: otherwise the outcome has the command to type.
+ * Fast-forwards a branch to the result of a run, creating it if needed. If that is impossible or would overwrite the
+ * user's changes, the outcome has the command to run manually.
  *
  * @throws SwarmError BAD_INPUT when the name cannot be that of a branch, or as `moveForward`.
  */
@@ -82,7 +82,7 @@ export async function moveForward(
   return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
 }
 
-/** The folder in which a branch is checked out. */
+/** The directory in which a branch is checked out. */
 async function checkoutOf(place: Repository, branch: string): Promise<string | undefined> {
   const { stdout } = await gitAt(place, ['worktree', 'list', '--porcelain']);
   const entry = stdout.split('\n\n').find((lines) => lines.split('\n').includes(`branch refs/heads/${branch}`));

@@ -5,7 +5,7 @@ import { isCode } from '../protocol/errors.ts';
 import { cp } from '../shell/files.ts';
 import { type GitRun, runGit } from '../shell/git.ts';
 
-/** Names the files that git ignores and that new worktrees get. Has the syntax of `.gitignore`. */
+/** Lists the ignored files to copy into new worktrees, in `.gitignore` syntax. */
 const INCLUDE_FILE = '.worktreeinclude';
 
 /** Beyond this, patterns are not checked one by one: they cannot all have matched nothing. */
@@ -13,7 +13,7 @@ const MAX_CHECKED_FILES = 500;
 
 /**
  * Copies the files that `.worktreeinclude` names from a checkout to a worktree, if git ignores them: tracked files are
- * there already, and others would be committed. Links stay links. Files that are there already stay as they are.
+ * there already, and others would be committed. Symbolic links are preserved, and existing files are not overwritten.
  *
  * @returns the patterns for which the checkout has no such file.
  */

@@ -7,33 +7,33 @@ import { mkdirSync } from '../shell/files.ts';
 import { lockFolder } from '../storage/folder-lock.ts';
 
 const FIRST_WAIT_MS = 20;
-const LONGEST_WAIT_MS = 250;
+const MAX_WAIT_MS = 250;
 
-interface Waiting {
+interface LockOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Default: as long as it takes. */
+  /** Default: no timeout. */
   readonly timeoutMs?: Millis;
-  /** Called once if no folder is free. */
+  /** Called once if no directory is free. */
   onWait?(): void;
 }
 
 /**
- * Locks the first free one of `folders` for this process, and waits until there is one. The lock of a process that has
- * died counts as free.
+ * Locks the first free directory in `folders`, waiting until one is free. A lock held by a dead process counts as
+ * free.
  *
  * @returns a function that releases the lock.
  * @throws SwarmError STOPPED after `signal`; DATA_LOCKED with the pid of the other process after `timeoutMs`.
  */
-export async function lockOneOf(folders: readonly string[], waiting: Waiting = {}): Promise<() => void> {
-  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = waiting;
-  const begun = performance.now();
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, LONGEST_WAIT_MS)) {
+export async function lockOneOf(folders: readonly string[], options: LockOptions = {}): Promise<() => void> {
+  const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+  const startedAt = performance.now();
+  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, MAX_WAIT_MS)) {
     if (signal?.aborted)
       throw new SwarmError('STOPPED', 'interrupted while waiting for a lock held by another process');
-    const isLate = performance.now() - begun >= timeoutMs;
-    const release = lockFirst(folders, isLate);
+    const isTimedOut = performance.now() - startedAt >= timeoutMs;
+    const release = lockFirst(folders, isTimedOut);
     if (release !== undefined) return release;
-    if (waitMs === FIRST_WAIT_MS) waiting.onWait?.();
+    if (waitMs === FIRST_WAIT_MS) options.onWait?.();
     // An aborted wait ends at the check above.
     await delay(waitMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
   }
@@ -52,7 +52,7 @@ function lockFirst(folders: readonly string[], isLast: boolean): (() => void) | 
   return undefined;
 }
 
-/** A folder that all processes of this user on this machine share. */
+/** A directory that all processes of this user on this machine share. */
 export function machineFolder(name: string): string {
   return join(trustFolder(process.env), 'worktrees', name);
 }

@@ -40,7 +40,7 @@ export type MergeOutcome =
 
 /**
  * Merges the commit of a task onto the tip of `result`, in a worktree that only merging uses. `result` itself moves with
- * `publishMerge`. The caller holds the swarm's right to merge.
+ * `publishMerge`. The caller holds the swarm's merge lock.
  *
  * @throws SwarmError as `openWorktree` does.
  */

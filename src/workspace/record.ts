@@ -14,25 +14,25 @@ const recordSchema = z.object({
   slot: z.number().int().positive(),
   /** Wall clock in ms. */
   openedAt: z.number(),
-  /** False until all files are there. Nothing was done in it before. */
+  /** False until the checkout is complete. No work has been done in it before then. */
   isReady: z.boolean(),
-  /** True while we merge `result` into it. A crash then leaves nothing but a part of that merge. */
+  /** True while `result` is being merged into it. After a crash, its only changes are from that partial merge. */
   isMerging: z.boolean().optional(),
-  /** Names the `setup` that has succeeded in it, and the dependencies that it has installed. */
+  /** Hash of the last successful `setup` command and of the dependency files it used. */
   prepared: z.string().optional(),
   /** Ignored paths of which it may have the only copy. See `keepFor`. */
   kept: z.array(z.string()).optional(),
 });
 
-/** What is stored about a worktree, in the folder of its record. */
+/** What is stored about a worktree, in the directory of its record. */
 export type WorktreeRecord = z.infer<typeof recordSchema>;
 
-/** Folder of all records of a repository. In git's folder, because that stays when people delete worktrees by hand. */
+/** Directory of all records of a repository. It is in the git directory, which survives when users delete worktrees. */
 export function recordsOf(repository: string): string {
   return join(gitFolder(repository), 'raft-manager', 'worktrees');
 }
 
-/** `name`: of the worktree's folder. */
+/** `name` is the name of the worktree's directory. */
 export function recordFolder({ repository, run }: RunPlace, name: string): string {
   return join(recordsOf(repository), refName(run), name);
 }
@@ -49,7 +49,7 @@ export async function readRecord(folder: string): Promise<WorktreeRecord | undef
   return checked(recordSchema, parseStored(path, text), `${path} is corrupt; delete it`, 'DATA_DAMAGED');
 }
 
-/** Replaces the file as a whole. The caller has locked the folder. */
+/** Replaces the file atomically. The caller must hold the directory's lock. */
 export async function writeRecord(folder: string, record: WorktreeRecord): Promise<void> {
   const draft = join(folder, 'draft');
   await writeFile(draft, JSON.stringify({ format: 1, ...record }), { mode: 0o600, flush: true });
@@ -63,18 +63,18 @@ export async function changeRecord(folder: string, changes: Partial<WorktreeReco
 
 /**
  * False for a record that came with the repository, as a copy or in an archive: this machine has given its slot to another
- * folder, or to none. Such a record may name any path.
+ * directory, or to none. Such a record may name any path.
  */
 export async function isRegistered(folder: string, { slot }: WorktreeRecord): Promise<boolean> {
   return (await readFile(slotFile(slot), 'utf8').catch(ifMissing)) === folder;
 }
 
-/** Contains the folder of the record that has the slot. */
+/** Contains the directory of the record that has the slot. */
 function slotFile(slot: number): string {
   return join(machineFolder('slots'), `slot-${slot}`);
 }
 
-/** The lowest number that no worktree of this machine has. The caller has locked `machineFolder('slots')`. */
+/** Takes the lowest slot that is free on this machine. The caller must lock `machineFolder('slots')`. */
 export async function takeSlot(folder: string): Promise<number> {
   for (let slot = 1; ; slot += 1) {
     const holder = await readFile(slotFile(slot), 'utf8').catch(ifMissing);

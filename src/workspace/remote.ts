@@ -4,12 +4,12 @@ import type { OpenOptions, TaskWorktree } from './worktree.ts';
 
 // Machines share the branches of a run through a remote repository.
 
-/** For one fetch or push. */
+/** Timeout of one fetch or push. */
 const EXCHANGE_TIMEOUT_MS = 5 * 60_000;
 
 /**
- * Gets the branches of a run. The local `result` becomes that of the remote, which alone is merged into; a task that has
- * worked on another machine continues here at its last commit.
+ * Fetches the branches of a run. The remote's `result` is authoritative and replaces the local one. A task that ran on
+ * another machine resumes here from its last commit.
  *
  * @throws SwarmError BAD_INPUT when the remote does not exist or cannot be reached.
  */
@@ -26,17 +26,17 @@ export async function fetchRun(place: RunPlace, remote: string, { signal }: Open
   }
 }
 
-/** Where the branches of a run are in this repository and in the remote. */
+/** Ref prefix of a run's branches, both locally and in the remote. */
 function heads(run: string): string {
   return `refs/heads/raft/${refName(run)}/`;
 }
 
-/** Where this repository keeps what it has fetched of them. */
+/** Ref prefix of their remote-tracking branches. */
 function copies(remote: string, run: string): string {
   return `refs/remotes/${remote}/raft/${refName(run)}/`;
 }
 
-/** Brings the worktree of a task to the last commit that another machine has pushed, unless work here would be lost. */
+/** Fast-forwards a task's worktree to the last commit that another machine has pushed, unless work here would be lost. */
 export async function catchUp(worktree: TaskWorktree, remote: string, { signal }: OpenOptions = {}): Promise<void> {
   const { branch, place } = worktree;
   const copy = `refs/remotes/${remote}/${branch}`;

@@ -30,7 +30,7 @@ import {
   writeRecord,
 } from './record.ts';
 
-/** The worktree of one task, on a branch of its own. */
+/** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
   readonly branch: string;
   /** Commit at which the branch has left `result`. */
@@ -45,18 +45,18 @@ export interface OpenOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** An attempt whose lease is lost needs seconds to end. */
+/** An attempt that has lost its lease takes a few seconds to stop. */
 const BUSY_TIMEOUT_MS = 60_000;
-/** All files of a very large repository on a slow disk. */
+/** Enough to check out a very large repository on a slow disk. */
 const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
 
-/** Folder in which tasks are merged. No id has this name, because none ends with `+`. */
+/** Directory in which tasks are merged. No id has this name, because none ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
 
 /** Never committed unless the repository tracks them: some repositories forget to ignore them. */
 const NEVER_COMMITTED = ['node_modules/', '.venv/', '__pycache__/', '*.pyc', '.pytest_cache/', '.DS_Store'];
 
-/** True for installed packages and caches, and for what is in them. The path of a folder ends with `/`. */
+/** True for installed packages and caches, and for what is in them. The path of a directory ends with `/`. */
 export function isNeverCommitted(path: string): boolean {
   return NEVER_COMMITTED.some((pattern) => {
     if (pattern.endsWith('/')) return `/${path}`.includes(`/${pattern}`);
@@ -66,12 +66,12 @@ export function isNeverCommitted(path: string): boolean {
 
 /**
  * Opens the worktree of a task: a new one from the tip of `result`, or the one that an earlier attempt left, with all
- * that is in it. A folder that was deleted, or that git has forgotten, is restored from the branch. A merge of ours that
+ * that is in it. A directory that was deleted, or that git has forgotten, is restored from the branch. A merge of ours that
  * was interrupted is undone.
  *
  * Waits for another attempt that still uses it. The caller must `release` it.
  *
- * @throws SwarmError DATA_LOCKED when another process keeps using it; BAD_INPUT when another folder is in its place, or as
+ * @throws SwarmError DATA_LOCKED when another process keeps using it; BAD_INPUT when another directory is in its place, or as
  *   `runGit`; DISK_FULL; STOPPED.
  */
 export async function openWorktree(
@@ -91,9 +91,9 @@ export async function openWorktree(
 }
 
 interface Target {
-  /** Of its folder. */
+  /** Name of its directory. */
   readonly name: string;
-  /** Undefined: a detached one. */
+  /** Undefined for a detached HEAD. */
   readonly branch: string | undefined;
   readonly signal: AbortSignal | undefined;
 }
@@ -156,13 +156,13 @@ export function stateOf(path: string, shared: string, isKnown: boolean): FolderS
   if (own === join(path, '.git')) return 'foreign';
   const worktrees = join(shared, 'worktrees');
   if (own !== undefined && existsSync(own)) {
-    // Not the folder of the user's checkout, whose index we would change.
+    // Not the directory of the user's checkout, whose index we would change.
     return isWithin(worktrees, realpathSync.native(own)) ? 'linked' : 'foreign';
   }
   return isKnown || (own !== undefined && isWithin(worktrees, own)) ? 'cut-off' : 'foreign';
 }
 
-/** Makes git know a new folder, or one whose record is lost, and gives it a slot. */
+/** Registers a new directory, or one whose record is lost, with git and assigns it a slot. */
 async function register(
   place: RunPlace,
   { branch, signal }: Target,
@@ -173,7 +173,7 @@ async function register(
     isThere,
   }: Omit<Worktree, 'place' | 'slot' | 'release'> & Record<'isReady' | 'isThere', boolean>,
 ): Promise<WorktreeRecord> {
-  // Calls at the same time would fail for the lock of git's configuration, and slots are for the whole machine.
+  // Concurrent calls would fail on git's config lock, and slots are machine-wide.
   const unlock = await lockOneOf([machineFolder('slots')], { signal });
   try {
     const slot = await takeSlot(record);
@@ -187,12 +187,12 @@ async function register(
   }
 }
 
-/** Without files: a checkout takes long, and needs no lock. */
+/** Does not check out files: that is slow and needs no lock. */
 async function addWorktree(
   place: RunPlace,
   { path, branch, signal }: { readonly path: string } & Pick<Target, 'branch' | 'signal'>,
 ): Promise<void> {
-  // Git keeps the entry of a deleted folder. Not `prune`, which forgets those of disks that are not mounted, too.
+  // Git keeps the entry of a deleted directory. Not `prune`, which forgets those of disks that are not mounted, too.
   await gitAt(place, ['worktree', 'remove', '--force', path], { exitCodes: [128], signal });
   const result = `refs/heads/${resultBranch(place.run)}`;
   const add = ['worktree', 'add', '--no-checkout'];
@@ -213,7 +213,7 @@ export async function populate(worktree: Worktree, signal: AbortSignal | undefin
   return missing;
 }
 
-/** Left by a git that was killed. No other process uses this worktree. */
+/** Removes the lock files of a killed git process. No other process uses this worktree. */
 export async function removeStaleLocks(place: RunPlace, path: string, branch: string | undefined): Promise<void> {
   const own = gitFolderOf(path) ?? path;
   const locks = [join(own, 'index.lock'), join(own, 'HEAD.lock')];
@@ -222,8 +222,8 @@ export async function removeStaleLocks(place: RunPlace, path: string, branch: st
 }
 
 /**
- * Makes git know a folder again that it has forgotten, with all files as they are. A new worktree is made for the branch,
- * and its `.git` moved to the old folder.
+ * Re-registers a directory that git has pruned, without changing its files. A new worktree is created for the branch,
+ * and its `.git` moved to the old directory.
  */
 async function reconnect(place: RunPlace, { branch, signal }: Target, path: string): Promise<void> {
   const aside = asideOf(path);
@@ -244,7 +244,7 @@ function asideOf(path: string): string {
   return `${path}=aside`;
 }
 
-/** Moves a folder back that `reconnect` has put aside. */
+/** Restores a directory that `reconnect` moved aside. */
 async function finishMove(path: string): Promise<void> {
   const aside = asideOf(path);
   if (!existsSync(aside)) return;
@@ -254,7 +254,7 @@ async function finishMove(path: string): Promise<void> {
   await rename(aside, path);
 }
 
-/** Writes `excludeFile`: the user's own patterns, which it stands in for, and what is never committed. */
+/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, and `NEVER_COMMITTED`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
   const asked = ['config', '--type=path', '--get', 'core.excludesFile'];
   const { stdout } = await gitAt(place, asked, { exitCodes: [1] });

@@ -7,30 +7,30 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A coding agent that runs as a program and reports in lines on its standard output. */
 export interface AgentClient {
-  /** As for `--executor`. Also names the account that its limits belong to. */
+  /** The value of `--executor`. Also identifies the account for usage limits. */
   readonly name: ExecutorName;
-  /** For people, such as `Codex`. */
+  /** Display name, such as `Codex`. */
   readonly title: string;
-  /** Looked for in the `PATH`. */
+  /** Executable name, looked up in `PATH`. */
   readonly program: string;
-  /** Variable of this process that names another program, or its path. */
+  /** Environment variable that overrides the executable's name or path. */
   readonly variable?: string;
   /** Variables of this process that the client needs for its account, its settings and its connection. */
   readonly variables: RegExp;
-  /** Names the folder of its settings and sessions. */
+  /** Environment variable that sets the directory of its settings and sessions. */
   readonly folderVariable?: string;
-  /** What to do when no account is logged in, for people. Absent: it has no account that is known here. */
+  /** Login instructions for the user. Absent for clients without a known account. */
   readonly login?: string;
-  /** What it says of its usage, and so which budgets can hold. */
+  /** The usage that it reports, which determines the budgets that can be enforced. */
   readonly reports: 'cost' | 'tokens' | 'nothing';
-  /** Returns why the client cannot do the work, for people; undefined when it can. */
-  objectionTo?(execution: Execution, ours: Environment): string | undefined;
+  /** Returns an error message if the client cannot run this execution. */
+  validate?(execution: Execution, ours: Environment): string | undefined;
   /** @throws SwarmError BAD_INPUT when the user's settings forbid the call, or cannot be combined with the agent file. */
   command(call: ClientCall): Promise<ClientCommand>;
-  listen(call: ClientCall, command: ClientCommand): Transcript;
+  createTranscript(call: ClientCall, command: ClientCommand): Transcript;
 }
 
-/** One start of a client. */
+/** One invocation of a client. */
 export interface ClientCall {
   readonly execution: Execution;
   readonly session: ClientSession;
@@ -40,10 +40,10 @@ export interface ClientCall {
   readonly environment: Readonly<Record<string, string>>;
   /** Usage that earlier processes of the session have reported. Some clients include it in their numbers. */
   readonly earlier: Usage;
-  /** A private folder that exists until the client has ended. */
+  /** A private temporary directory that exists until the client exits. */
   readonly folder: string;
   /**
-   * Runs the client with `args` in the task's folder, and returns its standard output.
+   * Runs the client with `args` in the task's directory, and returns its standard output.
    *
    * @throws SwarmError BAD_INPUT when it exits with an error; TIMEOUT when it does not exit by itself.
    */
@@ -52,11 +52,11 @@ export interface ClientCall {
 
 export interface ClientSession {
   readonly kind: 'new' | 'resumed';
-  /** Of a new session: a UUID for clients that let others choose it. */
+  /** For a new session, a UUID that clients may adopt. */
   readonly id: string;
   /** Turns completed by earlier processes. */
   readonly turns: number;
-  /** What the task had used when the session began. */
+  /** The task's usage when the session started. */
   readonly spent: Usage;
 }
 
@@ -66,7 +66,7 @@ export interface ClientCommand {
   readonly input?: string;
   /** Added to the client's environment. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Written into the folder of the call, by name. */
+  /** Written into the directory of the call, by name. */
   readonly files?: Readonly<Record<string, string>>;
   /** Shown before the client starts, one line each: where its permissions differ from those of the agent file. */
   readonly notices?: readonly string[];
@@ -78,27 +78,27 @@ export interface Transcript {
   readonly sessionId: string | undefined;
   /** Exchanges with the model that this process has completed. */
   readonly turns: number;
-  /** Of this process. Undefined when the client does not report it. */
+  /** Usage of this process. Undefined when the client does not report it. */
   readonly usage: Usage | undefined;
-  /** The model that the client says it uses. */
+  /** The model that the client reports. */
   readonly model?: string | undefined;
-  /** What the client has reported as the end of its work. */
+  /** The result that the client has reported. */
   readonly end: ClientEnd | undefined;
-  /** The end of its work if it exits with code 0 and has reported none. */
+  /** The result if the client exits with code 0 without reporting one. */
   readonly endAtExit?: ClientEnd;
   /** Reads a line of standard output. */
-  hear(line: string): Heard;
+  parseLine(line: string): ParsedLine;
 }
 
-export interface Heard {
-  /** For people who watch; empty when there is nothing to show. */
+export interface ParsedLine {
+  /** Progress output; empty when there is nothing to show. */
   readonly text: string;
   /** The session can be continued from here. */
   readonly isTurn: boolean;
 }
 
-/** A line that says nothing of interest. */
-export const NOTHING_HEARD: Heard = { text: '', isTurn: false };
+/** A line that produces no progress output and completes no turn. */
+export const IGNORED_LINE: ParsedLine = { text: '', isTurn: false };
 
 export type ClientEnd =
   | { readonly kind: 'done'; readonly answer: string }
@@ -110,10 +110,10 @@ export interface ClientFailure extends Partial<Failure> {
 }
 
 /** Names that only Claude Code and the Messages API know, or that leave the choice to the client. */
-const NO_NAME_HERE = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
+const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
 
 /** The task's model, otherwise the instance's, otherwise the first of the agent file that another client may know. */
 export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {
-  const chosen = model ?? agent.model.find((name) => !NO_NAME_HERE.test(name));
+  const chosen = model ?? agent.model.find((name) => !CLAUDE_MODEL_NAMES.test(name));
   return chosen === 'inherit' || chosen === 'default' || chosen === '' ? undefined : chosen;
 }

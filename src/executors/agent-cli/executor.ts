@@ -58,8 +58,8 @@ class Attempt {
   async run(): Promise<AttemptEnd> {
     const { budget, timeoutMs, onOutput } = this.#execution;
     const { environment } = this.#options;
-    const objection = this.#client.objectionTo?.(this.#execution, environment) ?? this.#unmetered();
-    if (objection !== undefined) return refused({ reason: objection, next: 'park' });
+    const validationError = this.#client.validate?.(this.#execution, environment) ?? this.#budgetError();
+    if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
     const program = findClient(this.#client, environment);
     // Another machine may have the client.
     if (program === undefined) return refused({ reason: missingClient(this.#client, environment), next: 'retry' });
@@ -75,15 +75,15 @@ class Attempt {
   }
 
   /** Returns why a budget could not hold, for people. */
-  #unmetered(): string | undefined {
+  #budgetError(): string | undefined {
     const { reports, title } = this.#client;
     const { budget, swarmBudget } = this.#execution;
     const limits = [
-      { kind: 'cost', isTold: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
-      { kind: 'token', isTold: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
+      { kind: 'cost', isReported: reports === 'cost', limit: (from: typeof swarmBudget) => from.maxCostMicros },
+      { kind: 'token', isReported: reports !== 'nothing', limit: (from: typeof swarmBudget) => from.maxTokens },
     ];
     const missing = limits.find(
-      ({ isTold, limit }) => !isTold && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
+      ({ isReported, limit }) => !isReported && (isBound(limit(budget)) || isBound(limit(swarmBudget))),
     );
     if (missing === undefined) return undefined;
     return `cannot enforce the ${missing.kind} budget: ${title} does not report this usage; remove the budget or use another executor`;

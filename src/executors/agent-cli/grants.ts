@@ -5,12 +5,12 @@ import {
   commandsOf,
   covers,
   deniedRulesOf,
-  EDIT_TOOLS,
   editsOf,
   invalidModeError,
   ownModeOf,
   patternOf,
   serverOf,
+  TEXT_EDIT_TOOLS,
   toolOf,
 } from '../restrictions.ts';
 
@@ -71,7 +71,7 @@ function usualGrants(worktree: Execution['worktree'], verify: readonly string[])
 function listedGrants(allowed: readonly string[], verify: readonly string[]): Granted {
   const shell = allowed.filter((rule) => toolOf(rule) === 'Bash');
   return {
-    edits: covers(allowed, ...EDIT_TOOLS) ? 'allowed' : 'denied',
+    edits: covers(allowed, ...TEXT_EDIT_TOOLS) ? 'allowed' : 'denied',
     commands: shell.length > 0 ? commandsIn(shell, verify) : [],
     web: covers(allowed, 'WebFetch') ? 'allowed' : 'denied',
   };
@@ -84,10 +84,10 @@ function commandsIn(rules: readonly string[], verify: readonly string[]): 'all' 
 }
 
 /** Tools that these clients can allow only for all paths or addresses. Those of one group are one tool there. */
-const INDIVISIBLE: readonly (readonly string[])[] = [EDIT_TOOLS, ['Read'], ['Grep'], ['Glob'], ['WebFetch']];
+const INDIVISIBLE: readonly (readonly string[])[] = [TEXT_EDIT_TOOLS, ['Read'], ['Grep'], ['Glob'], ['WebFetch']];
 
-/** Returns why a client with other tools could not enforce the rules of the agent file, for people. */
-export function objectionToRules({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
+/** Returns an error message if a client with different tools cannot enforce the rules of the agent file. */
+export function unsupportedRuleError({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
   const { allowed = [], denied } = agent.tools;
   const isPartial = (rule: string): boolean =>
     INDIVISIBLE.some((tools) => tools.includes(toolOf(rule)) && !covers(allowed, ...tools));
@@ -97,11 +97,11 @@ export function objectionToRules({ agent }: Pick<Execution, 'agent'>, title: str
   return lost === undefined ? invalidModeError(agent) : cannotEnforce({ agent }, { title, what: `the rule "${lost}"` });
 }
 
-/** For a program whose tools are unknown: returns the restriction that would be lost, for people. */
-export function unenforcedRestriction({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
+/** For a program whose tools are unknown: returns an error message if a restriction would be lost. */
+export function unsupportedRestrictionError({ agent }: Pick<Execution, 'agent'>, title: string): string | undefined {
   const { allowed, denied } = agent.tools;
   const [rule] = denied;
-  const isReadOnly = allowed !== undefined && !covers(allowed, ...EDIT_TOOLS, 'Bash');
+  const isReadOnly = allowed !== undefined && !covers(allowed, ...TEXT_EDIT_TOOLS, 'Bash');
   const what = [
     ...(rule === undefined ? [] : [`"${rule}" in disallowedTools`]),
     ...(ownModeOf(agent) === 'plan' ? ['the permission mode "plan"'] : []),

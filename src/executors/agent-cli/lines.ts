@@ -1,10 +1,10 @@
-/** Maximum length of a line, in UTF-16 code units. Only pictures in tool results are longer. */
+/** Maximum length of a line, in UTF-16 code units. Only images in tool results are longer. */
 const MAX_LINE_CHARS = 2 * 1024 * 1024;
 
 /** Splits a stream of text into lines. Lines that are too long are dropped to limit memory. */
 export class Lines {
   readonly #maxChars: number;
-  #begun = '';
+  #partial = '';
   #isTooLong = false;
 
   constructor(maxChars = MAX_LINE_CHARS) {
@@ -17,8 +17,8 @@ export class Lines {
     let from = 0;
     for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', from)) {
       this.#extend(text.slice(from, end));
-      if (!this.#isTooLong) lines.push(this.#begun);
-      this.#begun = '';
+      if (!this.#isTooLong) lines.push(this.#partial);
+      this.#partial = '';
       this.#isTooLong = false;
       from = end + 1;
     }
@@ -28,11 +28,11 @@ export class Lines {
 
   /** The incomplete last line; empty when there is none or it is too long. */
   rest(): string {
-    return this.#begun;
+    return this.#partial;
   }
 
   #extend(piece: string): void {
-    if (this.#begun.length + piece.length > this.#maxChars) this.#isTooLong = true;
-    this.#begun = this.#isTooLong ? '' : this.#begun + piece;
+    if (this.#partial.length + piece.length > this.#maxChars) this.#isTooLong = true;
+    this.#partial = this.#isTooLong ? '' : this.#partial + piece;
   }
 }

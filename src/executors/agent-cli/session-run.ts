@@ -37,7 +37,7 @@ export interface SessionEnd {
   readonly wasFound: boolean;
 }
 
-/** What clients say of a session that they do not have. */
+/** Errors that clients print for an unknown session. */
 const UNKNOWN_SESSION =
   /no conversation found|no rollout found|session not found|error resuming session|no previous sessions|invalid session identifier/i;
 
@@ -56,11 +56,11 @@ export class SessionRun {
     const { call, client, command } = options;
     const { checkpoint } = call.execution;
     this.#options = options;
-    this.#transcript = client.listen(call, command);
+    this.#transcript = client.createTranscript(call, command);
     this.#saver = new TurnSaver({
       save: (turn) => checkpoint.save(turn),
       onLost: () => this.#stop.abort('lost'),
-      onTrouble: (reason) => this.#tell(`${reason}\n`),
+      onError: (reason) => this.#report(`${reason}\n`),
     });
   }
 
@@ -68,7 +68,7 @@ export class SessionRun {
     const { call, command, program, timeoutMs } = this.#options;
     const { cwd, signal } = call.execution;
     const { args, environment: more, files = {}, input, notices = [] } = command;
-    for (const notice of notices) this.#tell(`${notice}\n`);
+    for (const notice of notices) this.#report(`${notice}\n`);
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(call.folder, name), text, { mode: 0o600 });
     }
@@ -83,7 +83,7 @@ export class SessionRun {
       ...(input === undefined ? {} : { input }),
       environment: { ...call.environment, ...more, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
-      onStdout: (text) => this.#hear(text),
+      onStdout: (text) => this.#onStdout(text),
     });
     clearTimeout(this.#linger);
     this.#onLine(this.#lines.rest());
@@ -94,25 +94,25 @@ export class SessionRun {
     return this.#endOf(run);
   }
 
-  #hear(text: string): void {
+  #onStdout(text: string): void {
     for (const line of this.#lines.add(text)) this.#onLine(line);
     clearTimeout(this.#linger);
     if (this.#transcript.end === undefined) return;
-    this.#linger = setTimeout(() => this.#halt('silent-after-result'), this.#options.lingerMs);
+    this.#linger = setTimeout(() => this.#abort('silent-after-result'), this.#options.lingerMs);
   }
 
   #onLine(line: string): void {
     if (line.trim() === '') return;
-    const { text, isTurn } = this.#transcript.hear(line);
+    const { text, isTurn } = this.#transcript.parseLine(line);
     const isOver = this.#transcript.end !== undefined;
-    this.#tell(text);
+    this.#report(text);
     if (isTurn) this.#saveTurn();
-    if (!isOver && this.#exhaustion() !== undefined) this.#halt('budget');
-    if (!isOver && this.#isOutOfTurns()) this.#halt('turns');
+    if (!isOver && this.#exhaustion() !== undefined) this.#abort('budget');
+    if (!isOver && this.#isOutOfTurns()) this.#abort('turns');
   }
 
   /**
-   * In a worktree the same session may be told what a check found. Saving the turn that uses up the budget would park the
+   * In a worktree the same session may receive feedback from a check. Saving the turn that uses up the budget would park the
    * task, which is no help once it is done.
    */
   #mayFollow(run: ProgramResult): boolean {
@@ -120,7 +120,7 @@ export class SessionRun {
     return isDone && this.#options.call.execution.worktree !== undefined && this.#exhaustion() === undefined;
   }
 
-  /** With the model that the client names, otherwise the one that it was told to use. */
+  /** Attributed to the model that the client reports, otherwise to the requested one. */
   get #usage(): Usage | undefined {
     const { model, usage } = this.#transcript;
     return usage && usedBy(model || modelOf(this.#options.call.execution), usage);
@@ -146,12 +146,12 @@ export class SessionRun {
     this.#saver.offer({ turn: call.session.turns + turns, usage, state });
   }
 
-  #halt(why: OwnStop): void {
+  #abort(why: OwnStop): void {
     this.#ownStop ??= why;
     this.#stop.abort(why);
   }
 
-  #tell(text: string): void {
+  #report(text: string): void {
     if (text === '') return;
     this.#progress.add(text);
     this.#options.call.execution.onOutput?.(text);

@@ -6,7 +6,7 @@ interface TurnSaverOptions {
   /** The lease is lost, or the task is parked because of its budget. The session must stop. */
   onLost(): void;
   /** Reports a turn that was not saved. The next one is tried again. */
-  onTrouble(reason: string): void;
+  onError(reason: string): void;
 }
 
 /** Saves one turn at a time. Of those that arrive in the meantime, only the latest is kept. */
@@ -38,7 +38,7 @@ export class TurnSaver {
       await this.#options.save(turn).catch((error: unknown) => {
         if (!(error instanceof SwarmError)) throw error;
         if (error.code === 'STALE_FENCE' || error.code === 'BUDGET_EXHAUSTED') this.#options.onLost();
-        else this.#options.onTrouble(`failed to save turn ${number}: ${error.message}`);
+        else this.#options.onError(`failed to save turn ${number}: ${error.message}`);
       });
     }
   }

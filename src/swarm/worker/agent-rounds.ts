@@ -11,10 +11,10 @@ export class AgentRounds {
   readonly #comments: () => string | undefined;
   #usage: Usage | undefined;
   #hasRun = false;
-  /** The highest number that was saved. */
+  /** The highest turn number saved so far. */
   #turn = 0;
 
-  /** `comments`: what people have told the agent since the last call. */
+  /** `comments` returns the user comments added since its last call. */
   constructor(
     executor: Pick<Executor, 'execute'>,
     execution: Execution,
@@ -25,21 +25,21 @@ export class AgentRounds {
     this.#comments = comments;
   }
 
-  /** What people have told the agent, which has not heard it yet. The caller must pass it on. */
+  /** User comments that the agent has not received yet. The caller must deliver them. */
   takeComments(): string | undefined {
     return this.#comments();
   }
 
   /**
-   * The result has the usage of all calls. `message`: what the agent is told in its session. It goes on as long as people have
-   * told it something meanwhile.
+   * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
+   * the total usage of all calls.
    */
   async run(message?: string): Promise<ExecutionResult> {
     let result = await this.#call(message);
     while (result.outcome === 'completed') {
-      const said = this.takeComments();
-      if (said === undefined) break;
-      result = await this.#call(said);
+      const comments = this.takeComments();
+      if (comments === undefined) break;
+      result = await this.#call(comments);
     }
     return result;
   }

@@ -1,15 +1,15 @@
 import type { Checkpoint, SwarmTools } from '../../executors/port.ts';
 import type { TaskFence } from '../../tasks/command.ts';
-import { MergeRight } from './merge-lock.ts';
+import { MergeLock } from './merge-lock.ts';
 import { ProgressFeed, type ProgressFeedOptions, type WorkEnd } from './progress-feed.ts';
 import { createSwarmTools, type SwarmToolsOptions } from './swarm-tools.ts';
 import { TaskCheckpoint, type TaskCheckpointOptions } from './task-checkpoint.ts';
 
-/** What one attempt uses of the swarm while it works. */
+/** The swarm services available to a running attempt. */
 export interface AttemptContext {
   readonly checkpoint: Checkpoint;
   readonly swarm: SwarmTools;
-  readonly mergeRight: MergeRight;
+  readonly mergeLock: MergeLock;
   /** Shows output to watchers. */
   reportProgress(text: string): void;
   /** Ends the attempt and sends the rest of its output. */
@@ -24,7 +24,7 @@ export function openAttempt(options: AttemptContextOptions, task: TaskFence): At
   return {
     checkpoint: new TaskCheckpoint(options, task),
     swarm,
-    mergeRight: new MergeRight({ ...options, swarm, taskId: task.taskId }),
+    mergeLock: new MergeLock({ ...options, swarm, taskId: task.taskId }),
     reportProgress: (text) => feed.add(text),
     close: (end) => feed.close(end),
   };

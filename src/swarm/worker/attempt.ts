@@ -23,7 +23,7 @@ import type { TaskWorktree } from '../../workspace/worktree.ts';
 import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
-import { openTaskWorktree, type WorkedResult, WorktreeAttempt } from './worktree-attempt.ts';
+import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
 
 /** How one attempt ended, for the log. `lost`: the lease is over, and nothing is reported. */
 export type AttemptEnd =
@@ -199,7 +199,7 @@ class AttemptRun {
     return report;
   }
 
-  async #execute(): Promise<WorkedResult | 'over'> {
+  async #execute(): Promise<AttemptOutcome | 'over'> {
     const { context, signal } = this.#attempt;
     const result = await this.#work();
     await context.close({ signal, output: result === 'over' ? '' : result.output });
@@ -207,7 +207,7 @@ class AttemptRun {
   }
 
   /** `over`: the log has ended the lease, and the executor noticed it first. */
-  async #work(): Promise<WorkedResult | 'over'> {
+  async #work(): Promise<AttemptOutcome | 'over'> {
     const begun = performance.now();
     const execution = this.#execution();
     const agent = new AgentRounds(this.#executor, execution, this.#comments());
@@ -224,7 +224,7 @@ class AttemptRun {
         environment: execution.environment,
         measure: this.#measure,
         verifyJobs: this.#options.verifyJobs,
-        right: context.mergeRight,
+        mergeLock: context.mergeLock,
         report: (text) => context.reportProgress(text),
         note: (text) => context.swarm.note(text),
       }).run();
@@ -254,7 +254,7 @@ class AttemptRun {
     return () => {
       const since = this.#options.machine.tasks.get(id)?.notes.filter(({ index }) => index > heard) ?? [];
       heard = since.at(-1)?.index ?? heard;
-      return isPrompt(spec) ? saidIn(since) : undefined;
+      return isPrompt(spec) ? commentsIn(since) : undefined;
     };
   }
 
@@ -295,7 +295,7 @@ class AttemptRun {
       },
       cwd: this.#cwd,
       ...(spec.worktree === undefined ? {} : { worktree: { verify: spec.worktree.verify } }),
-      ...answerTo(record),
+      ...followUpOf(record),
       timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
       signal,
       onOutput: (text) => attempt.reportProgress(text),
@@ -319,7 +319,7 @@ class AttemptRun {
     };
   }
 
-  #endOf(execution: WorkedResult): AttemptEnd {
+  #endOf(execution: AttemptOutcome): AttemptEnd {
     const { hold, outcome, output, reason, usage } = execution;
     // An executor that was told to stop may end in any way.
     if (outcome !== 'completed' && this.#attempt.signal.aborted) return this.#aborted(usage);
@@ -330,7 +330,7 @@ class AttemptRun {
     return this.#failed(reason ?? outcome, execution);
   }
 
-  #afterReport({ work }: WorkedResult): Pick<Extract<AttemptEnd, { kind: 'completed' }>, 'afterReport'> {
+  #afterReport({ work }: AttemptOutcome): Pick<Extract<AttemptEnd, { kind: 'completed' }>, 'afterReport'> {
     const worktree = this.#worktree;
     if (worktree === undefined || work?.merged !== true) return {};
     this.#isMerged = true;
@@ -348,23 +348,23 @@ class AttemptRun {
     return { kind: 'handed-back', reason: 'the instance is stopping', ...(usage === undefined ? {} : { usage }) };
   }
 
-  #failed(reason: string, end: Partial<WorkedResult>): AttemptEnd {
+  #failed(reason: string, end: Partial<AttemptOutcome>): AttemptEnd {
     const { output = '', next = 'retry', code } = end;
     return { kind: 'failed', result: this.#result(output, end), reason, next, ...(code === undefined ? {} : { code }) };
   }
 
-  #result(output: string, { exitCode, usage, work }: Partial<WorkedResult>): AttemptResult {
+  #result(output: string, { exitCode, usage, work }: Partial<AttemptOutcome>): AttemptResult {
     return { output, hooks: this.#hooks, ...present({ exitCode, usage, work }) };
   }
 }
 
 /** What people have said since the last attempt. */
-function answerTo({ notes }: TaskRecord): Pick<Execution, 'followUp'> {
-  const followUp = saidIn(notes.slice(notes.findLastIndex(({ isAnswer }) => isAnswer !== true) + 1));
+function followUpOf({ notes }: TaskRecord): Pick<Execution, 'followUp'> {
+  const followUp = commentsIn(notes.slice(notes.findLastIndex(({ isAnswer }) => isAnswer !== true) + 1));
   return followUp === undefined ? {} : { followUp };
 }
 
-function saidIn(notes: TaskRecord['notes']): string | undefined {
+function commentsIn(notes: TaskRecord['notes']): string | undefined {
   const said = notes
     .filter(({ isAnswer }) => isAnswer === true)
     .map(({ agent, text }) => `Comment from ${agent}: ${text}`);

@@ -6,34 +6,34 @@ import { MERGE, mayMean } from '../../tasks/glob.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import type { Reservation } from '../../tasks/state.ts';
 
-interface MergeRightOptions {
+interface MergeLockOptions {
   readonly taskId: string;
   readonly machine: Pick<TaskMachine, 'reservations'>;
   readonly swarm: Pick<SwarmTools, 'reserve' | 'release'>;
   readonly instanceId: string;
 }
 
-/** Time between two looks at this node's copy of the reservations. */
-const LOOK_INTERVAL_MS = 100;
+/** Interval for polling this node's copy of the reservations. */
+const POLL_INTERVAL_MS = 100;
 
-/** Waiting tasks, by the machine of their instance, which is what its plugins have of it. */
+/** Waiting tasks, keyed by their instance's state machine, because plugins have access to that. */
 const WAITING = new WeakMap<object, Set<string>>();
 
-/** Tasks of the instance with this machine that are done, and wait until another one is merged. */
+/** IDs of this instance's tasks that are waiting for the merge lock. */
 export function waitingForMerge(machine: Pick<TaskMachine, 'reservations'>): readonly string[] {
   return [...(WAITING.get(machine) ?? [])];
 }
 
-/** The right to merge, which one task of the swarm has at a time, and what others have reserved. */
-export class MergeRight {
-  readonly #options: MergeRightOptions;
+/** A swarm-wide lock that serializes merges, implemented as a reservation. */
+export class MergeLock {
+  readonly #options: MergeLockOptions;
 
-  constructor(options: MergeRightOptions) {
+  constructor(options: MergeLockOptions) {
     this.#options = options;
   }
 
   /**
-   * Waits until no other task is merged. The right ends with `release`, at the latest with the lease of the task.
+   * Waits for the lock and acquires it. It is held until `release` is called or the task's lease ends.
    *
    * @throws SwarmError STALE_FENCE; the reason of `signal`.
    */
@@ -53,29 +53,29 @@ export class MergeRight {
         const id = await swarm.reserve([MERGE], 'exclusive');
         return { release: () => swarm.release(id) };
       } catch (error) {
-        // Another task was faster.
+        // Another task acquired it first.
         if (!hasCode(error, 'RESERVED')) throw error;
-        await delay(LOOK_INTERVAL_MS, undefined, { signal });
+        await delay(POLL_INTERVAL_MS, undefined, { signal });
       }
     }
   }
 
   /**
-   * Waits until no other instance has reserved any of these files, for at most `timeoutMs`. Returns a reservation that is
-   * left then.
+   * Waits until no other instance has reserved any of these files, for at most `timeoutMs`. Returns a conflicting
+   * reservation if one remains.
    */
   async waitForFiles(
     files: readonly string[],
     { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: Millis },
   ): Promise<Reservation | undefined> {
-    const lastLook = performance.now() + timeoutMs;
+    const deadline = performance.now() + timeoutMs;
     const find = (): Reservation | undefined => {
       return this.#reservations.find(({ holder, mode, paths }) => {
         if (holder === this.#options.instanceId || mode === 'shared') return false;
         return paths.some((pattern) => files.some((file) => mayMean(pattern, file)));
       });
     };
-    await waitUntil(() => find() === undefined || performance.now() > lastLook, signal);
+    await waitUntil(() => find() === undefined || performance.now() > deadline, signal);
     return find();
   }
 
@@ -86,5 +86,5 @@ export class MergeRight {
 
 async function waitUntil(isTrue: () => boolean, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
-  while (!isTrue()) await delay(LOOK_INTERVAL_MS, undefined, { signal });
+  while (!isTrue()) await delay(POLL_INTERVAL_MS, undefined, { signal });
 }

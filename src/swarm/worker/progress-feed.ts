@@ -2,7 +2,7 @@ import { systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_PROGRESS_CHARS } from '../../protocol/limits.ts';
-import { isSecondHalf } from '../../shell/output.ts';
+import { isLowSurrogate } from '../../shell/output.ts';
 import type { TaskFence } from '../../tasks/command.ts';
 import { USAGE_LEVEL } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
@@ -12,7 +12,7 @@ import type { CommandSession } from '../client/session.ts';
 export interface ProgressFeedOptions {
   readonly machine: TaskMachine;
   readonly session: Pick<CommandSession, 'execute'>;
-  /** Least time between two progress commands. Default 1 s. */
+  /** Minimum time between two progress commands. Default 1 s. */
   readonly intervalMs?: Millis;
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
@@ -100,6 +100,6 @@ export class ProgressFeed {
 /** The end of a text. Starts with a whole character, as half a surrogate pair cannot be encoded as UTF-8. */
 function latest(text: string): string {
   if (text.length <= MAX_PROGRESS_CHARS) return text;
-  const isCut = isSecondHalf(text.charCodeAt(text.length - MAX_PROGRESS_CHARS));
+  const isCut = isLowSurrogate(text.charCodeAt(text.length - MAX_PROGRESS_CHARS));
   return text.slice(isCut ? 1 - MAX_PROGRESS_CHARS : -MAX_PROGRESS_CHARS);
 }

@@ -5,9 +5,9 @@ import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import type { ReservationNotice } from './brief.ts';
 
 /**
- * The reservations of another project's swarm; none when it is down.
+ * The reservations of another project's swarm; empty when it is not running.
  *
- * @throws SwarmError when it is up and does not answer.
+ * @throws SwarmError when it is running but does not respond.
  */
 export async function reservationsIn(
   project: ProjectFolder,
@@ -17,7 +17,7 @@ export async function reservationsIn(
   return folder === undefined ? [] : withClient({ ...asking, folder }, askForReservations);
 }
 
-/** All reservations, with the time at which each one ends. */
+/** All reservations, with the time at which each one expires. */
 export async function askForReservations(
   client: SwarmClient,
   options: { readonly timeoutMs?: Millis } = {},

@@ -31,7 +31,7 @@ export interface SwarmToolsOptions {
 export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): SwarmTools {
   const { instanceId, machine, session } = options;
   const ask = <Kind extends 'overview' | 'reservations'>(kind: Kind): Promise<Answers[Kind]> =>
-    askNode(options, { kind }) as Promise<Answers[Kind]>;
+    queryNode(options, { kind }) as Promise<Answers[Kind]>;
   return {
     async status() {
       const { paused, counts, instances, usage } = await ask('overview');
@@ -87,13 +87,13 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       await session.execute({ kind: 'release-reservation', reservationId, fence });
     },
     async task(id) {
-      return ((await askNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
+      return ((await queryNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
     },
   };
 }
 
-/** A linearizable query to the own node. */
-async function askNode(
+/** A linearizable query to the local node. */
+async function queryNode(
   { machine, node }: Pick<SwarmToolsOptions, 'machine' | 'node'>,
   query: Parameters<typeof answerOf>[0],
 ): Promise<ReturnType<typeof answerOf>> {
@@ -101,7 +101,7 @@ async function askNode(
   return answerOf(query, { machine, node: node() });
 }
 
-/** Resolves when the own node has applied all that was acknowledged before. */
+/** Resolves when the local node has applied every previously acknowledged command. */
 async function readBarrier({ node }: Pick<SwarmToolsOptions, 'node'>): Promise<void> {
   const here = node();
   await settled<LogIndex>((done) => here.readBarrier(done));

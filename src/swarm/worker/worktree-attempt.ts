@@ -26,7 +26,7 @@ import { weakenedTests } from '../../workspace/weakened-tests.ts';
 import { openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
 import type { AgentRounds } from './agent-rounds.ts';
-import type { MergeRight } from './merge-lock.ts';
+import type { MergeLock } from './merge-lock.ts';
 import {
   cleanFailureReason,
   cleanFailureText,
@@ -34,34 +34,34 @@ import {
   firstLine,
   ignoredNote,
   noChanges,
-  told,
+  outputTail,
 } from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
-export type WorkedResult = ExecutionResult & { readonly work?: WorkResult };
+export type AttemptOutcome = ExecutionResult & { readonly work?: WorkResult };
 
-/** How often an agent may mend its work in one attempt, before a person has to decide. */
+/** How many times an agent may fix its work in one attempt before the task needs review. */
 const MAX_CHECK_ROUNDS = 3;
 const MAX_MERGE_ROUNDS = 2;
 
-/** For files that another instance has reserved. */
+/** How long to wait for files that another instance has reserved. */
 const RESERVED_TIMEOUT_MS: Millis = 10 * 60_000;
-const MAX_TOLD_CHANGES = 5;
+const MAX_LISTED_CHANGES = 5;
 
 export interface WorktreeAttemptOptions {
   readonly record: TaskRecord;
   readonly spec: WorktreeSpec;
   readonly worktree: TaskWorktree;
   readonly agent: Pick<AgentRounds, 'run' | 'takeComments'>;
-  readonly right: Pick<MergeRight, 'take' | 'waitForFiles'>;
-  /** Of `setup` and `verify`. */
+  readonly mergeLock: Pick<MergeLock, 'take' | 'waitForFiles'>;
+  /** Environment of `setup` and `verify`. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Runs of `verify` at a time on this machine. Default: 1. */
+  /** Maximum concurrent `verify` runs on this machine. Default: 1. */
   readonly verifyJobs: number | undefined;
   /** Reports how long `setup`, `verify` and `merge` take. */
   readonly measure: Measure;
   readonly signal: AbortSignal;
-  /** Shows a line to people who watch. */
+  /** Writes progress output. */
   report(text: string): void;
   /** Adds a note to the task. */
   note(text: string): Promise<void>;
@@ -69,22 +69,22 @@ export interface WorktreeAttemptOptions {
 
 type VerifiableMerge = Extract<MergeOutcome, { readonly kind: 'merged' }>;
 
-/** The checks of one piece of work, with their outcome. */
+/** The outcome of checking one round of work. */
 type Verdict =
   | { readonly kind: 'done'; readonly work?: WorkResult }
-  /** A person has told the agent something before its work was merged. */
+  /** A user commented before the work was merged. */
   | { readonly kind: 'commented'; readonly message: string }
-  | (Rejection & { readonly kind: 'again' })
-  | (Fault & { readonly kind: 'person' });
+  | (Rejection & { readonly kind: 'retry' })
+  | (CheckFailure & { readonly kind: 'needs-review' });
 
-interface Fault {
+interface CheckFailure {
   readonly code: string;
   readonly reason: string;
   readonly commit?: string | undefined;
 }
 
-/** The agent can fix it. `message` is for the agent, `reason` for a person. */
-interface Rejection extends Fault {
+/** The agent can fix it. `message` is for the agent, `reason` for the user. */
+interface Rejection extends CheckFailure {
   readonly about: 'check' | 'merge';
   readonly message: string;
 }
@@ -105,7 +105,7 @@ export async function openTaskWorktree(
   },
 ): Promise<TaskWorktree> {
   const { base, remote, run } = spec;
-  // Before the base is looked for, which this machine may not have yet.
+  // Fetch first, because this machine may not have the base commit yet.
   if (remote !== undefined)
     await fetchRun({ repository: await findRepository(cwd), root: cwd, run }, remote, { signal });
   const { repository, root } = await checkRepository(cwd, { base, worktrees });
@@ -121,7 +121,7 @@ export class WorktreeAttempt {
   readonly #options: WorktreeAttemptOptions;
   /** Ids of trees that have passed `verify` in the task's worktree. */
   readonly #passed = new Set<string>();
-  /** When the attempt began, after `setup`. */
+  /** Untracked paths at the start of the attempt, after `setup`. */
   #untrackedBefore: ReadonlySet<string> = new Set();
   /** The last note about ignored files. */
   #noted = '';
@@ -131,74 +131,81 @@ export class WorktreeAttempt {
     this.#options = options;
   }
 
-  async run(): Promise<WorkedResult> {
+  async run(): Promise<AttemptOutcome> {
     const { record, signal, spec, worktree } = this.#options;
-    const begun = performance.now();
+    const startedAt = performance.now();
     const ended = { exitCode: 0, reason: undefined, output: record.last?.output ?? '' };
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
     // An earlier attempt ended between the merge and its record.
     if (tip !== undefined && tip !== worktree.start && (await this.#isMerged(tip))) {
-      return { outcome: 'completed', ...ended, durationMs: performance.now() - begun, work: this.#work(tip) };
+      return { outcome: 'completed', ...ended, durationMs: performance.now() - startedAt, work: this.#work(tip) };
     }
     const setup = spec.setup === undefined ? undefined : await this.#runSetup(worktree);
     if (setup !== undefined) {
       const { code, reason } = setup;
-      return { outcome: 'failed', ...ended, reason, code, output: this.#output, durationMs: performance.now() - begun };
+      return {
+        outcome: 'failed',
+        ...ended,
+        reason,
+        code,
+        output: this.#output,
+        durationMs: performance.now() - startedAt,
+      };
     }
     this.#untrackedBefore = new Set(await untrackedIn(worktree));
     const isApproved = tip !== undefined && record.approvedCommit === tip;
     if (isApproved) return this.#untilMerged({ outcome: 'completed', ...ended, durationMs: 0 });
-    // An earlier attempt ended while its agent resolved them.
+    // An earlier attempt may have stopped while its agent was resolving conflicts.
     const conflicts = await openConflicts(worktree, { signal });
-    return this.#untilMerged(await this.#ask(conflicts.length === 0 ? undefined : conflictText(conflicts)));
+    return this.#untilMerged(await this.#runAgent(conflicts.length === 0 ? undefined : conflictText(conflicts)));
   }
 
-  /** Lets the agent mend its work until it is merged, or a person has to decide. */
-  async #untilMerged(first: ExecutionResult): Promise<WorkedResult> {
+  /** Lets the agent fix its work until it is merged or needs review. */
+  async #untilMerged(first: ExecutionResult): Promise<AttemptOutcome> {
     const { record } = this.#options;
     const left = { check: MAX_CHECK_ROUNDS, merge: MAX_MERGE_ROUNDS };
     let result = first;
     while (result.outcome === 'completed') {
-      const verdict = await this.#judge(result);
+      const verdict = await this.#check(result);
       if (verdict.kind === 'done') return { ...result, ...(verdict.work === undefined ? {} : { work: verdict.work }) };
       if (verdict.kind === 'commented') {
-        result = await this.#ask(verdict.message);
+        result = await this.#runAgent(verdict.message);
         continue;
       }
-      const isOver = verdict.kind === 'person' || left[verdict.about] === 0;
+      const isOver = verdict.kind === 'needs-review' || left[verdict.about] === 0;
       if (isOver || (verdict.about === 'check' && !isPrompt(record.spec))) return this.#parked(result, verdict);
       left[verdict.about] -= 1;
-      result = await this.#again(clip(verdict.reason, MAX_LINE_CHARS), verdict.message);
+      result = await this.#retry(clip(verdict.reason, MAX_LINE_CHARS), verdict.message);
     }
     return result;
   }
 
-  #parked(result: ExecutionResult, { code, commit, reason: why }: Fault): WorkedResult {
+  #parked(result: ExecutionResult, { code, commit, reason: why }: CheckFailure): AttemptOutcome {
     const { branch } = this.#options.worktree;
     const work = { branch, merged: false, verified: false, ...(commit === undefined ? {} : { commit }) };
     return { ...result, outcome: 'failed', reason: clip(why, MAX_LINE_CHARS), code, next: 'park', work };
   }
 
-  /** An agent mends its work. A command, which can be repeated, runs again on the merged files. */
-  async #again(reason: string, message: string): Promise<ExecutionResult> {
+  /** Sends feedback to an agent, or reruns a command task on the merged files. */
+  async #retry(reason: string, message: string): Promise<ExecutionResult> {
     const { record, report, signal, worktree } = this.#options;
     if (isPrompt(record.spec)) {
       report(`${reason}; sending feedback to the agent\n`);
-      return this.#ask(message);
+      return this.#runAgent(message);
     }
     report(`${reason}; rerunning the command on the merged files\n`);
     await beginAgain(worktree, { signal });
-    return this.#ask();
+    return this.#runAgent();
   }
 
-  async #judge(result: ExecutionResult): Promise<Verdict> {
-    const { environment, record, right, signal, worktree } = this.#options;
+  async #check(result: ExecutionResult): Promise<Verdict> {
+    const { environment, record, mergeLock, signal, worktree } = this.#options;
     const message = `${record.spec.title}\n\nTask: ${record.id}\n`;
     const committed = await commitAll(worktree, { message, environment, signal });
     if ('refused' in committed) {
-      const refusal = `Your changes could not be committed:\n${told(committed.refused)}`;
+      const refusal = `Your changes could not be committed:\n${outputTail(committed.refused)}`;
       return {
-        kind: 'again',
+        kind: 'retry',
         about: 'check',
         code: 'COMMIT_REFUSED',
         reason: firstLine(committed.refused),
@@ -210,25 +217,25 @@ export class WorktreeAttempt {
     const { remote } = this.#options.spec;
     if (remote !== undefined) await pushTask(worktree, remote, { commit, signal });
     const files = await changedPaths(worktree, commit);
-    const reserved = await right.waitForFiles(files, { signal, timeoutMs: RESERVED_TIMEOUT_MS });
+    const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: RESERVED_TIMEOUT_MS });
     if (reserved !== undefined) {
       const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
-      return { kind: 'person', code: 'RESERVED', reason, commit };
+      return { kind: 'needs-review', code: 'RESERVED', reason, commit };
     }
     const tree = await this.#treeOf(commit);
-    const fault = this.#passed.has(tree) ? undefined : await this.#verify(worktree);
-    if (fault !== undefined) {
-      const text = `${fault.reason}. Fix the cause. Do not delete, skip or weaken tests. Last lines of output:`;
-      return { kind: 'again', about: 'check', ...fault, commit, message: `${text}\n${told(this.#output)}` };
+    const failure = this.#passed.has(tree) ? undefined : await this.#verify(worktree);
+    if (failure !== undefined) {
+      const text = `${failure.reason}. Fix the cause. Do not delete, skip or weaken tests. Last lines of output:`;
+      return { kind: 'retry', about: 'check', ...failure, commit, message: `${text}\n${outputTail(this.#output)}` };
     }
     this.#passed.add(tree);
     const weakened = await this.#findWeakened(commit);
-    if (weakened !== undefined) return { kind: 'person', code: 'NEEDS_APPROVAL', reason: weakened, commit };
+    if (weakened !== undefined) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened, commit };
     const merged = (verdict: Verdict) => ({ error: 'reason' in verdict ? verdict.reason : undefined });
     return this.#options.measure('merge', () => this.#merge(commit), merged);
   }
 
-  /** What a person has to approve before this commit is merged. */
+  /** Findings that require approval before this commit is merged. */
   async #findWeakened(commit: string): Promise<string | undefined> {
     const { record, spec, worktree } = this.#options;
     if (record.approvedCommit === commit) return undefined;
@@ -237,21 +244,21 @@ export class WorktreeAttempt {
     return found.length === 0 ? undefined : found.join(' ');
   }
 
-  /** The agent works, and a note tells what has changed in the checkout of the user meanwhile. */
-  async #ask(message?: string): Promise<ExecutionResult> {
+  /** Runs the agent, and adds a note if the user's checkout changed in the meantime. */
+  async #runAgent(message?: string): Promise<ExecutionResult> {
     const { agent, note, worktree } = this.#options;
     const changes = await watchCheckout(worktree.place.repository);
     const result = await agent.run(message);
     const found = await changes();
     if (found.length === 0) return result;
-    const shown = found.slice(0, MAX_TOLD_CHANGES).join('; ') + (found.length > MAX_TOLD_CHANGES ? '; …' : '');
+    const shown = found.slice(0, MAX_LISTED_CHANGES).join('; ') + (found.length > MAX_LISTED_CHANGES ? '; …' : '');
     await note(
       `Your checkout changed while the agent was running: ${shown}. If you did not make these changes, the agent wrote outside its worktree.`,
     );
     return result;
   }
 
-  /** Commands may leave everything as it is, and a model has to say why. */
+  /** A command may make no changes; a model must give a reason. */
   async #withoutChange({ output }: ExecutionResult): Promise<Verdict> {
     const { record, worktree } = this.#options;
     if (!isPrompt(record.spec) || /^\W*NO CHANGES\W*:\W*\w/m.test(output)) return { kind: 'done' };
@@ -259,22 +266,22 @@ export class WorktreeAttempt {
     const isAgents = (path: string): boolean => !this.#untrackedBefore.has(path) || kept.includes(path);
     const ignored = (await untrackedIn(worktree)).filter(isAgents);
     await this.#keep(ignored);
-    return { kind: 'again', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
+    return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
   }
 
-  /** The agent's work is not merged as long as it has not heard all that people have told it. */
+  /** Work is not merged until the agent has received all user comments. */
   #commented(): Verdict | undefined {
     const message = this.#options.agent.takeComments();
     return message === undefined ? undefined : { kind: 'commented', message };
   }
 
   async #merge(commit: string): Promise<Verdict> {
-    const { record, right, signal, spec, worktree } = this.#options;
+    const { record, mergeLock, signal, spec, worktree } = this.#options;
     const commented = this.#commented();
     if (commented !== undefined) return commented;
     const { remote } = spec;
     const task = { taskId: record.id, title: record.spec.title, commit };
-    const held = await right.take(signal);
+    const held = await mergeLock.take(signal);
     let rejection: Rejection | undefined;
     try {
       while (rejection === undefined) {
@@ -289,14 +296,14 @@ export class WorktreeAttempt {
       await held.release();
     }
     const { conflicts } = rejection.about === 'merge' ? await mergeResultInto(worktree, { signal }) : { conflicts: [] };
-    return { kind: 'again', ...rejection, commit, ...(conflicts.length > 0 && { message: conflictText(conflicts) }) };
+    return { kind: 'retry', ...rejection, commit, ...(conflicts.length > 0 && { message: conflictText(conflicts) }) };
   }
 
   /** Verifies a merge and publishes it. Undefined if `result` has moved since it was made. */
   async #finish(merge: VerifiableMerge, commit: string): Promise<Verdict | Rejection | undefined> {
     try {
-      const fault = await this.#verifyMerge(merge);
-      if (fault !== undefined) return await this.#explain(fault, merge, commit);
+      const failure = await this.#verifyMerge(merge);
+      if (failure !== undefined) return await this.#explain(failure, merge, commit);
       await this.#narrowKept(merge.worktree);
       const commented = this.#commented();
       if (commented !== undefined) return commented;
@@ -307,14 +314,14 @@ export class WorktreeAttempt {
   }
 
   /** Finds what the task's worktree has and the clean checkout lacks, and keeps the worktree for it. */
-  async #explain({ code, reason }: Fault, merge: VerifiableMerge, commit: string): Promise<Rejection> {
+  async #explain({ code, reason }: CheckFailure, merge: VerifiableMerge, commit: string): Promise<Rejection> {
     const { worktree } = this.#options;
     const ignored = await missingFrom(merge.worktree, worktree);
     await this.#keep(ignored);
     const hasOtherWork = merge.tree !== (await this.#treeOf(commit));
-    const failure = { reason, output: this.#output, hasOtherWork, ignored };
+    const cleanFailure = { reason, output: this.#output, hasOtherWork, ignored };
     const about = hasOtherWork ? 'merge' : 'check';
-    return { code, about, reason: cleanFailureReason(failure), message: cleanFailureText(failure) };
+    return { code, about, reason: cleanFailureReason(cleanFailure), message: cleanFailureText(cleanFailure) };
   }
 
   /** Keeps the worktree for these ignored paths, and names them in a note. */
@@ -346,35 +353,35 @@ export class WorktreeAttempt {
   }
 
   /** Also runs for files that have passed in the task's worktree, where ignored files may have helped. */
-  async #verifyMerge({ commit, worktree }: VerifiableMerge): Promise<Fault | undefined> {
+  async #verifyMerge({ commit, worktree }: VerifiableMerge): Promise<CheckFailure | undefined> {
     const { signal, spec } = this.#options;
     if (spec.verify !== undefined) await makeClean(worktree, commit, { signal });
     const setup = spec.setup === undefined ? undefined : await this.#runSetup(worktree);
-    const fault = setup ?? (await this.#verify(worktree));
-    if (fault === undefined && spec.verify !== undefined) await markVerified(worktree.place, commit);
-    return fault;
+    const failure = setup ?? (await this.#verify(worktree));
+    if (failure === undefined && spec.verify !== undefined) await markVerified(worktree.place, commit);
+    return failure;
   }
 
-  async #runSetup(worktree: Worktree): Promise<Fault | undefined> {
+  async #runSetup(worktree: Worktree): Promise<CheckFailure | undefined> {
     const { setup = '' } = this.#options.spec;
-    const result = await this.#options.measure('setup', () => runSetup(worktree, this.#step(setup)), faultIn);
-    return this.#faultOf(result, { code: 'SETUP_FAILED', command: setup });
+    const result = await this.#options.measure('setup', () => runSetup(worktree, this.#step(setup)), errorOf);
+    return this.#failureOf(result, { code: 'SETUP_FAILED', command: setup });
   }
 
-  async #verify(worktree: Worktree): Promise<Fault | undefined> {
+  async #verify(worktree: Worktree): Promise<CheckFailure | undefined> {
     const { verify } = this.#options.spec;
     if (verify === undefined) return undefined;
     this.#options.report(`verify: ${verify}\n`);
     const { measure, verifyJobs: jobs } = this.#options;
     const step = { ...this.#step(verify), ...present({ jobs }) };
-    const result = await measure('verify', () => runVerify(worktree, step), faultIn);
-    return this.#faultOf(result, { code: 'VERIFY_FAILED', command: verify });
+    const result = await measure('verify', () => runVerify(worktree, step), errorOf);
+    return this.#failureOf(result, { code: 'VERIFY_FAILED', command: verify });
   }
 
-  #faultOf(
+  #failureOf(
     { kind, output, reason }: StepResult,
     { code, command }: { readonly code: string; readonly command: string },
-  ): Fault | undefined {
+  ): CheckFailure | undefined {
     this.#options.signal.throwIfAborted();
     if (kind === 'passed') return undefined;
     this.#output = output;
@@ -408,6 +415,6 @@ function conflictIn(files: readonly string[]): Rejection {
   return { code: 'MERGE_CONFLICT', about: 'merge', reason, message };
 }
 
-function faultIn({ kind, reason = kind }: StepResult): { readonly error: string | undefined } {
+function errorOf({ kind, reason = kind }: StepResult): { readonly error: string | undefined } {
   return { error: kind === 'passed' ? undefined : reason };
 }

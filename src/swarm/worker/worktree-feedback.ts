@@ -1,9 +1,9 @@
 import type { Conflict } from '../../workspace/merge.ts';
 
-// What agents and users are told about work in a worktree that cannot be merged yet.
+// Messages for agents and users about work in a worktree that cannot be merged yet.
 
-/** Of the output of a check that an agent is told: its end, where test runners sum up. */
-const MAX_TOLD_CHARS = 12_000;
+/** How much of a check's output an agent receives. The end is kept, where test runners print their summary. */
+const MAX_FEEDBACK_CHARS = 12_000;
 /** Paths in a message to an agent or in a note, and in the one line of a reason. */
 const MAX_PATHS = { message: 40, line: 3 } as const;
 
@@ -37,7 +37,7 @@ export function cleanFailureText({ hasOtherWork, ignored, output, reason }: Clea
   const what = hasOtherWork
     ? `Other tasks have been merged, and their changes are now in your worktree. After the merge, ${reason}. Fix the failure so that their changes and yours work together.`
     : `In a clean checkout of your commit, ${reason}. That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
-  return [what, ...ignoredLines(ignored), 'Last lines of output:', told(output)].join('\n');
+  return [what, ...ignoredLines(ignored), 'Last lines of output:', outputTail(output)].join('\n');
 }
 
 /** For an agent that has nothing to commit. `ignored`: the paths that it has created. */
@@ -76,8 +76,8 @@ function listed(paths: readonly string[], most: number): string {
 }
 
 /** The end of a program's output. */
-export function told(text: string): string {
-  return text.trim().slice(-MAX_TOLD_CHARS);
+export function outputTail(text: string): string {
+  return text.trim().slice(-MAX_FEEDBACK_CHARS);
 }
 
 export function firstLine(text: string): string {

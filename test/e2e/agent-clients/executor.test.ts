@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createClaudeCodeExecutor } from '../../../src/executors/agent-cli/claude-code/client.ts';
+import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult } from '../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { fails, says, use, wants } from '../../support/anthropic-api/script.ts';
@@ -33,7 +34,7 @@ async function setUpClient(steps: readonly Step[], more: Readonly<Record<string,
     DISABLE_TELEMETRY: '1',
     ...more,
   };
-  const executor = createClaudeCodeExecutor({ environment: ours });
+  const executor = createClientExecutor(claudeCode, { environment: ours });
   const environment = { PATH: process.env.PATH ?? '', HOME: home };
   return {
     api,

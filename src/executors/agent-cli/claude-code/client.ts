@@ -1,28 +1,28 @@
 import { usdOf } from '../../../tasks/usage.ts';
-import type { Executor } from '../../port.ts';
+
 import { systemPrompt } from '../../prompt.ts';
 import {
   type AgentClient,
   type ClientCall,
   type ClientCommand,
   type ClientEnd,
-  type Heard,
-  NOTHING_HEARD,
+  IGNORED_LINE,
+  type ParsedLine,
   type Transcript as Report,
 } from '../client.ts';
-import { type ClientOptions, createClientExecutor } from '../executor.ts';
+
 import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
-import { clientArguments, objectionTo, permissionModeOf } from './command-line.ts';
+import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { readEvent, Transcript } from './events.ts';
-import { ASK_FOR_ALL, ASK_FOR_EDITS, endOf } from './outcome.ts';
+import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf } from './outcome.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 
 /** Variables of this process that the client needs for its account, its settings and its connection to the API. */
 export const CLIENT_VARIABLES =
   /^(ANTHROPIC_.*|CLAUDE_CONFIG_DIR|CLAUDE_CODE_(USE|SKIP|MAX|OAUTH|API|EFFORT|DISABLE|ENABLE|ENHANCED|SUBPROCESS|CLIENT|CERT)_.*|CLAUDE_CODE_(RESTRICTED|RESTRICT_PERSONAL_CONFIG|SAFE_MODE|SHELL_PREFIX|MANAGED_SETTINGS_PATH|MCP_ALLOWLIST_ENV)|ENABLE_CLAUDEAI_MCP_SERVERS|DISABLE_[A-Z_]+|OTEL_[A-Z_]+|AWS_.*|AZURE_.*|GOOGLE_.*|GCLOUD_PROJECT|CLOUD_ML_REGION|VERTEX_.*|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/;
 
-/** Claude Code, as the agent of the instance. */
+/** Anthropic's Claude Code, run as `claude -p`. */
 export const claudeCode: AgentClient = {
   name: 'claude-code',
   title: 'Claude Code',
@@ -32,7 +32,7 @@ export const claudeCode: AgentClient = {
   folderVariable: 'CLAUDE_CONFIG_DIR',
   login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
   reports: 'cost',
-  objectionTo: ({ agent }, ours) => objectionTo(agent, ours),
+  validate: ({ agent }, ours) => claudeAgentError(agent, ours),
   command: async ({ environment, execution, ours, session }) => {
     const { agent, budget, cwd, maxTurns, model, worktree } = execution;
     const settings = await readClaudeSettings(cwd, environment);
@@ -57,13 +57,8 @@ export const claudeCode: AgentClient = {
       input: promptOf(execution, session),
     };
   },
-  listen: (call, command) => new ClaudeReport(call, command),
+  createTranscript: (call, command) => new ClaudeReport(call, command),
 };
-
-/** Does tasks with Claude Code: runs `claude -p` in its own process group. */
-export function createClaudeCodeExecutor(options: ClientOptions): Executor {
-  return createClientExecutor(claudeCode, options);
-}
 
 /** What one process of the client has reported. */
 class ClaudeReport implements Report {
@@ -75,7 +70,7 @@ class ClaudeReport implements Report {
 
   constructor(call: ClientCall, { args }: ClientCommand) {
     const acceptsEdits = call.execution.worktree !== undefined && args.includes('--permission-mode=acceptEdits');
-    this.#remedy = acceptsEdits ? ASK_FOR_ALL : ASK_FOR_EDITS;
+    this.#remedy = acceptsEdits ? BYPASS_HINT : ACCEPT_EDITS_HINT;
     this.#call = call;
     this.#transcript = new Transcript(call.earlier.costMicros);
   }
@@ -96,9 +91,9 @@ class ClaudeReport implements Report {
     return this.#transcript.model;
   }
 
-  hear(line: string): Heard {
+  parseLine(line: string): ParsedLine {
     const event = readEvent(line);
-    if (event === undefined) return NOTHING_HEARD;
+    if (event === undefined) return IGNORED_LINE;
     const text = this.#transcript.add(event);
     if (event.type === 'ended') {
       const answer = event.text.trim() || this.#transcript.lastText;

@@ -1,6 +1,14 @@
 import type { AgentDefinition } from '../../../agents/definition.ts';
 import type { Execution } from '../../port.ts';
-import { allowsServer, editsOf, invalidModeError, ownModeOf, serverOf, splitDenied } from '../../restrictions.ts';
+import {
+  ALL_EDIT_TOOLS,
+  allowsServer,
+  editsOf,
+  invalidModeError,
+  ownModeOf,
+  serverOf,
+  splitDenied,
+} from '../../restrictions.ts';
 import type { Environment } from '../client.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
 
@@ -26,7 +34,7 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
   const { agent, systemPrompt, session, maxTurns, maxCostUsd, permissionMode } = call;
   const { allowed } = agent.tools;
   const denied = [...splitDenied(agent.tools.denied), ...unlistedServers(call)];
-  const unasked = allowedUnasked(call);
+  const preapproved = preapprovedTools(call);
   const model = call.model ?? agent.model[0];
   return [
     '-p',
@@ -40,16 +48,16 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     ...(permissionMode === undefined ? [] : [`--permission-mode=${permissionMode}`]),
     // `--tools` selects the tools, `--allowedTools` those that need no permission.
     ...(allowed === undefined ? [] : [`--tools=${builtIn(allowed).join(',')}`]),
-    ...(unasked.length === 0 ? [] : [`--allowedTools=${unasked.join(',')}`]),
+    ...(preapproved.length === 0 ? [] : [`--allowedTools=${preapproved.join(',')}`]),
     ...(denied.length === 0 ? [] : [`--disallowedTools=${denied.join(',')}`]),
   ];
 }
 
 /**
- * What needs no permission. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow them
- * everywhere. The command that decides about the task may be run with further arguments, if there is a shell.
+ * Rules for `--allowedTools`. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow them
+ * everywhere. An agent with a shell may also run `verify`, with or without additional arguments.
  */
-function allowedUnasked({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
+function preapprovedTools({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
   const { allowed, denied } = agent.tools;
   // An allow rule outranks the permission mode.
   if (permissionMode === 'plan' || (permissionMode === undefined && isRestrictive(settings))) return [];
@@ -58,7 +66,7 @@ function allowedUnasked({ agent, permissionMode, settings, worktree }: ClaudeCal
   const hasShell = allowed === undefined || builtIn(allowed).includes('Bash');
   const isRule = verify !== '' && !/[\n\r]/.test(verify) && hasShell && !denied.includes('Bash');
   return [
-    ...(allowed ?? []).filter((rule) => !EDIT_TOOLS.includes(rule)),
+    ...(allowed ?? []).filter((rule) => !ALL_EDIT_TOOLS.includes(rule)),
     ...(isRule ? [`Bash(${verify})`, `Bash(${verify} *)`] : []),
   ];
 }
@@ -77,8 +85,6 @@ function unlistedServers({ agent, settings }: ClaudeCall): readonly string[] {
   });
 }
 
-export const EDIT_TOOLS: readonly string[] = ['Edit', 'MultiEdit', 'Write', 'NotebookEdit'];
-
 /** `Bash(git:*)` is a rule for the tool `Bash`. Tools of MCP servers are not built in. */
 function builtIn(rules: readonly string[]): readonly string[] {
   const names = rules.map((rule) => rule.replace(/\(.*$/s, ''));
@@ -87,7 +93,7 @@ function builtIn(rules: readonly string[]): readonly string[] {
 
 /**
  * The permission mode; undefined leaves it to the user's settings. The first of these applies: `plan` in the agent file,
- * the mode of the person who starts the swarm, a restrictive default mode in the settings, the mode in the agent file.
+ * the mode set when starting the swarm, a restrictive default mode in the settings, the mode in the agent file.
  * Otherwise an agent that may edit has `acceptEdits` in a worktree. That mode also allows commands such as `rm`.
  */
 export function permissionModeOf(
@@ -104,8 +110,8 @@ export function permissionModeOf(
   return editsOf(agent.tools) === 'none' ? 'default' : 'acceptEdits';
 }
 
-/** Returns why the client cannot run `agent`, for people; undefined when it can. */
-export function objectionTo(agent: AgentDefinition, ours: Environment): string | undefined {
+/** Returns an error message if Claude Code cannot run `agent`. */
+export function claudeAgentError(agent: AgentDefinition, ours: Environment): string | undefined {
   const mode = ownModeOf(agent);
   if (mode === 'bypassPermissions' && ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
     return `${agent.source.path} requests permission mode "${mode}", which an agent file cannot grant; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} to allow it`;

@@ -4,9 +4,9 @@ import { isWithin } from '../../../shell/files.ts';
 import { clip } from '../../../tasks/text.ts';
 import { FAILED, SPEND_LIMIT, TOO_LONG } from '../../failures.ts';
 import type { Execution } from '../../port.ts';
+import { ALL_EDIT_TOOLS } from '../../restrictions.ts';
 import type { ClientEnd, ClientFailure } from '../client.ts';
 import { failureIn, failureOfStatus } from '../outcome.ts';
-import { EDIT_TOOLS } from './command-line.ts';
 import type { EndedEvent, Transcript } from './events.ts';
 
 /** The client's error names. */
@@ -29,8 +29,8 @@ const BY_SUBTYPE = new Map<string, ClientFailure>([
   ['error_max_budget_usd', FAILED.BUDGET],
 ]);
 
-/** More exact than the client's error name and the status. */
-const BY_EXACT_WORDS: readonly (readonly [RegExp, ClientFailure])[] = [
+/** These messages are more specific than the client's error name and the HTTP status. */
+const BY_MESSAGE: readonly (readonly [RegExp, ClientFailure])[] = [
   [SPEND_LIMIT, FAILED.BILLING],
   [TOO_LONG, FAILED.CONTEXT_FULL],
   [/usage limit|(hit|reached) your .*limit/i, FAILED.USAGE_LIMIT],
@@ -44,13 +44,15 @@ export function endOf(
 ): ClientEnd {
   const isRefusal = end.stopReason === 'refusal' || last?.stopReason === 'refusal';
   if (end.subtype === 'success' && !end.isError && !isRefusal) {
-    const edits = end.denied.filter(({ id, tool }) => EDIT_TOOLS.includes(tool) && !refused.has(id));
-    // In a worktree an agent that is kept from other folders can still do its work.
+    const edits = end.denied.filter(({ id, tool }) => ALL_EDIT_TOOLS.includes(tool) && !refused.has(id));
+    // In a worktree an agent that is denied access to other directories can still complete its task.
     const needed = worktree === undefined ? edits : edits.filter(({ file = '' }) => isWithin(cwd, resolve(cwd, file)));
-    return needed.length === 0 ? done(end) : withoutPermission(needed, remedy);
+    return needed.length === 0 ? done(end) : permissionFailure(needed, remedy);
   }
   const reason = (end.errors.join('; ') || end.text || end.subtype).trim();
-  const failure = isRefusal ? FAILED.REFUSED : (BY_SUBTYPE.get(end.subtype) ?? named(last?.error, reason, end.status));
+  const failure = isRefusal
+    ? FAILED.REFUSED
+    : (BY_SUBTYPE.get(end.subtype) ?? classify(last?.error, reason, end.status));
   return { kind: 'failed', reason, ...failure, ...present({ resetsAt: resetsAt ?? resetIn(reason) }) };
 }
 
@@ -60,17 +62,17 @@ function done({ denied, text }: EndedEvent): ClientEnd {
   return { kind: 'done', answer: tools.length === 0 ? text : `${text}\n[permission denied for: ${tools.join(', ')}]` };
 }
 
-export const ASK_FOR_EDITS =
+export const ACCEPT_EDITS_HINT =
   'start the swarm with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits or set `permissionMode: acceptEdits` in the agent file, then retry the task';
-export const ASK_FOR_ALL =
+export const BYPASS_HINT =
   'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it or make the change yourself, then retry the task';
 
-/** Maximum number of denied edits in a reason, and their length. The rest of the line says what to do. */
+/** Maximum number of denied edits in a reason, and their length. The rest of the line holds the remedy. */
 const MAX_NAMED = 3;
 const MAX_NAMED_CHARS = 220;
 
-/** With `-p`, the client denies what it would ask a person for. The model then ends its turn as if it were done. */
-function withoutPermission(edits: EndedEvent['denied'], remedy: string): ClientEnd {
+/** With `-p`, the client denies anything that would need a prompt. The model then ends its turn as if it were done. */
+function permissionFailure(edits: EndedEvent['denied'], remedy: string): ClientEnd {
   const calls = [...new Set(edits.map(({ tool, file = '' }) => `${tool} ${file}`.trim()))];
   const more = calls.length > MAX_NAMED ? ` and ${calls.length - MAX_NAMED} more` : '';
   const which = clip(calls.slice(0, MAX_NAMED).join(', '), MAX_NAMED_CHARS);
@@ -82,14 +84,14 @@ function withoutPermission(edits: EndedEvent['denied'], remedy: string): ClientE
   };
 }
 
-function named(error: string | undefined, words: string, status: number | undefined): ClientFailure {
-  const byWords = BY_EXACT_WORDS.find(([pattern]) => pattern.test(words))?.[1];
+function classify(error: string | undefined, message: string, status: number | undefined): ClientFailure {
+  const byMessage = BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1];
   const byError = error === undefined ? undefined : BY_ERROR.get(error);
-  return byWords ?? byError ?? failureOfStatus(status) ?? failureIn(words);
+  return byMessage ?? byError ?? failureOfStatus(status) ?? failureIn(message);
 }
 
 /** Older releases end their message with the time: `Claude AI usage limit reached|1760000000`. */
-function resetIn(words: string): number | undefined {
-  const seconds = /\|(\d{10})\b/.exec(words)?.[1];
+function resetIn(message: string): number | undefined {
+  const seconds = /\|(\d{10})\b/.exec(message)?.[1];
   return seconds === undefined ? undefined : Number(seconds) * 1_000;
 }

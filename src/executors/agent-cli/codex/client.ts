@@ -7,12 +7,12 @@ import {
   type ClientCall,
   type ClientEnd,
   type ClientFailure,
-  type Heard,
+  IGNORED_LINE,
   modelOf,
-  NOTHING_HEARD,
+  type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { grantsOf, objectionToRules } from '../grants.ts';
+import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { codexPermissions } from './permissions.ts';
@@ -33,7 +33,7 @@ export const codex: AgentClient = {
   folderVariable: 'CODEX_HOME',
   login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
   reports: 'tokens',
-  objectionTo: (execution) => objectionToRules(execution, 'Codex'),
+  validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, session }) => {
     const model = modelOf(execution);
     const settings = await readCodexSettings(execution.cwd, environment);
@@ -55,7 +55,7 @@ export const codex: AgentClient = {
       environment: { TZ: 'UTC' },
     };
   },
-  listen: (call) => new CodexTranscript(call),
+  createTranscript: (call) => new CodexTranscript(call),
 };
 
 const text = z.string().catch('');
@@ -109,35 +109,35 @@ class CodexTranscript implements Transcript {
     return withUnpriced({ ...this.#tokens, turns: this.turns });
   }
 
-  hear(line: string): Heard {
+  parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
       case 'thread.started':
         this.#threadId = event.thread_id;
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       case 'item.started':
         return { text: callOf(event.item), isTurn: false };
       case 'item.completed':
-        return this.#hearItem(event.item);
+        return this.#parseItem(event.item);
       case 'error':
         // Also a request that is tried again: only `turn.failed` ends the work.
         return { text: `${event.message}\n`, isTurn: false };
       case 'turn.completed':
         this.#count(event);
         this.end = { kind: 'done', answer: this.#answer };
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       case 'turn.failed': {
         const reason = event.error?.message ?? 'the turn failed';
         this.end = { kind: 'failed', reason, ...codexFailure(reason, Date.now()) };
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       }
       default:
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
     }
   }
 
-  #hearItem(item: CodexEvent['item']): Heard {
-    if (item === undefined || item.type === 'reasoning') return NOTHING_HEARD;
+  #parseItem(item: CodexEvent['item']): ParsedLine {
+    if (item === undefined || item.type === 'reasoning') return IGNORED_LINE;
     if (item.type === 'error') return { text: `${item.message}\n`, isTurn: false };
     this.turns += 1;
     const isFirst = this.sessionId === undefined;

@@ -1,8 +1,15 @@
 import { SwarmError } from '../../../protocol/errors.ts';
 import { OutputTail } from '../../../shell/output.ts';
 import type { ExecutorName } from '../../port.ts';
-import { type AgentClient, type ClientCall, type ClientEnd, type Heard, modelOf, type Transcript } from '../client.ts';
-import { unenforcedRestriction } from '../grants.ts';
+import {
+  type AgentClient,
+  type ClientCall,
+  type ClientEnd,
+  modelOf,
+  type ParsedLine,
+  type Transcript,
+} from '../client.ts';
+import { unsupportedRestrictionError } from '../grants.ts';
 import { promptWithRules } from '../prompt.ts';
 import { splitWords } from './split-words.ts';
 
@@ -41,10 +48,10 @@ export function customClient(name: ExecutorName): AgentClient {
     program,
     variables: /^(https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
     reports: 'nothing',
-    objectionTo: (execution) => {
+    validate: (execution) => {
       const model = modelOf(execution);
       if (!needsModel || (model !== undefined && !model.startsWith('-'))) {
-        return unenforcedRestriction(execution, program);
+        return unsupportedRestrictionError(execution, program);
       }
       return `"${name}" requires a model; specify one with --model or with model: in the task`;
     },
@@ -64,7 +71,7 @@ export function customClient(name: ExecutorName): AgentClient {
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };
     },
-    listen: ({ session }) => new PlainTranscript(named.includes('session') ? session : undefined),
+    createTranscript: ({ session }) => new PlainTranscript(named.includes('session') ? session : undefined),
   };
 }
 
@@ -85,7 +92,7 @@ class PlainTranscript implements Transcript {
     return { kind: 'done', answer: this.#answer.text.trim() };
   }
 
-  hear(line: string): Heard {
+  parseLine(line: string): ParsedLine {
     const isFirst = this.turns === 0;
     this.turns = 1;
     this.sessionId = this.#session?.id;

@@ -3,8 +3,8 @@ import { SwarmError } from '../../../protocol/errors.ts';
 /** Space, and one piece of a word: in single quotes, in double quotes, escaped, or plain. */
 const PIECE = /(\s*)(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+))/y;
 
-/** Characters to which a shell gives a meaning that a list of words does not have. */
-const OF_A_SHELL = /[|&;<>()$`]|^~/;
+/** Shell syntax that a plain argument list cannot express. */
+const SHELL_SYNTAX = /[|&;<>()$`]|^~/;
 const IN_DOUBLE_QUOTES = /(?<!\\)[$`]/;
 
 /**
@@ -13,19 +13,19 @@ const IN_DOUBLE_QUOTES = /(?<!\\)[$`]/;
  *
  * Source: https://pubs.opengroup.org/onlinepubs/9799919799/utilities/V3_chap02.html#tag_19_02
  *
- * @throws SwarmError BAD_INPUT for an open quote, and for what only a shell could do.
+ * @throws SwarmError BAD_INPUT for an unterminated quote, and for syntax that requires a shell.
  */
 export function splitWords(text: string): readonly string[] {
   const words: string[] = [];
   PIECE.lastIndex = 0;
   for (let at = 0; /\S/.test(text.slice(at)); at = PIECE.lastIndex) {
     const found = PIECE.exec(text);
-    if (found === null) throw refusalOf(text, 'unterminated quote or trailing backslash');
+    if (found === null) throw parseError(text, 'unterminated quote or trailing backslash');
     const [, space, single, double, escaped, plain] = found;
-    const [special] = OF_A_SHELL.exec(plain ?? '') ?? IN_DOUBLE_QUOTES.exec(double ?? '') ?? [];
+    const [special] = SHELL_SYNTAX.exec(plain ?? '') ?? IN_DOUBLE_QUOTES.exec(double ?? '') ?? [];
     if (special !== undefined) {
       const why = `"${special}" is not supported because the command does not run in a shell`;
-      throw refusalOf(text, `${why}; put it in single quotes, or move the command into a script`);
+      throw parseError(text, `${why}; put it in single quotes, or move the command into a script`);
     }
     const begun = space === '' ? words.pop() : undefined;
     words.push(`${begun ?? ''}${single ?? plain ?? escaped ?? unescaped(double ?? '')}`);
@@ -38,6 +38,6 @@ function unescaped(text: string): string {
   return text.replaceAll(/\\([$`"\\\n])/g, (_all, one: string) => (one === '\n' ? '' : one));
 }
 
-function refusalOf(text: string, why: string): SwarmError {
+function parseError(text: string, why: string): SwarmError {
   return new SwarmError('BAD_INPUT', `cannot parse command "${text.trim()}": ${why}`);
 }

@@ -6,12 +6,12 @@ import {
   type AgentClient,
   type ClientCall,
   type ClientEnd,
-  type Heard,
+  IGNORED_LINE,
   modelOf,
-  NOTHING_HEARD,
+  type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { grantsOf, objectionToRules } from '../grants.ts';
+import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { geminiPermissions } from './permissions.ts';
@@ -32,7 +32,7 @@ export const gemini: AgentClient = {
   folderVariable: 'GEMINI_CLI_HOME',
   login: 'run "gemini" and log in, or set GEMINI_API_KEY and restart the swarm',
   reports: 'tokens',
-  objectionTo: (execution) => objectionToRules(execution, 'Gemini CLI'),
+  validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
   command: async ({ environment, execution, folder, ours, session }) => {
     const model = modelOf(execution);
     const settings = await readGeminiSettings(execution.cwd, { environment, ours });
@@ -52,7 +52,7 @@ export const gemini: AgentClient = {
       input: promptWithRules(execution, session),
     };
   },
-  listen: (call) => new GeminiTranscript(call),
+  createTranscript: (call) => new GeminiTranscript(call),
 };
 
 const text = z.string().catch('');
@@ -89,14 +89,14 @@ class GeminiTranscript implements Transcript {
     return withUnpriced({ ...this.#tokens, turns: this.turns });
   }
 
-  hear(line: string): Heard {
+  parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
       case 'init':
         this.model = event.model;
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       case 'message':
-        if (event.role !== 'assistant') return NOTHING_HEARD;
+        if (event.role !== 'assistant') return IGNORED_LINE;
         // Comes in pieces.
         this.#answer += event.content;
         return { text: event.content, isTurn: false };
@@ -113,11 +113,11 @@ class GeminiTranscript implements Transcript {
         this.#endWork(event);
         return { text: '\n', isTurn: false };
       default:
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
     }
   }
 
-  #endTurn(said: string): Heard {
+  #endTurn(said: string): ParsedLine {
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#id;

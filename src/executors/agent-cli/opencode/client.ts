@@ -6,12 +6,12 @@ import {
   type AgentClient,
   type ClientEnd,
   type ClientFailure,
-  type Heard,
+  IGNORED_LINE,
   modelOf,
-  NOTHING_HEARD,
+  type ParsedLine,
   type Transcript,
 } from '../client.ts';
-import { grantsOf, objectionToRules } from '../grants.ts';
+import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
 import { openCodePermissions } from './permissions.ts';
@@ -32,7 +32,7 @@ export const openCode: AgentClient = {
   folderVariable: 'XDG_DATA_HOME',
   login: 'run "opencode auth login", or set the API key of your provider and restart the swarm',
   reports: 'cost',
-  objectionTo: (execution) => objectionToRules(execution, 'OpenCode'),
+  validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
   command: async ({ environment, execution, query, session }) => {
     const model = modelOf(execution);
     const permissions = await openCodePermissions(grantsOf(execution), { environment, execution, query });
@@ -47,7 +47,7 @@ export const openCode: AgentClient = {
       environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...permissions },
     };
   },
-  listen: () => new OpenCodeTranscript(),
+  createTranscript: () => new OpenCodeTranscript(),
 };
 
 const text = z.string().catch('');
@@ -98,12 +98,12 @@ class OpenCodeTranscript implements Transcript {
     return this.usage.turns;
   }
 
-  hear(line: string): Heard {
+  parseLine(line: string): ParsedLine {
     const { data: event } = eventSchema.safeParse(parseJson(line));
     switch (event?.type) {
       case 'step_start':
         this.end = undefined;
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       case 'text':
         this.#answer = event.part?.text.trim() ?? '';
         return { text: `${this.#answer}\n`, isTurn: false };
@@ -118,10 +118,10 @@ class OpenCodeTranscript implements Transcript {
       case 'error': {
         const { reason, ...failure } = failureOf(event.error);
         this.end = { kind: 'failed', reason, ...failure };
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
       }
       default:
-        return NOTHING_HEARD;
+        return IGNORED_LINE;
     }
   }
 

@@ -11,7 +11,7 @@ export interface Autorun {
 }
 
 /**
- * Files and folders at any depth. The project's own code and build files are not listed, as agents work on them.
+ * Files and directories at any depth. The project's own code and build files are not listed, as agents work on them.
  * Based on Claude Code's list: https://code.claude.com/docs/en/permission-modes#protected-paths
  */
 const AUTORUN: readonly Autorun[] = [
@@ -176,14 +176,14 @@ const PARTLY_RUN: readonly PartlyRun[] = [
     part: commandsOf,
   },
   {
-    // A folder with `HEAD`, `objects` and `refs` is a repository to git, which runs the commands in its `config`.
+    // A directory with `HEAD`, `objects` and `refs` is a repository to git, which runs the commands in its `config`.
     names: ['head'],
     why: 'git treats a directory with this file as a repository and runs commands from its config',
     part: (text) => (isGitHead(text) ? text : undefined),
   },
 ];
 
-/** Checks the names of a file and its folders. `path`: relative to the workspace. */
+/** Checks the names of a file and its directories. `path`: relative to the workspace. */
 export function autorunByName(path: string): Autorun | undefined {
   return AUTORUN.find((rule) => holdsName(rule, folded(path)));
 }

@@ -90,7 +90,7 @@ function describes(pattern: string, path: string): boolean {
   return matchesPath(pattern.replace(/^\.?\//, ''), path);
 }
 
-/** Denied paths are matched generously: plain names at any depth, folders with their contents, and any case. */
+/** Denied paths are matched generously: plain names at any depth, directories with their contents, and any case. */
 function mayDescribe(pattern: string, path: string): boolean {
   const plain = pattern.replace(/^(\.?\/+|~\/)/, '').toLowerCase();
   const lower = path.toLowerCase();

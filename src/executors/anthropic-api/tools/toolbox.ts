@@ -17,7 +17,7 @@ export interface Toolbox {
   readonly missing: readonly string[];
 }
 
-/** The swarm's folder, and all with tokens or keys beside it. The rest of the state folder may be a project (`--dir .`). */
+/** The swarm's directory, and all with tokens or keys beside it. The rest of the state directory may be a project (`--dir .`). */
 function secretsOf(swarm: string | undefined): readonly string[] {
   if (swarm === undefined) return [];
   const beside = ['swarm', 'runs', 'joined', 'sessions', 'security'];
@@ -26,7 +26,7 @@ function secretsOf(swarm: string | undefined): readonly string[] {
 
 /**
  * In a worktree an agent that names no tools may also edit, unless its permission mode asks first. One with a shell may
- * run the command that decides about its task.
+ * run its task's `verify` command.
  */
 function rulesFor({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): ToolRules {
   const { allowed } = agent.tools;

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { grantsOf, objectionToRules, unenforcedRestriction } from '../../../../src/executors/agent-cli/grants.ts';
+import {
+  grantsOf,
+  unsupportedRestrictionError,
+  unsupportedRuleError,
+} from '../../../../src/executors/agent-cli/grants.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
 
 const worktree = { verify: 'npm test' };
@@ -53,8 +57,8 @@ describe('what an agent may do in another client', () => {
     { lines: ['disallowedTools: Web*'], rule: 'Web*' },
     { lines: ['tools: Edit, Write(package.json), Bash(make)'], rule: undefined },
   ])('a rule that it could not keep is named: $rule', ({ lines, rule }) => {
-    const objection = objectionToRules({ agent: agentWith(...lines) }, 'Codex') ?? 'none';
-    expect(objection).toContain(rule === undefined ? 'none' : `"${rule}", which Codex cannot enforce`);
+    const validationError = unsupportedRuleError({ agent: agentWith(...lines) }, 'Codex') ?? 'none';
+    expect(validationError).toContain(rule === undefined ? 'none' : `"${rule}", which Codex cannot enforce`);
   });
 });
 
@@ -66,5 +70,5 @@ test.each([
   { lines: ['tools: Read, Edit'], told: 'none' },
   { lines: [], told: 'none' },
 ])('a program with unknown tools is not started with a restriction: $lines', ({ lines, told }) => {
-  expect(unenforcedRestriction({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
+  expect(unsupportedRestrictionError({ agent: agentWith(...lines) }, 'my-agent') ?? 'none').toContain(told);
 });

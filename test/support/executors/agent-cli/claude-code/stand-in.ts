@@ -1,7 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
-import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '../../../../../src/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../../../src/tasks/usage.ts';
 import { ownFolder, PATH } from '../../../shell/playground.ts';
@@ -73,7 +74,7 @@ export function openGarden(ours: Readonly<Record<string, string>> = {}, lingerMs
   const saved: SavedTurn[] = [];
   mkdirSync(config);
   const environment = { PATH, RAFT_MANAGER_CLAUDE: CLIENT, CLAUDE_CONFIG_DIR: config, ...ours };
-  const executor = createClaudeCodeExecutor({ environment, lingerMs });
+  const executor = createClientExecutor(claudeCode, { environment, lingerMs });
   return {
     folder,
     saved,

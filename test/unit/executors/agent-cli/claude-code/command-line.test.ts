@@ -3,8 +3,8 @@ import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
 import { CLIENT_VARIABLES } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import {
   type ClaudeCall,
+  claudeAgentError,
   clientArguments,
-  objectionTo,
   permissionModeOf,
 } from '../../../../../src/executors/agent-cli/claude-code/command-line.ts';
 import { agent } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
@@ -143,7 +143,7 @@ test('the client finds its account, and not the session that we may be part of',
 
 test('the permission mode "manual" of an agent file is "default", which older clients know, too', () => {
   const definition = agent({ extra: { permissionMode: 'manual' } });
-  expect(objectionTo(definition, {})).toBeUndefined();
+  expect(claudeAgentError(definition, {})).toBeUndefined();
   expect(permissionModeOf({ agent: definition }, {}, CALL.settings)).toBe('default');
 });
 

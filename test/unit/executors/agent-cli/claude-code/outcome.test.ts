@@ -23,8 +23,8 @@ function verdict(
   const session = { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE } as const;
   const execution = executionOf(changed);
   const call = { execution, session, ours: {}, environment: {}, earlier: NO_USAGE, folder: '/', query: async () => '' };
-  const transcript = claudeCode.listen(call, { args: ['--permission-mode=acceptEdits'] });
-  for (const step of steps) if ('line' in step) transcript.hear(JSON.stringify(step.line));
+  const transcript = claudeCode.createTranscript(call, { args: ['--permission-mode=acceptEdits'] });
+  for (const step of steps) if ('line' in step) transcript.parseLine(JSON.stringify(step.line));
   const options = { client: claudeCode, transcript, stop: undefined, exhausted: undefined, timeoutMs: 10 };
   return verdictOf({ ...EXITED, ...run }, options);
 }

@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createClaudeCodeExecutor } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
+import { createClientExecutor } from '../../../../../src/executors/agent-cli/executor.ts';
 import { agent, CLIENT, openGarden, WORK } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { ownFolder, PATH } from '../../../../support/shell/playground.ts';
 
@@ -17,7 +18,7 @@ describe('before anything starts', () => {
     },
   ])('$why', ({ work, refusal }) => {
     const environment = { RAFT_MANAGER_CLAUDE: CLIENT };
-    expect(createClaudeCodeExecutor({ environment }).refuse(work)).toBe(refusal);
+    expect(createClientExecutor(claudeCode, { environment }).refuse(work)).toBe(refusal);
   });
 
   test.each<{ why: string; environment: (folder: string) => Record<string, string>; missing?: RegExp }>([
@@ -49,7 +50,7 @@ describe('before anything starts', () => {
     mkdirSync(join(folder, 'bin'));
     symlinkSync(CLIENT, join(folder, 'bin/claude'));
     writeFileSync(join(folder, 'plain'), '');
-    const { preflight } = createClaudeCodeExecutor({ environment: {} });
+    const { preflight } = createClientExecutor(claudeCode, { environment: {} });
     expect((await preflight?.(environment(folder))) ?? 'found').toMatch(missing ?? /^found$/);
   });
 
