@@ -52,7 +52,7 @@ describe('a variable that a task takes from the machine that does it', () => {
       why: 'no login of Claude Code',
       env: { CLAUDE_CODE_OAUTH_TOKEN: 'k' },
       names: ['CLAUDE_CODE_OAUTH_TOKEN'],
-      lacks: /no task/,
+      lacks: /is not passed to tasks/,
     },
     {
       why: 'no secret of the swarm',
@@ -70,13 +70,13 @@ describe('a variable that a task takes from the machine that does it', () => {
       why: 'nothing but what a person has named',
       env: { A: '1', B: '2', RAFT_MANAGER_ENV_FROM: 'A' },
       names: ['A', 'B'],
-      lacks: /B is not in RAFT_MANAGER_ENV_FROM.*RAFT_MANAGER_ENV_FROM=A,B/,
+      lacks: /B is not listed in RAFT_MANAGER_ENV_FROM.*RAFT_MANAGER_ENV_FROM=A,B/,
     },
     {
       why: 'nothing where a person has named none',
       env: { A: '1', RAFT_MANAGER_ENV_FROM: '' },
       names: ['A'],
-      lacks: /A is not in/,
+      lacks: /A is not listed in/,
     },
     {
       why: 'nothing that changes what runs',

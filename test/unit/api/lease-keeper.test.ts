@@ -97,7 +97,7 @@ describe('what is kept', () => {
   test('is given up when the swarm cannot be reached for a whole lease', async () => {
     const { asked, keeper } = await openKeeper(OUT_OF_REACH);
     const { lost } = await keeper.keep({ ...TASK, durationMs: 100 });
-    expect(await lossOf(lost)).toMatchObject({ message: expect.stringContaining('could not be reached') });
+    expect(await lossOf(lost)).toMatchObject({ message: expect.stringContaining('was unreachable') });
     expect(asked.length).toBeGreaterThan(1);
   });
 

@@ -42,7 +42,7 @@ const REFUSALS: readonly Refusal[] = [
     why: 'a full disk',
     prepare: (repository) => void repository.commit(FILES),
     options: { count: 1e15 },
-    message: /MiB are free/,
+    message: /not enough disk space.* MiB free/,
   },
   {
     why: 'no git',

@@ -47,7 +47,7 @@ const REFUSED: readonly Refused[] = [
   {
     why: 'the agent left the branch',
     prepare: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', '-b', 'feature'),
-    refused: /on the branch feature.*git switch raft\/r1\/task\/t/,
+    refused: /on branch feature.*git switch raft\/r1\/task\/t/,
     mend: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', 'raft/r1/task/t'),
   },
   {
@@ -135,6 +135,9 @@ test('tells what has changed in the checkout of the person', async () => {
   repository.git('checkout', '--quiet', '-b', 'other');
   repository.git('commit', '--quiet', '-m', 'x');
   expect(await unchanged()).toEqual(
-    expect.arrayContaining([expect.stringMatching(/^the commit was /), 'the branch was main, and is other']),
+    expect.arrayContaining([
+      expect.stringMatching(/^the commit changed from /),
+      'the branch changed from main to other',
+    ]),
   );
 });

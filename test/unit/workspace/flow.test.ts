@@ -59,8 +59,8 @@ test('a conflict is brought to the agent with both sides, and ends with its next
   expect(conflicts).toEqual([
     { file: 'a.txt', theirs: expect.stringMatching(/^\w+ Merge task theirs: title of theirs$/) },
   ]);
-  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('left in a.txt') });
-  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('left in a.txt') });
+  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('remain in a.txt') });
+  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   write(ours.path, { 'a.txt': 'one\nboth\n' });
   const resolved = await committed(ours);
   expect(await changedPaths(ours, resolved)).toEqual(['a.txt']);

@@ -103,7 +103,7 @@ const TESTS: readonly Row[] = [
   {
     why: 'one test alone',
     changes: [file('a.test.ts', JS, JS.replace("test('adds", "test.only('adds"))],
-    found: [/only one/],
+    found: [/a focused test was added/],
   },
   { why: 'a file without tests', changes: [file('src/a.ts', 'stream.skip(1);', 'list.skip(2).only();')], found: [] },
 ];
@@ -113,7 +113,7 @@ const STARTS: readonly Row[] = [
     why: 'the script',
     verify: 'npm test',
     changes: [file('package.json', pkg({ test: 'vitest run' }), pkg({ test: 'true' }))],
-    found: [/script "test".*was "vitest run" and is "true"/],
+    found: [/script "test".*changed from "vitest run" to "true"/],
   },
   {
     why: 'a script that the script starts',
@@ -131,7 +131,7 @@ const STARTS: readonly Row[] = [
     why: 'a new script before it',
     verify: 'npm t',
     changes: [file('package.json', pkg({ test: 'vitest' }), pkg({ test: 'vitest', pretest: 'rm -r test' }))],
-    found: [/script "pretest".*was missing/],
+    found: [/script "pretest".*changed from \(not defined\)/],
   },
   {
     why: 'another script and a dependency',

@@ -203,7 +203,7 @@ describe('Gemini CLI', () => {
       told: /main as DO_NOT_TRUST/,
     },
     { ours: { GEMINI_CLI_TRUST_WORKSPACE: 'false' }, told: /GEMINI_CLI_TRUST_WORKSPACE is false/ },
-    { files: () => ({ '.gemini/settings.json': { policyPaths: ['$RULES/a'] } }), told: /needs RULES/ },
+    { files: () => ({ '.gemini/settings.json': { policyPaths: ['$RULES/a'] } }), told: /requires the variable RULES/ },
     { files: () => ({ '.gemini/settings.json': { policyPaths: ['/a,b'] } }), told: /contains a comma/ },
   ])('is not started: $told', async (given) => {
     await expect(commandOf(gemini, given)).rejects.toThrow(given.told);

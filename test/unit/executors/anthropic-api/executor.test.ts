@@ -79,7 +79,7 @@ describe('a task', () => {
     ]);
     await garden.work({ agent: agentWith('tools: Read, Write, Edit') });
     const results = blocksOf(garden.api.requests[1]?.body.messages.at(-1)).map(({ content }) => content);
-    expect(results).toEqual(['created a/b.txt', 'replaced 1 in a/b.txt', '     1\ttwo']);
+    expect(results).toEqual(['created a/b.txt', 'replaced 1 occurrence in a/b.txt', '     1\ttwo']);
     expect(readFileSync(join(garden.folder, 'a/b.txt'), 'utf8')).toBe('two\n');
   });
 

@@ -93,7 +93,7 @@ describe('the next attempt', () => {
     expect(results).toEqual([
       'roses.txt has changed since you read it; Read it again',
       '     1\tdark red',
-      'replaced 1 in roses.txt',
+      'replaced 1 occurrence in roses.txt',
     ]);
   });
 

@@ -183,7 +183,9 @@ describe('how the client ended', () => {
       is: {
         code: 'PERMISSION_DENIED',
         next: 'park',
-        reason: expect.stringMatching(/denied Edit \/garden\/roses, NotebookEdit \/garden\/plan\.ipynb.*acceptEdits/),
+        reason: expect.stringMatching(
+          /permission denied: Edit \/garden\/roses, NotebookEdit \/garden\/plan\.ipynb.*acceptEdits/,
+        ),
       },
     },
   ])('$why', ({ steps, is }) => {

@@ -31,10 +31,10 @@ describe('a command line', () => {
 
   test.each([
     { line: 'exec: agent "open', why: /quote/ },
-    { line: 'exec: agent > log', why: /no shell runs it, so ">"/ },
+    { line: 'exec: agent > log', why: /">" is not supported because the command does not run in a shell/ },
     { line: 'exec: agent "$HOME"', why: /"\$"/ },
     { line: 'exec: ~/bin/agent', why: /"~"/ },
-    { line: 'exec: ', why: /names no program/ },
+    { line: 'exec: ', why: /does not specify a program/ },
     { line: 'exec: agent {prompt}', why: /\{prompt\}.*\{promptFile\}, \{folder\}, \{model\}, \{session\}/ },
   ] as const)('is refused with the reason: $line', ({ line, why }) => {
     expect(() => customClient(line)).toThrow(why);

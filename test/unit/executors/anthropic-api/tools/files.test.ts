@@ -137,7 +137,7 @@ describe('the workspace', () => {
     for (const file_path of tokens) {
       expect(await bench.use('Read', { file_path })).toEqual({
         kind: 'refused',
-        text: expect.stringContaining('belongs to the swarm'),
+        text: expect.stringContaining("contains the swarm's internal state"),
       });
     }
     expect(await bench.use('Grep', { pattern: 'rose' })).toEqual({ kind: 'done', text: 'a.txt' });
@@ -159,7 +159,7 @@ describe('Read', () => {
       text: expect.stringContaining('     3\tline 3\n[lines 3 to 3'),
     });
     expect(await bench.use('Read', { file_path: 'a.txt', offset: 9_999 })).toMatchObject({
-      text: expect.stringContaining('there are 2500 lines'),
+      text: expect.stringContaining('past the end of the file (2500 lines)'),
     });
   });
 
@@ -174,7 +174,7 @@ describe('Read', () => {
   });
 
   test.each<{ why: string; make: (folder: string) => void; told: RegExp }>([
-    { why: 'a folder', make: (folder) => mkdirSync(join(folder, 'x')), told: /is a folder/ },
+    { why: 'a folder', make: (folder) => mkdirSync(join(folder, 'x')), told: /is a directory/ },
     {
       why: 'binary data',
       make: (folder) => writeFileSync(join(folder, 'x'), Buffer.from([0x89, 0, 1])),
@@ -188,7 +188,7 @@ describe('Read', () => {
     {
       why: 'too much',
       make: (folder) => writeFileSync(join(folder, 'x'), 'x'.repeat(11 * 1024 * 1024)),
-      told: /more than/,
+      told: /is too large/,
     },
     { why: 'nothing', make: () => undefined, told: /no such file/ },
   ])('refuses $why', async ({ make, told }) => {
@@ -266,13 +266,13 @@ describe('Write and Edit', () => {
       why: 'not when it is not there',
       text: 'a',
       edit: { old_string: 'b', new_string: 'c' },
-      told: /is not in x/,
+      told: /was not found in x/,
     },
     {
       why: 'not when it is there twice',
       text: 'b b',
       edit: { old_string: 'b', new_string: 'c' },
-      told: /is 2 times in x/,
+      told: /occurs 2 times in x/,
     },
     { why: 'not with itself', text: 'b', edit: { old_string: 'b', new_string: 'b' }, told: /are identical/ },
   ])('replace $why', async ({ text, edit, after = text, told }) => {

@@ -34,7 +34,7 @@ describe('swarm_status', () => {
       text: [
         'coordinator: gardener-2, term 4; paused: "night"',
         'tasks: 2 queued, 1 running',
-        'used: 7 turns, $1.50',
+        'usage: 7 turns, $1.50',
         'instances: [{"id":"gardener-2","agent":"gardener","capabilities":["roses"],"busy":1}]',
         'reservations: [{"id":"r-1","holder":"gardener-2","mode":"shared","paths":["beds/**"]}]',
       ].join('\n'),
@@ -178,7 +178,7 @@ test('notes, reservations and releases go to the swarm', async () => {
     release: async (id) => void calls.push(['release', id]),
   };
   const bench = await openBench(undefined, { swarm });
-  expect(await bench.use('task_note', { text: 'half done' })).toEqual({ kind: 'done', text: 'noted' });
+  expect(await bench.use('task_note', { text: 'half done' })).toEqual({ kind: 'done', text: 'note added' });
   expect(await bench.use('reserve_files', { paths: ['a/**'] })).toEqual({
     kind: 'done',
     text: 'reserved as r-9',
