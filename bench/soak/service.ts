@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../../src/protocol/ids.ts';
 import { SwarmClient } from '../../src/swarm/client/client.ts';
-import { supervisorOf } from '../../src/swarm/cluster/supervisor.ts';
+import { supervisorOf } from '../../src/swarm/cluster/launch.ts';
 import { findEndpoint } from '../../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';

@@ -5,7 +5,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import type { TaskJson } from '../tasks/task.ts';
-import { takeResult } from '../workspace/remote.ts';
+import { takeResult } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { type RunPlace, resultBranch } from '../workspace/place.ts';
 import { isFinal } from './completion.ts';

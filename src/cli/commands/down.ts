@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { rmSync } from '../../shell/files.ts';
-import { holdersOf } from '../../swarm/cluster/supervisor.ts';
+import { holdersOf } from '../../swarm/cluster/launch.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';

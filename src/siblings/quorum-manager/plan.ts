@@ -1,7 +1,8 @@
 import type { NodeId } from '../../protocol/ids.ts';
 import type { Configuration } from '../../protocol/state.ts';
 import type { MembershipChange } from '../../swarm/cluster/membership.ts';
-import { isHealthy, isPresumedDead, type Observation, SUSPECT_PHI, votersIn } from './observer.ts';
+import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
+import { SUSPECT_PHI } from './phi-accrual.ts';
 import type { Policy } from './policy.ts';
 import type { Plan, PlanStep } from './requests.ts';
 import { type SelectionInputs, type Strength, selectVoters, strengthOf } from './voter-selection.ts';

@@ -87,7 +87,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
   {
     id: 'second-vote-unnoticed',
     bug: 'two votes of one member in one term are taken for one',
-    file: 'siblings/security-manager/peer-monitor.ts',
+    file: 'siblings/security-manager/vote-ledger.ts',
     find: 'const known = votes.get(voter) ?? [];',
     replace: 'const known: readonly Vote[] = [];',
     killedBy: 'unit/siblings/security-manager/vote-ledger.test.ts',

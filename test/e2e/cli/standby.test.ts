@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { supervisorOf } from '../../../src/swarm/cluster/supervisor.ts';
+import { supervisorOf } from '../../../src/swarm/cluster/launch.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { allGone, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';

@@ -7,7 +7,7 @@ import { lintAgent } from '../../../src/agents/load.ts';
 import { type ErrorCode, SwarmError } from '../../../src/protocol/errors.ts';
 import { clusterId, logIndex, nodeId, term } from '../../../src/protocol/ids.ts';
 import { parseRecord } from '../../../src/siblings/security-manager/audit-log.ts';
-import { decodeBallots, encodeBallots } from '../../../src/siblings/security-manager/peer-monitor.ts';
+import { decodeBallots, encodeBallots } from '../../../src/siblings/security-manager/vote-ledger.ts';
 import { SnapshotDecoder, SnapshotEncoder } from '../../../src/storage/snapshot-file.ts';
 import { decodeRecord, putEntry, RECORD_HEADER_BYTES, target } from '../../../src/storage/wal-record.ts';
 import { pack, unpackError } from '../../../src/swarm/client/wire.ts';

@@ -1,0 +1,72 @@
+import * as z from 'zod';
+import { SwarmError } from '../../protocol/errors.ts';
+import { isId, type NodeId, type Term } from '../../protocol/ids.ts';
+import { MAX_BALLOT_TERMS, MAX_INSTANCES } from '../../protocol/limits.ts';
+import type { Ballot } from '../../protocol/message.ts';
+import { pack, unpack } from '../../swarm/client/wire.ts';
+
+/** A ballot and the member that saw it. */
+export interface ReportedBallot extends Ballot {
+  readonly witness: NodeId;
+}
+
+/** Two votes of one node in one term: impossible for a node that keeps its persisted vote. */
+export interface DoubleVote {
+  readonly term: Term;
+  readonly voter: NodeId;
+  readonly first: Vote;
+  readonly second: Vote;
+}
+
+type Vote = Pick<ReportedBallot, 'candidate' | 'witness'>;
+type Votes = Map<NodeId, readonly Vote[]>;
+
+/** The votes of the latest terms, as reported. */
+export class VoteLedger {
+  readonly #terms = new Map<Term, Votes>();
+
+  /** Returns the contradiction that this ballot reveals, once for each pair of candidates. */
+  add({ term, voter, candidate, witness }: ReportedBallot): DoubleVote | undefined {
+    const votes = this.#votesOf(term);
+    const known = votes.get(voter) ?? [];
+    if (known.some((vote) => vote.candidate === candidate)) return undefined;
+    const latest = { candidate, witness };
+    votes.set(voter, [...known, latest]);
+    const [first] = known;
+    return first === undefined ? undefined : { term, voter, first, second: latest };
+  }
+
+  get ballots(): readonly Ballot[] {
+    return [...this.#terms].flatMap(([term, votes]) =>
+      [...votes].flatMap(([voter, all]) => all.map(({ candidate }): Ballot => ({ term, voter, candidate }))),
+    );
+  }
+
+  #votesOf(term: Term): Votes {
+    const known = this.#terms.get(term);
+    if (known !== undefined) return known;
+    const votes: Votes = new Map();
+    this.#terms.set(term, votes);
+    if (this.#terms.size > MAX_BALLOT_TERMS) this.#terms.delete(Math.min(...this.#terms.keys()) as Term);
+    return votes;
+  }
+}
+
+const id = z.string().refine(isId, 'expected the id of a member');
+
+const schema = z
+  .array(z.strictObject({ term: z.int().positive(), voter: id, candidate: id }))
+  .max(MAX_BALLOT_TERMS * MAX_INSTANCES);
+
+export function encodeBallots(ballots: readonly Ballot[]): Uint8Array {
+  return pack(ballots);
+}
+
+/** @throws SwarmError MALFORMED if the answer is anything else */
+export function decodeBallots(bytes: Uint8Array): readonly Ballot[] {
+  const parsed = schema.safeParse(unpack(bytes));
+  if (!parsed.success) throw new SwarmError('MALFORMED', 'the member did not answer with a list of ballots');
+  return parsed.data.map(({ term, voter, candidate }) => {
+    return { term: term as Term, voter: voter as NodeId, candidate: candidate as NodeId };
+  });
+}
