@@ -116,7 +116,7 @@ export const SIBLING_MUTANTS: readonly Mutant[] = [
     file: 'siblings/crdt-synchronizer/update-store.ts',
     find: 'await this.#log.datasync();',
     replace: '',
-    killedBy: 'unit/swarm/durable-files.test.ts',
+    killedBy: 'unit/swarm/data-dir/durable-files.test.ts',
   },
   {
     id: 'compaction-deletes-first',

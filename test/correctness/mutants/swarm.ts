@@ -8,7 +8,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/server/coordinator.ts',
     find: 'known?.version === version ? known :',
     replace: 'known ? known :',
-    killedBy: 'unit/swarm/idle-watch.test.ts',
+    killedBy: 'unit/swarm/server/idle-watch.test.ts',
   },
   {
     id: 'leases-end-in-sleep',
@@ -16,7 +16,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/server/coordinator.ts',
     find: 'if (this.#hasSlept()) return this.begin();',
     replace: '',
-    killedBy: 'unit/swarm/coordinator.test.ts',
+    killedBy: 'unit/swarm/server/coordinator.test.ts',
   },
   {
     id: 'silent-instance-gets-tasks',
@@ -24,7 +24,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/server/coordinator.ts',
     find: 'silentMs >= OUT_OF_REACH_MS',
     replace: 'silentMs < 0',
-    killedBy: 'unit/swarm/coordinator.test.ts',
+    killedBy: 'unit/swarm/server/coordinator.test.ts',
   },
   {
     id: 'minority-quarantines',
@@ -32,7 +32,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/server/auditor.ts',
     find: 'ids.length >= majority(answered) && haveMajority(configuration, new Set(ids))',
     replace: 'ids.length >= majority(answered)',
-    killedBy: 'unit/swarm/divergence.test.ts',
+    killedBy: 'unit/swarm/server/divergence.test.ts',
   },
 
   // Worker
@@ -76,7 +76,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/client/session.ts',
     find: "hasCode(error, 'SESSION_EXPIRED') && sent === 1",
     replace: "hasCode(error, 'SESSION_EXPIRED')",
-    killedBy: 'unit/swarm/session-expiry.test.ts',
+    killedBy: 'unit/swarm/client/session-expiry.test.ts',
   },
   {
     id: 'pending-answer-acknowledged',
@@ -84,7 +84,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/client/session.ts',
     find: 'const [ack = sequence] = pending;',
     replace: 'const ack = sequence;',
-    killedBy: 'unit/swarm/session.test.ts',
+    killedBy: 'unit/swarm/client/session.test.ts',
   },
   {
     id: 'unknown-outcome-repeated',
@@ -92,7 +92,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/client/retry.ts',
     find: "RETRY_SAFETY[error.code] === 'safe'",
     replace: "RETRY_SAFETY[error.code] !== 'never'",
-    killedBy: 'unit/swarm/retry.test.ts',
+    killedBy: 'unit/swarm/client/retry.test.ts',
   },
 
   // Members and their data
@@ -102,7 +102,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/data-dir/identity.ts',
     find: "if (identity.life === 'started' && !hasLog) return { kind: 'forgotten', former: memberId };",
     replace: '',
-    killedBy: 'unit/swarm/identity.test.ts',
+    killedBy: 'unit/swarm/data-dir/identity.test.ts',
   },
   {
     id: 'voter-without-log',
@@ -110,7 +110,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/cluster/membership.ts',
     find: "if (peer?.mode !== 'replicate' || peer.lag >= MAX_VOTER_LAG) return { kind: 'wait' };",
     replace: '',
-    killedBy: 'unit/swarm/admission.test.ts',
+    killedBy: 'unit/swarm/cluster/admission.test.ts',
   },
   {
     id: 'quorum-given-away',
@@ -118,7 +118,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/cluster/membership.ts',
     find: 'next.voters.length - down.length >= needed',
     replace: 'next.voters.length >= needed',
-    killedBy: 'unit/swarm/member-change.test.ts',
+    killedBy: 'unit/swarm/cluster/member-change.test.ts',
   },
   {
     id: 'half-state-served',
@@ -126,7 +126,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/data-dir/stored-state.ts',
     find: "if (entry.kind === 'command' && entry.index > held) machine.apply(entry);",
     replace: '',
-    killedBy: 'unit/swarm/stored-state.test.ts',
+    killedBy: 'unit/swarm/data-dir/stored-state.test.ts',
   },
   {
     id: 'blob-on-one-node',
@@ -134,7 +134,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/server/blob-exchange.ts',
     find: 'haveMajority(configuration, holders)',
     replace: 'holders.size > 0',
-    killedBy: 'unit/swarm/blob-exchange.test.ts',
+    killedBy: 'unit/swarm/server/blob-exchange.test.ts',
   },
   {
     id: 'blob-swept-before-named',
@@ -142,7 +142,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/data-dir/blob-store.ts',
     find: 'stored.wasNamed || now - stored.askedAt > UNNAMED_GRACE_MS',
     replace: 'stored.askedAt <= now',
-    killedBy: 'unit/swarm/blob-store.test.ts',
+    killedBy: 'unit/swarm/data-dir/blob-store.test.ts',
   },
   {
     id: 'blob-not-synced',
@@ -150,6 +150,6 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/data-dir/blob-store.ts',
     find: 'await file.datasync();',
     replace: '',
-    killedBy: 'unit/swarm/durable-files.test.ts',
+    killedBy: 'unit/swarm/data-dir/durable-files.test.ts',
   },
 ];

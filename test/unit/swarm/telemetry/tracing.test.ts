@@ -1,0 +1,221 @@
+import { describe, expect, test } from 'vitest';
+import type { SwarmError } from '../../../../src/protocol/errors.ts';
+import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
+import { isSampled, OtlpExporter, otlpSettings, type Span } from '../../../../src/swarm/telemetry/otlp.ts';
+import { TaskTracer } from '../../../../src/swarm/telemetry/task-tracer.ts';
+import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { openCollector } from '../../../support/swarm/otlp-collector.ts';
+import { Log } from '../../../support/tasks/log.ts';
+
+const ENDPOINT = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1/base/' };
+const never = (text: string): never => {
+  throw new Error(text);
+};
+
+describe('the standard variables', () => {
+  test.each([
+    { why: 'none', environment: {} },
+    { why: 'others of OpenTelemetry alone', environment: { OTEL_SERVICE_NAME: 'x' } },
+    { why: 'an empty address', environment: { OTEL_EXPORTER_OTLP_ENDPOINT: '' } },
+    { why: 'a disabled SDK', environment: { ...ENDPOINT, OTEL_SDK_DISABLED: 'TRUE' } },
+    { why: 'no exporter', environment: { ...ENDPOINT, OTEL_TRACES_EXPORTER: 'none' } },
+  ])('ask for no traces: $why', ({ environment }) => {
+    expect(otlpSettings(environment, never)).toBeUndefined();
+  });
+
+  test.each([
+    { why: 'a base', environment: ENDPOINT, url: 'http://127.0.0.1:1/base/v1/traces' },
+    {
+      why: 'for traces alone',
+      environment: { ...ENDPOINT, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'https://c/x' },
+      url: 'https://c/x',
+    },
+    { why: 'the default', environment: { OTEL_TRACES_EXPORTER: 'otlp' }, url: 'http://localhost:4318/v1/traces' },
+  ])('name the address: $why', ({ environment, url }) => {
+    expect(otlpSettings(environment, never)?.url.href).toBe(url);
+  });
+
+  test('name headers, resource and limits', () => {
+    const environment = {
+      ...ENDPOINT,
+      OTEL_EXPORTER_OTLP_HEADERS: 'api-key=a%20b, x = 1=2',
+      OTEL_EXPORTER_OTLP_TIMEOUT: '250',
+      OTEL_RESOURCE_ATTRIBUTES: 'service.name=other,team=blue',
+      OTEL_SERVICE_NAME: 'mine',
+      OTEL_TRACES_SAMPLER: 'parentbased_traceidratio',
+      OTEL_TRACES_SAMPLER_ARG: '0.25',
+    };
+    expect(otlpSettings(environment, never)).toMatchObject({
+      headers: { 'api-key': 'a b', x: '1=2' },
+      timeoutMs: 250,
+      resource: { 'service.name': 'mine', team: 'blue' },
+      ratio: 0.25,
+    });
+  });
+
+  test.each([
+    { why: 'grpc', environment: { ...ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, warns: /JSON over HTTP/ },
+    {
+      why: 'an unknown exporter',
+      environment: { ...ENDPOINT, OTEL_TRACES_EXPORTER: 'zipkin' },
+      warns: /otlp and none/,
+    },
+    {
+      why: 'an address that is none',
+      environment: { OTEL_EXPORTER_OTLP_ENDPOINT: 'collector' },
+      warns: /not to collector/,
+    },
+    {
+      why: 'a timeout that is none',
+      environment: { ...ENDPOINT, OTEL_EXPORTER_OTLP_TIMEOUT: '-1' },
+      warns: /no number/,
+    },
+    { why: 'an unknown sampler', environment: { ...ENDPOINT, OTEL_TRACES_SAMPLER: 'xray' }, warns: /all traces/ },
+  ])('are reported when they cannot be followed: $why', ({ environment, warns }) => {
+    const warnings: string[] = [];
+    otlpSettings(environment, (text) => warnings.push(text));
+    expect(warnings).toEqual([expect.stringMatching(warns)]);
+  });
+
+  test('let every process take the same share of traces', () => {
+    const ids = Array.from(
+      { length: 400 },
+      (_, at) => `${'0'.repeat(18)}${((at * 2 ** 56) / 400).toString(16).padStart(14, '0')}`,
+    );
+    const share = (ratio: number): number => ids.filter((id) => isSampled(id, ratio)).length;
+    expect([0, 0.25, 1].map(share)).toEqual([0, 100, 400]);
+  });
+});
+
+const span = (at: number): Span => ({
+  traceId: 'a'.repeat(32),
+  spanId: 'b'.repeat(16),
+  name: `part ${at}`,
+  from: 1_700_000_000_000.25,
+  to: 1_700_000_000_001,
+  attributes: { text: 'x', whole: 3, part: 0.5, yes: true, absent: undefined },
+});
+
+function exporterTo(url: string, changes: Readonly<Record<string, string>> = {}) {
+  const troubles: SwarmError[] = [];
+  const settings = otlpSettings({ OTEL_EXPORTER_OTLP_ENDPOINT: url, OTEL_BSP_SCHEDULE_DELAY: '1', ...changes }, never);
+  if (settings === undefined) throw new Error('no settings');
+  return { exporter: new OtlpExporter(settings, (error) => troubles.push(error)), troubles };
+}
+
+describe('the exporter', () => {
+  test('posts JSON as OTLP has it', async () => {
+    const collector = await openCollector();
+    const { exporter } = exporterTo(collector.url, { OTEL_EXPORTER_OTLP_HEADERS: 'api-key=secret' });
+    exporter.add(span(1));
+    await exporter.close();
+    expect(collector.requests).toMatchObject([
+      { path: '/v1/traces', headers: { 'content-type': 'application/json', 'api-key': 'secret' } },
+    ]);
+    expect(collector.spans).toEqual([
+      {
+        traceId: 'a'.repeat(32),
+        spanId: 'b'.repeat(16),
+        name: 'part 1',
+        kind: 1,
+        status: {},
+        startTimeUnixNano: '1700000000000250000',
+        endTimeUnixNano: '1700000000001000000',
+        attributes: [
+          { key: 'text', value: { stringValue: 'x' } },
+          { key: 'whole', value: { intValue: '3' } },
+          { key: 'part', value: { doubleValue: 0.5 } },
+          { key: 'yes', value: { boolValue: true } },
+        ],
+      },
+    ]);
+  });
+
+  test('sends again what a busy collector has not taken, and not what it has refused', async () => {
+    const collector = await openCollector([503, 200, 400]);
+    const { exporter, troubles } = exporterTo(collector.url, { OTEL_BSP_MAX_EXPORT_BATCH_SIZE: '1' });
+    exporter.add(span(1));
+    exporter.add(span(2));
+    while (collector.requests.length < 3) await collector.received();
+    await exporter.close();
+    expect(collector.spans.map(({ name }) => name)).toEqual(['part 1']);
+    expect(troubles.map(({ message }) => message)).toEqual([expect.stringMatching(/refused 1 parts .* status 400/)]);
+  });
+
+  test('delays no task while the collector is away, and keeps a bounded number', async () => {
+    const { exporter, troubles } = exporterTo('http://127.0.0.1:1', { OTEL_BSP_MAX_QUEUE_SIZE: '3' });
+    for (let at = 0; at < 1_000; at += 1) exporter.add(span(at));
+    await exporter.close();
+    expect(troubles).toHaveLength(1);
+  });
+});
+
+test('coordinator and worker report one trace, though they only share the log', async () => {
+  const log = new Log();
+  log.ok({ kind: 'raise-level', level: 5 });
+  const reported: Span[] = [];
+  const tracerOf = (instance: string): TaskTracer =>
+    new TaskTracer(
+      { clusterId: 'c', instance, agent: 'coder', version: '1', onTrouble: (error) => never(error.message) },
+      1,
+      {
+        add: (one) => reported.push(one),
+        close: async () => undefined,
+      },
+    );
+  const coordinator = tracerOf('n1').plugin({ machine: log.machine } as PluginHost);
+  const follower = tracerOf('n2').plugin({ machine: log.machine } as PluginHost);
+  coordinator.onLeading?.();
+  const apply = (body: Parameters<Log['apply']>[0]): void => {
+    const { events } = log.apply(body);
+    for (const plugin of [coordinator, follower]) plugin.onApplied?.(log.index, events);
+  };
+  apply({ kind: 'submit', key: 'k', tasks: [{ id: 'a' }] } as never);
+  apply({ kind: 'claim', requestId: 'r', claimant: { id: 'n2', capabilities: [] } });
+  const fence = log.index;
+  const { measure, traceparent } = tracerOf('n2').attemptOf(log.task('a'), fence);
+  const usage = { ...NO_USAGE, inputTokens: 2, cacheReadTokens: 3, outputTokens: 4, model: 'claude-x' };
+  await measure?.(
+    'work',
+    async () => 'done',
+    () => ({ usage }),
+  );
+  await expect(
+    measure?.(
+      'verify',
+      () => Promise.reject(new Error('red')),
+      () => ({}),
+    ),
+  ).rejects.toThrow('red');
+  apply({
+    kind: 'fail',
+    taskId: 'a',
+    fence,
+    output: '',
+    hooks: [],
+    reason: 'red',
+    next: 'final',
+    code: 'VERIFY_FAILED',
+  });
+
+  const byName = new Map(reported.map((one) => [one.name, one]));
+  expect([...byName.keys()]).toEqual(['work', 'verify', 'wait', 'attempt', 'task']);
+  expect(new Set(reported.map(({ traceId }) => traceId)).size).toBe(1);
+  const [task, attempt] = [byName.get('task'), byName.get('attempt')];
+  expect(traceparent).toBe(`00-${task?.traceId}-${attempt?.spanId}-01`);
+  expect(reported.map(({ parentSpanId }) => parentSpanId)).toEqual([
+    attempt?.spanId,
+    attempt?.spanId,
+    task?.spanId,
+    task?.spanId,
+    undefined,
+  ]);
+  expect(byName.get('work')?.attributes).toMatchObject({
+    'gen_ai.operation.name': 'invoke_agent',
+    'gen_ai.provider.name': 'anthropic',
+    'gen_ai.response.model': 'claude-x',
+    'gen_ai.usage.input_tokens': 5,
+    'gen_ai.usage.output_tokens': 4,
+  });
+  expect(reported.map(({ error }) => error)).toEqual([undefined, 'red', undefined, 'VERIFY_FAILED', 'red']);
+});
