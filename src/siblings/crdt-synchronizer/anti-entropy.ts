@@ -223,7 +223,7 @@ export class AntiEntropy {
     const paused = this.#pausedUntil.get(id) ?? new Map<string, Millis>();
     for (const { code, message, name } of refused) {
       this.#pausedUntil.set(id, paused.set(name, clock.now() + PAUSE_MS));
-      onTrouble(new SwarmError(code, `exchange with ${id}: ${message}`));
+      onTrouble(new SwarmError(code, `failed to sync with ${id}: ${message}`));
     }
   }
 

@@ -73,7 +73,7 @@ export class DocumentStore {
   mutate(operation: Operation): void {
     const { fields, name } = parsePath(operation.path);
     const writer = this.#writer;
-    invariant(writer !== undefined, 'the writer is set before the first change');
+    invariant(writer !== undefined, 'the writer must be set before the first change');
     const known = this.#documents.get(name);
     checkBytes(known, operation);
     if (known !== undefined) return known.mutate(fields, operation, writer);
@@ -126,7 +126,7 @@ export class DocumentStore {
 
   #checkCount(limit: number): void {
     if (this.#documents.size < limit) return;
-    throw new SwarmError('LIMIT_EXCEEDED', `there are ${limit} documents, the maximum; clear one of them`);
+    throw new SwarmError('LIMIT_EXCEEDED', `the limit of ${limit} documents is reached; clear a document first`);
   }
 
   #create(name: string): SharedDocument {
@@ -147,7 +147,7 @@ export class DocumentStore {
 function unknown(name: string): SwarmError {
   return new SwarmError(
     'UNKNOWN_DOCUMENT',
-    `there is no document ${name}; "raft-manager crdt list" lists the documents`,
+    `document ${name} does not exist; run "raft-manager crdt list" to list documents`,
   );
 }
 
@@ -160,7 +160,7 @@ function checkBytes(document: SharedDocument | undefined, operation: Operation):
   if (bytes + added <= MAX_CRDT_DOCUMENT_BYTES) return;
   throw new SwarmError(
     'LIMIT_EXCEEDED',
-    `the document of ${operation.path} has ${bytes} bytes, and ${added} more would exceed the maximum of ${MAX_CRDT_DOCUMENT_BYTES}; remove something, or use another document`,
+    `cannot add ${added} bytes to ${operation.path}: the document has ${bytes} bytes and the limit is ${MAX_CRDT_DOCUMENT_BYTES}; remove data or use another document`,
   );
 }
 
@@ -173,7 +173,7 @@ function checkMerged(document: SharedDocument, update: Uint8Array): void {
   if (bytes + length <= MAX_CRDT_MERGED_BYTES) return;
   throw new SwarmError(
     'LIMIT_EXCEEDED',
-    `${document.name} has ${bytes} bytes, and ${length} more would exceed the maximum of ${MAX_CRDT_MERGED_BYTES}`,
+    `cannot merge ${length} bytes into ${document.name}: the document has ${bytes} bytes and the limit is ${MAX_CRDT_MERGED_BYTES}`,
   );
 }
 
@@ -236,7 +236,7 @@ export class Watchers {
   /** Resolves on the next change of the document, or after `waitMs`. @throws SwarmError BUSY */
   next(name: string, waitMs: Millis): Promise<void> {
     if (this.#count >= MAX_CRDT_WATCHERS) {
-      const message = `${MAX_CRDT_WATCHERS} requests wait for documents, the maximum; retry, or ask another instance`;
+      const message = `too many requests are waiting for document changes (limit: ${MAX_CRDT_WATCHERS}); retry or use another instance`;
       throw new SwarmError('BUSY', message, { retryAfterMs: BUSY_RETRY_AFTER_MS });
     }
     this.#count += 1;

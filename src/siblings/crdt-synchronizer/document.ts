@@ -142,7 +142,7 @@ export class SharedDocument {
     try {
       return read();
     } catch (error) {
-      throw new SwarmError('MALFORMED', `the update for document ${this.name} cannot be read: ${messageOf(error)}`);
+      throw new SwarmError('MALFORMED', `failed to decode the update for document ${this.name}: ${messageOf(error)}`);
     }
   }
 
@@ -187,7 +187,7 @@ export class SharedDocument {
     if (type === undefined) throw this.#unknown(fields);
     const wanted = 'type' in operation ? operation.type : undefined;
     if (wanted !== undefined && wanted !== type) {
-      throw badInput(`${this.#pathTo(fields)} is of type ${type}, which cannot be changed to ${wanted}`);
+      throw badInput(`cannot change the type of ${this.#pathTo(fields)} from ${type} to ${wanted}`);
     }
     checkSupported(operation, type, this.#pathTo(fields));
     return type;
@@ -280,7 +280,10 @@ export class FieldTree {
   /** @throws SwarmError LIMIT_EXCEEDED if a new field would be one too many */
   checkRoom(fields: readonly string[], type: DataType): void {
     if (this.#schema.size < MAX_CRDT_FIELDS || this.typesAt(fields).includes(type)) return;
-    throw new SwarmError('LIMIT_EXCEEDED', `a document has at most ${MAX_CRDT_FIELDS} fields, cleared ones included`);
+    throw new SwarmError(
+      'LIMIT_EXCEEDED',
+      `a document can have at most ${MAX_CRDT_FIELDS} fields, including cleared fields`,
+    );
   }
 
   /** Records a field, and the or-maps that contain it. */

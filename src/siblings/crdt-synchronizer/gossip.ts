@@ -142,7 +142,7 @@ export class Gossip {
     const { merge, self } = this.#options;
     const members = this.#options.members();
     if (!members.includes(from)) {
-      const message = `${self} knows no member ${from}: it was removed, or has not joined yet`;
+      const message = `member ${from} is unknown to ${self}: it was removed or has not joined yet`;
       return done({ ok: false, error: new SwarmError('UNKNOWN_NODE', message) });
     }
     this.peers.onContact(from);

@@ -32,26 +32,26 @@ export function parsePath(text: string): { readonly name: string; readonly field
   const [name = '', ...fields] = text.split('/');
   if (!isId(name)) {
     throw badInput(
-      `"${shortened(text)}" is no path: expected a document's name of 1 to 64 letters, digits, dots, underscores and dashes, then "/FIELD" for a field`,
+      `invalid path "${shortened(text)}": expected a document name of 1 to 64 letters, digits, dots, underscores or dashes, optionally followed by "/FIELD"`,
     );
   }
   if (fields.length > MAX_CRDT_DEPTH)
-    throw badInput(`${shortened(text)} is ${fields.length} fields deep; the maximum is ${MAX_CRDT_DEPTH}`);
+    throw badInput(`path ${shortened(text)} is nested ${fields.length} fields deep; the maximum is ${MAX_CRDT_DEPTH}`);
   for (const field of fields) {
     if (field.length <= MAX_CRDT_NAME_CHARS && FIELD.test(field)) continue;
     throw badInput(
-      `"${shortened(field)}" is no field name: expected 1 to ${MAX_CRDT_NAME_CHARS} characters without "/" and "~"`,
+      `invalid field name "${shortened(field)}": expected 1 to ${MAX_CRDT_NAME_CHARS} characters other than "/" and "~"`,
     );
   }
   return { name, fields };
 }
 
-const amount = z.int().refine((by) => by !== 0, 'expected a whole number other than 0');
+const amount = z.int().refine((by) => by !== 0, 'expected a non-zero integer');
 const position = z.int();
 const isJson = (given: unknown): boolean =>
   isJsonWithin(given, MAX_CRDT_VALUE_DEPTH) && JSON.stringify(given).length <= MAX_CRDT_VALUE_CHARS;
 const value = z.custom<Json>(isJson, {
-  error: `expected JSON of at most ${MAX_CRDT_VALUE_CHARS} characters and ${MAX_CRDT_VALUE_DEPTH} levels`,
+  error: `expected JSON of at most ${MAX_CRDT_VALUE_CHARS} characters and ${MAX_CRDT_VALUE_DEPTH} nesting levels`,
 });
 const path = z.string().max(2_000);
 const type = z.enum(DATA_TYPES);
@@ -82,7 +82,7 @@ export type Operation = z.infer<typeof operationSchema>;
 /** @throws SwarmError BAD_INPUT */
 export function parseOperations(given: unknown): readonly Operation[] {
   const operations = z.array(operationSchema).min(1).max(MAX_CRDT_OPERATIONS);
-  return checked(operations, given, 'not a list of operations', 'BAD_INPUT');
+  return checked(operations, given, 'invalid list of operations', 'BAD_INPUT');
 }
 
 /** The type that an operation gives a new field; undefined if it needs an existing one. */
@@ -137,7 +137,7 @@ export type ClientRequestInput = z.input<typeof requestSchema>;
 
 /** @throws SwarmError MALFORMED */
 export function parseClientRequest(given: unknown): ClientRequest {
-  return checked(requestSchema, given, 'no request for shared documents');
+  return checked(requestSchema, given, 'invalid shared document request');
 }
 
 /** Answers `get`. */

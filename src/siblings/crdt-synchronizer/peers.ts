@@ -85,7 +85,7 @@ export const encodePeer = (message: PeerRequest | Pulled | Fetched | Pushed): Ui
 
 /** @throws SwarmError MALFORMED */
 export function parsePeerRequest(given: unknown): PeerRequest {
-  return checked(requestSchema, given, 'not a request between instances');
+  return checked(requestSchema, given, 'invalid peer request');
 }
 
 export const parsePulled = (body: Uint8Array): Outcome<Pulled> => read(pulledSchema, body);
@@ -96,7 +96,7 @@ export const parsePushed = (body: Uint8Array): Outcome<Pushed> => read(pushedSch
 
 function read<T>(schema: z.ZodType<T>, body: Uint8Array): Outcome<T> {
   try {
-    return { ok: true, value: checked(schema, unpack(body), 'not an answer between instances') };
+    return { ok: true, value: checked(schema, unpack(body), 'invalid peer response') };
   } catch (error) {
     if (error instanceof SwarmError) return { ok: false, error };
     throw error;

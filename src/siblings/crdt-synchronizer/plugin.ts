@@ -279,7 +279,7 @@ export class Links {
     const { clock, dialler, folder, id, random, urlOf, version } = this.#host;
     const url = urlOf(peer);
     if (url === undefined) {
-      return this.#settle(link, new SwarmError('NOT_RUNNING', `the URL of ${peer} is unknown here`));
+      return this.#settle(link, new SwarmError('NOT_RUNNING', `no URL is known for ${peer}`));
     }
     const client = new SwarmClient({ clock, dialler, folder, random, version, url, name: id, dials: 'once' });
     link.dials.add(client);
@@ -316,7 +316,7 @@ export class Links {
   async #close(link: Link): Promise<void> {
     const clients = [...link.dials, ...(link.open === undefined ? [] : [link.open])];
     link.dials.clear();
-    this.#settle(link, new SwarmError('STOPPED', 'the link was closed'));
+    this.#settle(link, new SwarmError('STOPPED', 'the connection was closed'));
     await Promise.all(clients.map((client) => client.close()));
   }
 }

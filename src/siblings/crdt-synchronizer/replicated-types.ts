@@ -222,7 +222,7 @@ const rgaText: ReplicatedType = {
 function insert(leaf: Leaf, values: string | readonly Json[], at: number | undefined): void {
   const isText = leaf.type === 'rga-text';
   if (isText !== (typeof values === 'string')) {
-    throw badInput(`expected ${isText ? 'a text' : 'a list of values'} to insert into an ${leaf.type}`);
+    throw badInput(`expected ${isText ? 'a string' : 'a list of values'} to insert into an ${leaf.type}`);
   }
   const { length } = sequenceOf(leaf);
   checkLength(length + values.length, isText ? MAX_CRDT_TEXT_CHARS : MAX_CRDT_ELEMENTS);
@@ -236,7 +236,7 @@ function removeRange(leaf: Leaf, at: number, count: number): void {
   const sequence = sequenceOf(leaf);
   const from = positionIn(sequence.length, at);
   if (from + count > sequence.length) {
-    throw badInput(`cannot remove ${count} from position ${from}: the length is ${sequence.length}`);
+    throw badInput(`cannot remove ${count} elements at position ${from}: the length is ${sequence.length}`);
   }
   sequence.delete(from, count);
 }
@@ -249,7 +249,7 @@ function removeRange(leaf: Leaf, at: number, count: number): void {
 function positionIn(length: number, at: number | undefined): number {
   const position = at === undefined ? length : at < 0 ? length + at : at;
   if (position >= 0 && position <= length) return position;
-  throw badInput(`position ${at} is outside: the length is ${length}`);
+  throw badInput(`position ${at} is out of range: the length is ${length}`);
 }
 
 function sequenceOf(leaf: Leaf): SharedArray<Json> | SharedText {
@@ -299,7 +299,7 @@ const TYPES_OF: Readonly<Record<Operation['op'], readonly DataType[]>> = {
 export function checkSupported({ op }: Operation, type: DataType, path: string): void {
   const types = TYPES_OF[op];
   if (types.includes(type)) return;
-  throw badInput(`${path} is of type ${type}; "${op}" is for ${types.join(' and ')}`);
+  throw badInput(`${path} is of type ${type}; "${op}" applies only to ${types.join(' and ')}`);
 }
 
 /**
@@ -311,7 +311,7 @@ export function applyOperation(leaf: Leaf, operation: Operation, writer: Writer)
   switch (operation.op) {
     case 'inc':
       if (operation.by < 0 && leaf.type === 'g-counter') {
-        throw badInput('a g-counter only grows; a pn-counter may also fall');
+        throw badInput('cannot decrement a g-counter; use a pn-counter');
       }
       return increment(leaf, operation.by, writer);
     case 'set':
@@ -323,7 +323,7 @@ export function applyOperation(leaf: Leaf, operation: Operation, writer: Writer)
     }
     case 'remove':
       if (removeElement(leaf, operation.value)) return;
-      throw badInput(`there is no ${JSON.stringify(operation.value)} in the set`);
+      throw badInput(`the set does not contain ${JSON.stringify(operation.value)}`);
     case 'insert':
       return insert(leaf, operation.values, operation.at);
     case 'cut':

@@ -193,7 +193,7 @@ export class Synchronizer {
   capture(name: string): CheckpointRecord {
     const document = this.#documents.find(name);
     const record = document === undefined ? undefined : checkpointOf(document, this.#options.self);
-    if (record === undefined) throw new SwarmError('UNKNOWN_DOCUMENT', `there is no document ${name}`);
+    if (record === undefined) throw new SwarmError('UNKNOWN_DOCUMENT', `document ${name} does not exist`);
     return record;
   }
 
@@ -219,7 +219,7 @@ export class Synchronizer {
 
   async #flush(): Promise<void> {
     const store = this.#store;
-    if (store === undefined) throw new SwarmError('NOT_READY', 'the shared documents are still being loaded');
+    if (store === undefined) throw new SwarmError('NOT_READY', 'shared documents are still loading');
     await this.#retryFullDisk(store);
     await new Promise<void>((resolve, reject) => {
       store.flush((failure) => (failure === undefined ? resolve() : reject(failure)));
@@ -286,14 +286,14 @@ export class Synchronizer {
     const { onTrouble, self } = this.#options;
     this.#store?.abandonWriter();
     this.#useWriter(this.#newWriterId());
-    const message = `another process wrote documents under the name of ${self}: its folder was copied, or restored from an older copy. It now writes under a new name`;
+    const message = `another process wrote documents with the writer id of ${self}: its data directory was copied or restored from an older copy. Switching to a new writer id`;
     onTrouble(new SwarmError('DATA_FOREIGN', message));
   }
 }
 
 function withPosition(error: unknown, at: number, all: number): unknown {
   if (!(error instanceof SwarmError)) return error;
-  const before = at === 0 ? '' : `; the operations before it were applied`;
+  const before = at === 0 ? '' : '; the preceding operations were applied';
   return new SwarmError(error.code, `operation ${at + 1} of ${all}: ${error.message}${before}`, error.details);
 }
 
@@ -318,7 +318,7 @@ function askMajority(configuration: Configuration, self: NodeId, ask: (voter: No
         () => {
           left.delete(voter);
           const failed = [...voters].filter((id) => !left.has(id)).join(', ');
-          const message = `no majority of the voters answers (no answer from ${failed}). Without "strong" this instance answers by itself`;
+          const message = `cannot reach a quorum (no response from ${failed}); omit "strong" to use only this instance`;
           if (!haveMajority(configuration, left)) reject(new SwarmError('NO_QUORUM', message));
         },
       );

@@ -102,20 +102,22 @@ function inOrder(one: string, other: string): number {
   return numberOf(one) - numberOf(other) || Number(one.endsWith('.log')) - Number(other.endsWith('.log'));
 }
 
+const ENDING_TEXT: Readonly<Record<Ending, string>> = { whole: 'incomplete', torn: 'truncated', damaged: 'corrupt' };
+
 function damageOf(folder: string, { ending, name, records }: FileRead): SwarmError {
-  const how = ending instanceof SwarmError ? `unreadable (${ending.message})` : ending;
+  const how = ending instanceof SwarmError ? `unreadable (${ending.message})` : ENDING_TEXT[ending];
   return new SwarmError(
     'DATA_DAMAGED',
-    `${name} in ${folder} is ${how} after record ${records}: the records before that are used, the file is kept as ${name}.damaged, and the other instances are asked for the rest. Later changes that only this instance had are lost`,
+    `${name} in ${folder} is ${how} after record ${records}: using the earlier records, keeping the file as ${name}.damaged and fetching the rest from other instances. Later changes that were stored only on this instance are lost`,
   );
 }
 
 export function diskError(folder: string, cause: unknown): SwarmError {
   if (cause instanceof SwarmError) return cause;
   const reason = messageOf(cause);
-  const full = `no space is left for the shared documents in ${folder}: ${reason}. Changes by clients are refused until there is`;
+  const full = `no space left for shared documents in ${folder}: ${reason}. Client writes are rejected until space is freed`;
   if (isCode(cause, 'ENOSPC', 'EDQUOT')) return new SwarmError('DISK_FULL', full, { folder });
-  const failed = `the shared documents in ${folder} cannot be written: ${reason}. Changes by clients are refused until this instance restarts; repair the disk first`;
+  const failed = `failed to write shared documents in ${folder}: ${reason}. Client writes are rejected; repair the disk, then restart this instance`;
   return new SwarmError('DISK_FAILED', failed, { folder });
 }
 

@@ -66,7 +66,7 @@ function skipPiece(cursor: Cursor): void {
       return;
     }
     default:
-      throw malformed(`documents have no structs of type ${kind}`);
+      throw malformed(`unsupported struct type ${kind}`);
   }
 }
 
@@ -94,13 +94,13 @@ const VALUE = { bytes: 116, list: 117, object: 118, text: 119, integer: 125 } as
 const FIXED_BYTES: Readonly<Record<number, number>> = { 122: 8, 123: 8, 124: 4, 120: 0, 121: 0, 126: 0, 127: 0 };
 
 function skipValue(cursor: Cursor, deepest: number): void {
-  if (deepest < 0) throw malformed(`a value has more than ${DEEPEST} levels`);
+  if (deepest < 0) throw malformed(`a value is nested more than ${DEEPEST} levels deep`);
   const kind = cursor.byte();
   const bytes = FIXED_BYTES[kind];
   if (bytes !== undefined) return cursor.skip(bytes);
   if (kind === VALUE.integer) return void cursor.number();
   if (kind === VALUE.text || kind === VALUE.bytes) return void cursor.skipBytes();
-  if (kind !== VALUE.list && kind !== VALUE.object) throw malformed(`there is no value type ${kind}`);
+  if (kind !== VALUE.list && kind !== VALUE.object) throw malformed(`unknown value type ${kind}`);
   for (let left = cursor.count(); left > 0; left -= 1) {
     if (kind === VALUE.object) cursor.skipBytes();
     skipValue(cursor, deepest - 1);
@@ -248,7 +248,7 @@ class Cursor {
   count(): number {
     const count = this.number();
     const left = this.#bytes.length - this.#at;
-    if (count > left) throw malformed(`${count} items are announced, but only ${left} bytes follow`);
+    if (count > left) throw malformed(`the update declares ${count} items, but only ${left} bytes remain`);
     return count;
   }
 
@@ -266,7 +266,7 @@ class Cursor {
 
   checkEnd(): void {
     const left = this.#bytes.length - this.#at;
-    if (left > 0) throw malformed(`${left} bytes follow the end of the update`);
+    if (left > 0) throw malformed(`${left} trailing bytes after the end of the update`);
   }
 }
 

@@ -25,7 +25,7 @@ export function encodeRequest(request: Request): Uint8Array {
 
 /** @throws SwarmError BAD_INPUT */
 export function decodeRequest(body: Uint8Array): Request {
-  return checked(schema, unpack(body), 'not a request to the performance benchmarker', 'BAD_INPUT');
+  return checked(schema, unpack(body), 'invalid performance benchmarker request', 'BAD_INPUT');
 }
 
 export type Phase = Exclude<keyof CommandPhases, 'entries'>;

@@ -66,41 +66,41 @@ export function slowParts(facts: SwarmFacts): readonly SlowPart[] {
   const attempts = [...facts.machine.tasks.values()].filter(hasCompleted).slice(-MAX_ATTEMPTS);
   return [
     ...silent.map((name): SlowPart => {
-      const advice = 'raft-manager status; its node.log in the state folder';
-      return { kind: 'silent', name, figure: 'no answer', value: 0, others: null, advice };
+      const advice = 'check raft-manager status and its node.log in the state directory';
+      return { kind: 'silent', name, figure: 'no response', value: 0, others: null, advice };
     }),
     ...outliers(eventLoops(nodes), EVENT_LOOPS).map((one) => {
       const cpu = nodes.find(({ id }) => id === one.name)?.cpuPercent ?? 0;
-      const figure = `${time(one.value)} until it gets to its work (p99), at ${cpu} % of a processor`;
+      const figure = `${time(one.value)} event loop delay (p99) at ${cpu}% CPU`;
       return {
         ...one,
         kind: 'node' as const,
         figure,
-        advice: 'too few processors for all that runs there: uptime, top',
+        advice: 'the host is short of CPU; check with uptime or top',
       };
     }),
     ...outliers(disks(nodes), DISKS).map((one) => {
-      const advice = 'df and iostat there; another disk for its state folder';
-      return { ...one, kind: 'disk' as const, figure: `${time(one.value)} a write`, advice };
+      const advice = 'check df and iostat on the host; move its state directory to another disk';
+      return { ...one, kind: 'disk' as const, figure: `${time(one.value)} per write`, advice };
     }),
     ...outliers(roundTrips(nodes), LINKS).map((one) => {
-      const advice = 'its network; raft-manager quorum plan --strategy network';
-      return { ...one, kind: 'link' as const, figure: `${time(one.value)} there and back`, advice };
+      const advice = 'check its network; raft-manager quorum plan --strategy network';
+      return { ...one, kind: 'link' as const, figure: `${time(one.value)} round trip`, advice };
     }),
     ...outliers(lags(nodes), LAGS).map((one) => {
-      const advice = 'it catches up unless its disk or link is slow: raft-manager status --watch';
+      const advice = 'it catches up unless its disk or network is slow: raft-manager status --watch';
       return { ...one, kind: 'lag' as const, figure: `${one.value} entries behind`, advice };
     }),
     ...outliers(agents(attempts), AGENTS).map((one) => {
       const advice = 'compare its tasks: raft-manager task list --json';
-      return { ...one, kind: 'agent' as const, figure: `${time(one.value)} a task`, advice };
+      return { ...one, kind: 'agent' as const, figure: `${time(one.value)} per task`, advice };
     }),
     ...outliers(hooks(attempts), HOOKS).map((one) => {
       return {
         ...one,
         kind: 'hook' as const,
-        figure: `${time(one.value)} a task`,
-        advice: 'its script in the agent file',
+        figure: `${time(one.value)} per task`,
+        advice: 'check the hook script in the agent file',
       };
     }),
     ...longTasks(facts, attempts),
@@ -180,7 +180,7 @@ function longTasks({ machine, now }: SwarmFacts, attempts: readonly Completed[])
   return [...machine.tasks.values()].flatMap(({ id, phase }): SlowPart[] => {
     const value = phase.state === 'running' ? now - phase.startedAt : 0;
     if (phase.state !== 'running' || value < Math.max(TASKS.atLeast, TASKS.factor * usual)) return [];
-    const figure = `${durationText(value)} so far, on ${phase.lease.holder}`;
+    const figure = `${durationText(value)} elapsed on ${phase.lease.holder}`;
     return [{ kind: 'task', name: id, figure, value, others: usual, advice: `raft-manager task watch ${id}` }];
   });
 }

@@ -206,43 +206,43 @@ class Waits {
       case 'instance':
         return this.#instanceText(on);
       case 'account':
-        return { what: `the account ${on}`, advice: machine.holds.find(({ account }) => account === on)?.reason ?? '' };
+        return { what: `account ${on}`, advice: machine.holds.find(({ account }) => account === on)?.reason ?? '' };
       case 'person':
-        return { what: `a person: ${PERSON[on] ?? on}`, advice: 'raft-manager review' };
+        return { what: `review: ${PERSON[on] ?? on}`, advice: 'raft-manager review' };
       case 'merge':
-        return { what: this.#mergeText(), advice: 'merges run one at a time: make "verify" quicker' };
+        return { what: this.#mergeText(), advice: 'merges run one at a time; speed up "verify"' };
       case 'pause':
         return {
-          what: `the end of the pause${machine.paused === '' ? '' : ` (${machine.paused})`}`,
+          what: `scheduling to resume${machine.paused === '' ? '' : ` (${machine.paused})`}`,
           advice: 'raft-manager swarm resume',
         };
       case 'budget':
-        return { what: `a higher budget: ${machine.exhausted}`, advice: 'raft-manager swarm budget' };
+        return { what: `a budget increase: ${machine.exhausted}`, advice: 'raft-manager swarm budget' };
       case 'quorum':
-        return { what: 'a majority of the voters, without which nothing is decided', advice: 'raft-manager status' };
+        return { what: 'a quorum of voters', advice: 'raft-manager status' };
       case 'limit':
         return {
-          what: `the limit of ${machine.settings.maxActive} active tasks`,
-          advice: 'wait until others are done',
+          what: `a free slot (limit: ${machine.settings.maxActive} active tasks)`,
+          advice: 'wait for active tasks to finish',
         };
       case 'next-attempt':
-        return { what: 'the pause after a failed attempt', advice: 'raft-manager task list, for the reason' };
+        return { what: 'the retry delay after a failed attempt', advice: 'see the reason in raft-manager task list' };
     }
   }
 
   #standing(id: string): string {
     const phase = this.#facts.machine.tasks.get(id)?.phase;
     if (phase?.state === 'running') {
-      return `on which ${phase.lease.holder} has worked for ${durationText(this.#facts.now - phase.startedAt)}`;
+      return `running on ${phase.lease.holder} for ${durationText(this.#facts.now - phase.startedAt)}`;
     }
-    return phase?.state === 'parked' ? 'which waits for a person' : 'which has not begun';
+    return phase?.state === 'parked' ? 'which needs review' : 'which has not started';
   }
 
   #instanceText(needs: string): Pick<Wait, 'what' | 'advice'> {
     const required = needs === '' ? [] : needs.split(', ');
     const able = this.#workers().filter(({ capabilities }) => required.every((need) => capabilities.includes(need)));
     const busy = able.filter(({ capacity, id }) => this.#facts.machine.heldBy(id).size >= capacity).length;
-    const who = required.length === 0 ? '' : ` that can do it (${needs})`;
+    const who = required.length === 0 ? '' : ` with the required capabilities (${needs})`;
     const what = `a free instance${who}: ${busy} of ${able.length} are busy`;
     return { what, advice: 'add instances: raft-manager agent FILE' };
   }
@@ -250,23 +250,23 @@ class Waits {
   #mergeText(): string {
     const holder = [...this.#facts.machine.reservations.values()].find(({ paths }) => paths.includes(MERGE));
     const taskId = holder?.task?.taskId;
-    return `the right to merge${taskId === undefined ? '' : `, which ${taskId} has`}`;
+    return `the merge lock${taskId === undefined ? '' : `, held by ${taskId}`}`;
   }
 }
 
 const PERSON: Readonly<Record<string, string>> = {
   gate: 'approval',
-  asked: 'an answer or a decision',
-  losses: 'several workers were lost with it',
-  budget: 'its budget is used up',
+  asked: 'question or decision',
+  losses: 'several workers were lost while running it',
+  budget: 'task budget exhausted',
 };
 
 function lackingText(lacking: string): Pick<Wait, 'what' | 'advice'> {
   const named = lacking.split(', ').filter((one) => one !== PROMPT_WORK);
   if (named.length === 0) {
-    return { what: 'an instance that works on prompts', advice: 'start instances with --executor, or claim them' };
+    return { what: 'an instance that can run prompts', advice: 'start instances with --executor, or claim the tasks' };
   }
-  const prompts = lacking.includes(PROMPT_WORK) ? ' that works on prompts' : '';
-  const advice = 'add the capability to an agent file, and start that';
+  const prompts = lacking.includes(PROMPT_WORK) ? ' that can run prompts' : '';
+  const advice = 'add the capability to an agent file and start that agent';
   return { what: `an instance with ${named.join(', ')}${prompts}`, advice };
 }

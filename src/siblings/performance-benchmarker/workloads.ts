@@ -114,7 +114,7 @@ async function cancelAll({ client }: Context, ids: string[]): Promise<void> {
   const next = async (): Promise<void> => {
     for (let taskId = ids.pop(); taskId !== undefined; taskId = ids.pop()) {
       try {
-        await client.execute({ kind: 'cancel', taskId, reason: 'made by a benchmark' });
+        await client.execute({ kind: 'cancel', taskId, reason: 'benchmark cleanup' });
       } catch (error) {
         // Its submission has failed, or its end was recorded although the answer was lost.
         if (!hasCode(error, 'UNKNOWN_TASK', 'WRONG_STATE')) throw error;

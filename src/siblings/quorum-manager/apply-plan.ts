@@ -75,9 +75,9 @@ const NEEDS_NEW_PLAN: ReadonlySet<string> = new Set(['CHANGE_IN_FLIGHT', 'TRANSF
 /** Clients repeat a request that was refused, but the first steps of this one are done: the operator has to look first. */
 function partlyApplied(error: unknown, name: string): unknown {
   if (!(error instanceof SwarmError) || !isRefusedForNow(error)) return error;
-  const message = `${name} was refused: ${error.message}. The steps before it are done`;
+  const message = `${name} was rejected: ${error.message}. The preceding steps were applied`;
   return NEEDS_NEW_PLAN.has(error.code)
-    ? new SwarmError('STALE_VERSION', `${message}. Plan again`)
+    ? new SwarmError('STALE_VERSION', `${message}. Create a new plan`)
     : new SwarmError('OUTCOME_UNKNOWN', message);
 }
 
@@ -89,13 +89,13 @@ function checkUpToDate({ host, name, voters }: Step, expected: readonly NodeId[]
   if (!isSameSet(expected, present.voters)) {
     throw new SwarmError(
       'STALE_VERSION',
-      `${name} was made for voters ${expected.join(', ')}; now ${present.voters.join(', ')} vote. Plan again`,
+      `${name} expects voters ${expected.join(', ')}, but the current voters are ${present.voters.join(', ')}. Create a new plan`,
     );
   }
   if (voters.includes(host.id)) return;
   throw new SwarmError(
     'STALE_VERSION',
-    `${name} would demote ${host.id}, which leads by now. Plan again, or transfer leadership first: raft-manager transfer`,
+    `${name} would demote ${host.id}, which is now the leader. Create a new plan, or transfer leadership first: raft-manager transfer`,
   );
 }
 
@@ -111,7 +111,7 @@ function checkStillBetter({ expectedImpact, madeFor, steps }: Plan, observations
   if (now <= expectedImpact.survives.before || after >= now) return;
   throw new SwarmError(
     'STALE_VERSION',
-    `since the plan was made, voters have returned: the swarm tolerates ${now} losses now, and ${after} after the plan. Plan again`,
+    `voters have recovered since the plan was created: it would reduce fault tolerance from ${now} to ${after}. Create a new plan`,
   );
 }
 
@@ -121,7 +121,7 @@ async function applyStep(step: Step): Promise<void> {
   const newcomers = voters.filter((id) => !before.voters.includes(id));
   const refusal =
     whyTooMany(voters, before.voters) ?? whyUnhealthy(newcomers, observe()) ?? whyUnsafe(voters, observe(), step);
-  if (refusal !== undefined) throw new SwarmError('UNSAFE_CHANGE', `${name} was refused: ${refusal}`);
+  if (refusal !== undefined) throw new SwarmError('UNSAFE_CHANGE', `${name} was rejected: ${refusal}`);
   await host.changeMembership(changes);
   const problem = await verify(newcomers, step);
   if (problem === undefined) return record(step, { by: 'apply', why: step.why, voters });
@@ -137,13 +137,13 @@ async function verify(
 ): Promise<string | undefined> {
   for (const deadline = host.clock.now() + trialMs; ; await pause(host.clock, POLL_MS)) {
     const { configuration, role } = host.status();
-    const before = `${name} was applied, but before it was verified`;
+    const before = `${name} was applied but not verified:`;
     if (role !== 'leader') {
       throw new SwarmError('OUTCOME_UNKNOWN', `${before} ${host.id} lost leadership`);
     }
     if (!isSameSet(configuration.voters, voters)) {
       const present = configuration.voters.join(', ');
-      throw new SwarmError('STALE_VERSION', `${before} the voters changed again: ${present}. Plan again`);
+      throw new SwarmError('STALE_VERSION', `${before} the voters changed again, to ${present}. Create a new plan`);
     }
     const unfit = whyUnhealthy(newcomers, observe());
     if (unfit === undefined) break;
@@ -153,7 +153,7 @@ async function verify(
     await host.readBarrier();
     return undefined;
   } catch (error) {
-    if (error instanceof SwarmError) return `no majority answers: ${error.message}`;
+    if (error instanceof SwarmError) return `cannot reach a quorum: ${error.message}`;
     throw error;
   }
 }
@@ -162,14 +162,14 @@ async function verify(
 async function rollBack(before: Configuration, step: Step): Promise<string> {
   const back = rollbackTo(before, step.observe(), step);
   if (back === undefined) {
-    return 'the new voters stay, as the ones before would be no better. See "raft-manager quorum status", and plan again';
+    return 'keeping the new voters because a rollback would not help. Check "raft-manager quorum status" and create a new plan';
   }
   try {
     const { voters } = await step.host.changeMembership(back.changes);
-    await record(step, { by: 'rollback', why: 'the new voters did not keep up', voters });
-    return `${voters.join(', ')} vote again`;
+    await record(step, { by: 'rollback', why: 'the new voters failed to catch up', voters });
+    return `rolled back to voters ${voters.join(', ')}`;
   } catch (error) {
-    if (error instanceof SwarmError) return `and the rollback failed: ${error.message}`;
+    if (error instanceof SwarmError) return `the rollback also failed: ${error.message}`;
     throw error;
   }
 }
@@ -181,12 +181,12 @@ function record({ host }: Step, what: Pick<Adjustment, 'by' | 'why' | 'voters'>)
 
 function whyTooMany(voters: readonly NodeId[], present: readonly NodeId[]): string | undefined {
   if (voters.length <= Math.max(MAX_VOTERS, present.length)) return undefined;
-  return `${voters.length} voters are too many: more than ${MAX_VOTERS} slow down every decision`;
+  return `too many voters (${voters.length}): more than ${MAX_VOTERS} slow down every commit`;
 }
 
 function whyUnhealthy(newcomers: readonly NodeId[], observations: readonly Observation[]): string | undefined {
   const unfit = newcomers.filter((id) => !observations.some((one) => one.id === id && isHealthy(one)));
-  return unfit.length === 0 ? undefined : `${unfit.join(', ')} cannot be reached, or does not keep up`;
+  return unfit.length === 0 ? undefined : `unreachable or lagging: ${unfit.join(', ')}`;
 }
 
 function votersAfter(voters: readonly NodeId[], changes: readonly MembershipChange[]): readonly NodeId[] {

@@ -187,7 +187,7 @@ export class Autopilot {
       .filter((one) => isHealthy(one) && one.steadyMs >= stableMs)
       .sort((a, b) => b.weight - a.weight);
     if (best === undefined || best.weight < own * MIN_WEIGHT_RATIO) return undefined;
-    return { kind: 'transfer', target: best.id, why: `${best.id} weighs ${best.weight}, the leader ${own}` };
+    return { kind: 'transfer', target: best.id, why: `${best.id} has weight ${best.weight}, the leader has ${own}` };
   }
 
   /** Waits until the new voters are healthy. If they do not become so in time, the voters before are restored. */
@@ -200,7 +200,11 @@ export class Autopilot {
     if (isProven || !isStill) return undefined;
     const back = rollbackTo(before, this.#observations, policy);
     if (back === undefined) return undefined;
-    return { kind: 'change', ...back, why: `${newcomers.join(', ')} did not keep up: the voters before are restored` };
+    return {
+      kind: 'change',
+      ...back,
+      why: `${newcomers.join(', ')} failed to catch up; restoring the previous voters`,
+    };
   }
 }
 

@@ -71,7 +71,7 @@ export function quorumManager(
     } catch (error) {
       if (op !== 'apply' || !hasCode(error, 'OUTCOME_UNKNOWN')) throw error;
       // The leader that applied the plan is lost, or was cut off. The next leader continues no plan.
-      const message = `${error.message}. Check the voters and plan again: raft-manager quorum status`;
+      const message = `${error.message}. Check the voters with "raft-manager quorum status" and create a new plan`;
       throw new SwarmError(error.code, message, error.details);
     }
   };
@@ -88,15 +88,15 @@ export function quorumManager(
 
 function memberId(text: string): NodeId {
   if (isId(text)) return text as NodeId;
-  throw new SwarmError('UNKNOWN_NODE', `"${text}" cannot be the id of a member`);
+  throw new SwarmError('UNKNOWN_NODE', `invalid member id "${text}"`);
 }
 
 function labelOf(label: string | null): string | null {
   if (label === null || DOMAIN_LABEL.test(label)) return label;
-  throw new SwarmError('BAD_INPUT', `a failure domain takes ${DOMAIN_LABEL_FORMAT}, not "${label}"`);
+  throw new SwarmError('BAD_INPUT', `invalid failure domain "${label}": expected ${DOMAIN_LABEL_FORMAT}`);
 }
 
 function weightOf(weight: number): number {
   if (weight >= MIN_WEIGHT && weight <= MAX_WEIGHT) return weight;
-  throw new SwarmError('BAD_INPUT', `a weight is a number from ${MIN_WEIGHT} to ${MAX_WEIGHT}, not ${weight}`);
+  throw new SwarmError('BAD_INPUT', `invalid weight ${weight}: expected a number from ${MIN_WEIGHT} to ${MAX_WEIGHT}`);
 }

@@ -56,11 +56,15 @@ function stepsBetween(
   const swaps = Math.min(added.length, removed.length);
   for (let at = 0; at < swaps; at++) {
     const [come, go] = [added[at] as NodeId, removed[at] as NodeId];
-    addStep([come], [go], `${come} votes in the place of ${go}`);
+    addStep([come], [go], `${come} replaces ${go} as a voter`);
   }
-  for (const come of inPairs(added.slice(swaps), voters.length)) addStep(come, [], `${come.join(' and ')} vote too`);
-  for (const go of inPairs(removed.slice(swaps), voters.length)) addStep([], go, `${go.join(' and ')} only learn`);
+  for (const come of inPairs(added.slice(swaps), voters.length)) addStep(come, [], describeRoleChange(come, 'voter'));
+  for (const go of inPairs(removed.slice(swaps), voters.length)) addStep([], go, describeRoleChange(go, 'learner'));
   return steps;
+}
+
+function describeRoleChange(ids: readonly NodeId[], role: 'voter' | 'learner'): string {
+  return ids.length === 1 ? `${ids[0]} becomes a ${role}` : `${ids.join(' and ')} become ${role}s`;
 }
 
 function changesOf(promoted: readonly NodeId[], demoted: readonly NodeId[]): readonly MembershipChange[] {
@@ -93,14 +97,14 @@ function* describeOutcome(
   after: Strength,
   { steps, policy }: { readonly steps: readonly PlanStep[]; readonly policy: Policy },
 ) {
-  if (steps.length === 0) yield 'The voters stay as they are.';
+  if (steps.length === 0) yield 'No changes to the voters.';
   for (const { why } of steps) yield `${why}.`;
   if (after.survives < policy.survive) {
-    yield `The new voters tolerate ${after.survives} losses, and the policy asks for ${policy.survive}: more fit members are needed.`;
+    yield `The new voters have a fault tolerance of ${after.survives}, but the policy requires ${policy.survive}; add healthy members.`;
   }
-  if (before.voters === 2 && after.voters === 2) yield 'Two voters do not survive the loss of one.';
+  if (before.voters === 2 && after.voters === 2) yield 'A swarm with two voters cannot tolerate a voter failure.';
   if (after.survivesDomains < 1 && after.voters > 1) {
-    yield 'The loss of one failure domain would cost the quorum: too many voters share a host or label.';
+    yield 'Losing one failure domain would cause quorum loss: too many voters share a host or label.';
   }
 }
 
@@ -120,7 +124,7 @@ export function whyUnsafe(
   if (before.survives < 0) return `only ${before.majority + before.survives} of ${before.voters} voters are reachable`;
   if (after.survives < 0) return `only ${after.majority + after.survives} of ${after.voters} voters would be reachable`;
   if (after.survives >= Math.min(survive, before.survives)) return undefined;
-  return `${after.survives} losses would be tolerated instead of ${before.survives}`;
+  return `fault tolerance would drop from ${before.survives} to ${after.survives}`;
 }
 
 /**

@@ -36,8 +36,7 @@ export const createQuorumManager: PluginFactory = (host) => new QuorumPlugin(hos
 
 /** Takes its place where the log is in etcd. */
 export const refuseQuorumRequests: PluginFactory = () => {
-  const message =
-    'the log of this swarm is in etcd, whose members decide, and not the instances; see "etcdctl endpoint status"';
+  const message = 'this swarm stores its log in etcd, which manages its own quorum; see "etcdctl endpoint status"';
   const refuse = (): Promise<never> => Promise.reject(new SwarmError('BAD_INPUT', message));
   return { requests: new Map([[REQUEST.quorum, refuse]]) };
 };

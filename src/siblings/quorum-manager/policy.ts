@@ -36,11 +36,11 @@ const policySchema = z
   })
   .refine(({ voters }) => voters % 2 === 1, {
     path: ['voters'],
-    message: 'an even number tolerates no more losses than the odd one below it: expected 1, 3, 5 or 7',
+    message: 'expected 1, 3, 5 or 7: an even number of voters adds no fault tolerance',
   })
   .refine(({ survive, voters }) => survive <= (voters - 1) / 2, {
     path: ['survive'],
-    message: 'too many losses for this number of voters: N losses take 2N + 1 voters',
+    message: 'too high for this number of voters: tolerating N failures requires 2N + 1 voters',
   });
 
 export type Policy = Readonly<z.output<typeof policySchema>>;
@@ -89,7 +89,7 @@ export const MAX_WEIGHT = 2;
 
 /** Part of every answer that mentions weights. */
 export const VOTES_ARE_EQUAL =
-  'Votes are never weighted: every voter has one, and a majority of the voters decides. A weight says how early a node stands for election, and which voter leadership is transferred to.';
+  'Votes are never weighted: each voter has one vote, and a majority decides. Weights only affect how early a node starts an election and which voter leadership is transferred to.';
 
 /** Rank steps for each doubling of the weight. */
 const RANK_STEPS = 4;

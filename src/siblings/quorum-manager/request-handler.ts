@@ -75,7 +75,7 @@ export class QuorumRequestHandler {
     const { host } = this.#options;
     const { leaderId } = host.status();
     if (leaderId === undefined)
-      throw new SwarmError('NO_QUORUM', 'there is no leader at present; see "raft-manager status"');
+      throw new SwarmError('NO_QUORUM', 'the swarm currently has no leader; see "raft-manager status"');
     const timeoutMs = request.op === 'apply' ? APPLY_TIMEOUT_MS : FORWARD_TIMEOUT_MS;
     const body = encodeRequest(request, true);
     try {
@@ -83,7 +83,7 @@ export class QuorumRequestHandler {
     } catch (error) {
       // The leader has stopped: the next one is elected soon, and can be asked then.
       if (!hasCode(error, 'NOT_RUNNING')) throw error;
-      throw new SwarmError('NO_QUORUM', `the leader ${leaderId} does not answer; see "raft-manager status"`);
+      throw new SwarmError('NO_QUORUM', `the leader ${leaderId} is not responding; see "raft-manager status"`);
     }
   }
 
@@ -200,7 +200,7 @@ export class QuorumRequestHandler {
     await host.readBarrier();
     const ids = members(host.status().configuration);
     if (ids.includes(id)) return;
-    throw new SwarmError('UNKNOWN_NODE', `there is no member ${id}; there are ${ids.join(', ')}`);
+    throw new SwarmError('UNKNOWN_NODE', `unknown member ${id}; members: ${ids.join(', ')}`);
   }
 }
 

@@ -11,13 +11,13 @@ import { type Adjustment, MAX_WEIGHT, MIN_WEIGHT, type Policy, STRATEGIES } from
 
 const id = z
   .string()
-  .refine(isId, 'expected the id of a member')
+  .refine(isId, 'expected a member id')
   .transform((text) => text as NodeId);
 const ids = z.array(id).max(MAX_INSTANCES).readonly();
 
 /** Labels of failure domains, such as host names. */
 export const DOMAIN_LABEL = /^[\w.:/-]{1,128}$/;
-export const DOMAIN_LABEL_FORMAT = '1 to 128 letters, digits and ._:/-';
+export const DOMAIN_LABEL_FORMAT = '1 to 128 letters, digits or ._:/-';
 const domainSchema = z.string().regex(DOMAIN_LABEL, `expected ${DOMAIN_LABEL_FORMAT}`);
 
 const beforeAfter = <T extends z.ZodType>(value: T) => z.object({ before: value, after: value }).readonly();
@@ -112,7 +112,7 @@ export function encodeRequest(request: Request, isRelayed: boolean): Uint8Array 
 
 /** @throws SwarmError BAD_INPUT */
 export function decodeRequest(body: Uint8Array): { readonly request: Request; readonly relayed: boolean } {
-  return checked(relayed, unpack(body), 'not a request to the quorum manager', 'BAD_INPUT');
+  return checked(relayed, unpack(body), 'invalid quorum manager request', 'BAD_INPUT');
 }
 
 export const reportSchema = z.object({

@@ -30,7 +30,7 @@ export function selectVoters(
 ): { readonly voters: readonly NodeId[]; readonly reasons: readonly string[] } {
   const present = votersIn(observations);
   const candidates = findCandidates(observations, policy, coolingDown);
-  if (candidates === undefined) return { voters: present, reasons: ['This node does not lead, so nothing changes.'] };
+  if (candidates === undefined) return { voters: present, reasons: ['No changes: this node is not the leader.'] };
   const reasons = [...describeCandidates(candidates, policy)];
   const first = chooseVoters(candidates, policy, rankByScore);
   const losesDomains = (voters: readonly NodeId[]): boolean =>
@@ -40,7 +40,7 @@ export function selectVoters(
     : undefined;
   if (spread !== undefined) {
     reasons.push(
-      `By ${policy.strategy} alone, the loss of fewer failure domains would be tolerated: the voters are spread.`,
+      `Voters are spread across failure domains: the ${policy.strategy} strategy alone would tolerate fewer domain failures.`,
     );
   }
   const chosen = spread ?? first;
@@ -135,29 +135,30 @@ function whyUnchanged(
   const before = strengthOf(present, observations);
   const after = strengthOf(chosen, observations);
   if (before.survives < 0) {
-    return `Only ${before.majority + before.survives} of ${before.voters} voters are healthy, and ${before.majority} are needed: nothing can be decided until more voters are back.`;
+    return `Only ${before.majority + before.survives} of ${before.voters} voters are healthy, and a quorum requires ${before.majority}: nothing can be committed until more voters recover.`;
   }
   const isForced = chosen.length < present.length && present.length <= policy.voters;
   if (isForced && after.survives <= before.survives) {
-    return `Fewer voters (${chosen.length}) would tolerate no more losses than these ${present.length}, and no learner can replace one: start more members.`;
+    return `Reducing the voters from ${present.length} to ${chosen.length} would not improve fault tolerance, and no learner is available as a replacement; start more members.`;
   }
   if (after.survives <= before.survives && isLosingDomains(present, chosen, known)) {
-    return `Another choice would tolerate the loss of ${after.survivesDomains} failure domains instead of ${before.survivesDomains}: nothing changes.`;
+    return `No changes: the alternative would reduce the tolerated domain failures from ${before.survivesDomains} to ${after.survivesDomains}.`;
   }
   if (after.survives >= Math.min(policy.survive, before.survives)) return undefined;
-  return `Another choice would tolerate ${after.survives} losses instead of ${before.survives}: nothing changes.`;
+  return `No changes: the alternative would reduce fault tolerance from ${before.survives} to ${after.survives}.`;
 }
 
 function* describeCandidates({ missing, dead, newcomers }: Candidates, { replaceAfterMs, stableMs, voters }: Policy) {
   for (const { id, silentMs } of dead) {
-    yield `${id} has been silent for ${seconds(silentMs)} and is presumed dead.`;
+    yield `${id} has not responded for ${seconds(silentMs)} and is presumed dead.`;
   }
   for (const { id, lag, reachable, silentMs } of missing) {
-    if (reachable) yield `${id} lags ${lag} entries behind; it stays a voter while it catches up.`;
-    else yield `${id} has been silent for ${seconds(silentMs)}; it stays a voter until ${seconds(replaceAfterMs)}.`;
+    if (reachable) yield `${id} is ${lag} entries behind; it remains a voter while it catches up.`;
+    else
+      yield `${id} has not responded for ${seconds(silentMs)}; it remains a voter until the ${seconds(replaceAfterMs)} timeout.`;
   }
   const fit = newcomers.map(({ id }) => id).join(', ') || 'none';
-  yield `Learners that may vote (caught up, reachable for ${seconds(stableMs)}): ${fit}; voters asked for: ${voters}.`;
+  yield `Learners eligible for promotion (caught up, reachable for ${seconds(stableMs)}): ${fit}; target number of voters: ${voters}.`;
 }
 
 function seconds(ms: number): string {

@@ -104,8 +104,8 @@ export function verifyChain(stored: readonly StoredValue[]): ChainVerdict {
   const anchor = findEnd(stored, ANCHOR_KEY);
   const head = findEnd(stored, HEAD_KEY);
   const broken = (at: number, why: string): ChainVerdict => ({ kind: 'broken', at, why });
-  if (anchor === undefined) return broken(1, 'the anchor (the end of the removed records) is unreadable');
-  if (head === undefined) return broken(1, 'the head (the end of the latest record) is unreadable');
+  if (anchor === undefined) return broken(1, 'the anchor (the hash of the last pruned record) is unreadable');
+  if (head === undefined) return broken(1, 'the head (the hash of the latest record) is unreadable');
   let end = anchor;
   for (const { place, value } of inSequence(stored)) {
     const why = whyBroken(end, { place, value });
@@ -113,10 +113,10 @@ export function verifyChain(stored: readonly StoredValue[]): ChainVerdict {
     end = { sequence: place, hash: hashOf(value) };
   }
   if (end.sequence < head.sequence) {
-    return broken(end.sequence + 1, `the latest records are missing, up to ${head.sequence}`);
+    return broken(end.sequence + 1, `the latest records are missing, up to record ${head.sequence}`);
   }
   if (end.hash !== head.hash) {
-    return broken(end.sequence, 'the latest record is not the one that was appended last');
+    return broken(end.sequence, 'the hash of the latest record does not match the head');
   }
   const dropped = anchor.sequence;
   return { kind: 'whole', records: end.sequence - dropped, dropped, head: end.hash };
@@ -126,13 +126,13 @@ function whyBroken(
   before: ChainEnd,
   { place, value }: { readonly place: number; readonly value: string },
 ): string | undefined {
-  if (place <= before.sequence) return `record ${place} is older than the beginning of the log`;
+  if (place <= before.sequence) return `record ${place} precedes the start of the log`;
   if (place > before.sequence + 1) return `record ${before.sequence + 1} is missing`;
   const record = parseRecord(value);
-  if (record === undefined) return 'it is not an audit record';
-  if (record.sequence !== place) return `it has the number of record ${record.sequence}`;
+  if (record === undefined) return 'not a valid audit record';
+  if (record.sequence !== place) return `unexpected sequence number ${record.sequence}`;
   if (record.prev === before.hash) return undefined;
-  return `it does not follow ${before.sequence === 0 ? 'the beginning' : `record ${before.sequence}`}`;
+  return `its previous hash does not match ${before.sequence === 0 ? 'the start of the log' : `record ${before.sequence}`}`;
 }
 
 function inSequence(stored: readonly StoredValue[]): readonly { readonly place: number; readonly value: string }[] {
@@ -265,5 +265,5 @@ function put(key: string, value: string, expect: number): RecordWrite {
 function requireEnd(stored: readonly RawRecord[], name: string): ChainEnd {
   const end = findEnd(stored, name);
   if (end !== undefined) return end;
-  throw new SwarmError('DATA_DAMAGED', `the ${name} of the audit log is unreadable; nothing is appended to it`);
+  throw new SwarmError('DATA_DAMAGED', `cannot append to the audit log: its ${name} is unreadable`);
 }

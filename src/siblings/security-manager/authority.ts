@@ -144,8 +144,7 @@ export async function createRequest(key: string): Promise<string> {
  */
 export async function verifyRequest(pem: string): Promise<string> {
   const x509 = await loadX509();
-  const malformed = (why: string): SwarmError =>
-    new SwarmError('MALFORMED', `this is not a certificate request: ${why}`);
+  const malformed = (why: string): SwarmError => new SwarmError('MALFORMED', `invalid certificate request: ${why}`);
   let publicKey: string;
   let isProven: boolean;
   try {
@@ -157,7 +156,7 @@ export async function verifyRequest(pem: string): Promise<string> {
   }
   if (!isProven) throw malformed('its signature does not match its key');
   const { asymmetricKeyDetails } = createPublicKey(publicKey);
-  if (asymmetricKeyDetails?.namedCurve !== 'prime256v1') throw malformed('expected a key on P-256');
+  if (asymmetricKeyDetails?.namedCurve !== 'prime256v1') throw malformed('expected a P-256 key');
   return publicKey;
 }
 

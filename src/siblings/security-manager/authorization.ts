@@ -23,13 +23,13 @@ export function authorize(claim: Claim, view: AuthorizationInputs, now: number):
   if (view.trust === undefined) return authorizeWithoutTls(claim, view, now);
   if (claim.certificate !== undefined) return authorizeCertificate(claim, view, now);
   if (claim.kind === 'peer')
-    return refused('members show a certificate here; join with a token of "raft-manager security token"');
+    return refused('members must present a certificate; join with a token from "raft-manager security token"');
   return authorizeToken(claim, view, now);
 }
 
 function authorizeWithoutTls(claim: Claim, view: AuthorizationInputs, now: number): Outcome<LinkRole> {
   if (claim.kind === 'client') return authorizeToken({ ...claim, isLocal: true }, view, now);
-  return isLocalToken(claim.token, view) ? granted('member') : refused('this token is not accepted');
+  return isLocalToken(claim.token, view) ? granted('member') : refused('invalid token');
 }
 
 function authorizeCertificate(
@@ -37,30 +37,30 @@ function authorizeCertificate(
   { clusterId, trust, records }: AuthorizationInputs,
   now: number,
 ): Outcome<LinkRole> {
-  if (certificate === undefined || trust === undefined) return refused('there is no certificate');
+  if (certificate === undefined || trust === undefined) return refused('no certificate was presented');
   const error = distrustOf(certificate, trust, now);
   if (error !== undefined) return { ok: false, error };
   const identity = certifiedIdentity(certificate);
   if (identity?.clusterId !== clusterId) {
-    return { ok: false, error: new SwarmError('WRONG_CLUSTER', 'the certificate is of another cluster') };
+    return { ok: false, error: new SwarmError('WRONG_CLUSTER', 'the certificate belongs to another cluster') };
   }
   const { name } = identity;
   if (identity.kind === 'member') {
     if (kind === 'client' || name === nodeId) return granted('member');
-    return refused(`${nodeId} shows the certificate of ${name}`);
+    return refused(`${nodeId} presented the certificate of ${name}`);
   }
-  if (kind === 'peer') return refused(`${name} shows the certificate of a client`);
+  if (kind === 'peer') return refused(`${name} presented a client certificate instead of a member certificate`);
   const known = records.client.get(name)?.value;
-  if (known === undefined) return refused(`no client ${name} is known`);
-  return hasExpired(known.expiresAt, now) ? refused(`the access of ${name} has expired`) : granted(known.role);
+  if (known === undefined) return refused(`unknown client ${name}`);
+  return hasExpired(known.expiresAt, now) ? refused(`access for ${name} has expired`) : granted(known.role);
 }
 
 function authorizeToken({ token, isLocal }: Claim, view: AuthorizationInputs, now: number): Outcome<LinkRole> {
   const parsed = parseLinkToken(token);
   if (parsed?.kind === 'client') return authorizeClientToken(parsed, view, now);
   if (parsed?.kind === 'join') return authorizeJoinToken(parsed, view, now);
-  if (!isLocalToken(token, view)) return refused('this token is not accepted');
-  return isLocal ? granted('member') : refused('this token is valid only on the machine of its swarm');
+  if (!isLocalToken(token, view)) return refused('invalid token');
+  return isLocal ? granted('member') : refused('this token is valid only for local connections');
 }
 
 /** Compared with secrets of unknown names, so that the time of a refusal does not reveal which names exist. */
@@ -74,8 +74,8 @@ function authorizeClientToken(
   const known = records.client.get(name)?.value;
   const hash = known?.hash;
   const isRight = matchesHash(secret, hash ?? UNKNOWN_HASH);
-  if (!isRight || known === undefined || hash === undefined) return refused('this token is not accepted');
-  return hasExpired(known.expiresAt, now) ? refused(`the access of ${name} has expired`) : granted(known.role);
+  if (!isRight || known === undefined || hash === undefined) return refused('invalid token');
+  return hasExpired(known.expiresAt, now) ? refused(`access for ${name} has expired`) : granted(known.role);
 }
 
 function authorizeJoinToken(
@@ -85,8 +85,8 @@ function authorizeJoinToken(
 ): Outcome<LinkRole> {
   const known = records.join.get(name)?.value;
   const isRight = matchesHash(secret, known?.hash ?? UNKNOWN_HASH);
-  if (!isRight || known === undefined) return refused('this token is not accepted');
-  if (known.used !== undefined) return refused('this token was used already; each token is valid once');
+  if (!isRight || known === undefined) return refused('invalid token');
+  if (known.used !== undefined) return refused('this token has already been used; join tokens are single-use');
   return hasExpired(known.expiresAt, now) ? refused('this token has expired') : granted('newcomer');
 }
 
@@ -169,7 +169,7 @@ export function parseJoinToken(text: string): JoinToken {
   const encoded = isJoinToken(text) ? text.slice(JOIN_PREFIX.length) : '';
   const parts = soundJson(Buffer.from(encoded, 'base64url').toString('utf8'), joinTokenParts);
   if (parts === undefined) {
-    const message = 'this is no join token, or only a part of one; "raft-manager security token" prints it in one line';
+    const message = 'invalid or incomplete join token; copy the whole line printed by "raft-manager security token"';
     throw new SwarmError('BAD_INPUT', message);
   }
   const [clusterId, pin, name, secret] = parts;

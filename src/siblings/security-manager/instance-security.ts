@@ -97,8 +97,8 @@ export async function openInstanceSecurity(options: InstanceSecurityOptions) {
 /** The machine that founded the swarm creates the authority; an instance that joined needs a token. */
 function exposureRemedy({ seeds }: Roster): string {
   return seeds === undefined
-    ? '"raft-manager down", "raft-manager security init", "raft-manager up"'
-    : '"raft-manager security token" where the swarm was made, and here "raft-manager agent FILE --join wss://… --token TOKEN"';
+    ? '"raft-manager down", "raft-manager security init", then "raft-manager up"'
+    : '"raft-manager security token" on the machine that created the swarm, then "raft-manager agent FILE --join wss://… --token TOKEN" on this machine';
 }
 
 async function certificateFor(options: InstanceSecurityOptions): Promise<KeyPair> {

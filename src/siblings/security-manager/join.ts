@@ -30,7 +30,7 @@ export async function prepareToJoin(options: JoinedFolderOptions): Promise<Swarm
   const { name, project, seeds, token } = options;
   if (token === undefined || !isJoinToken(token)) return prepareJoinedFolder(options);
   if (seeds.length === 0)
-    throw new SwarmError('BAD_INPUT', 'a join token needs the address of a node: --join wss://host:port');
+    throw new SwarmError('BAD_INPUT', 'a join token requires a node address; specify --join wss://host:port');
   const join = parseJoinToken(token);
   const before = joinedFolder(project, name);
   const former = readFormerIdentity(before, name);
@@ -102,7 +102,7 @@ async function enrolAtAny(urls: readonly string[], enrolling: EnrolOptions): Pro
       last = error;
     }
   }
-  throw last ?? new SwarmError('NOT_RUNNING', 'no node of the swarm answers');
+  throw last ?? new SwarmError('NOT_RUNNING', 'cannot connect to any node of the swarm');
 }
 
 async function enrolAt(url: string, { join, name, key, former }: EnrolOptions): Promise<Enrolled> {
@@ -120,10 +120,10 @@ async function enrolAt(url: string, { join, name, key, former }: EnrolOptions): 
   };
   const enrolled = await sendEnrol(url, request, { join, ca, name });
   if (certificatesIn(enrolled.ca).every((one) => fingerprintOf(one) !== join.pin)) {
-    throw new SwarmError('UNAUTHORIZED', `${url} does not trust the authority of the token`);
+    throw new SwarmError('UNAUTHORIZED', `${url} does not trust the certificate authority named in the token`);
   }
   if (!matchesKey(enrolled.certificate, key)) {
-    throw new SwarmError('UNAUTHORIZED', `${url} has sent a certificate for another key`);
+    throw new SwarmError('UNAUTHORIZED', `${url} returned a certificate for a different key`);
   }
   return enrolled;
 }
@@ -149,7 +149,7 @@ async function sendEnrol(
   try {
     return await new Promise<Enrolled>((resolve, reject) => {
       const late = setTimeout(
-        () => reject(new SwarmError('TIMEOUT', `${link.nodeId} does not answer`)),
+        () => reject(new SwarmError('TIMEOUT', `timed out waiting for a response from ${link.nodeId}`)),
         ENROL_TIMEOUT_MS,
       );
       link.request(REQUEST.security, pack(request), (status, body) => {
@@ -158,7 +158,10 @@ async function sendEnrol(
         else if (status === STATUS_ERROR) reject(unpackError(body));
         else
           reject(
-            new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} closed the link before it answered; request a new token`),
+            new SwarmError(
+              'OUTCOME_UNKNOWN',
+              `${link.nodeId} closed the connection before responding; request a new token`,
+            ),
           );
       });
     });

@@ -55,7 +55,7 @@ export async function createJoinToken(operator: Operator, lifeMs: Millis): Promi
   const [name, secret] = [randomBytes(6).toString('hex'), newSecret()];
   const now = Date.now();
   const expiresAt = now + lifeMs;
-  const detail = `lets one instance join ${untilText(expiresAt)}`;
+  const detail = `allows one instance to join ${untilText(expiresAt)}`;
   const issued = recordWrite('join', name, { hash: hashSecret(secret), createdAt: now, expiresAt }, 0);
   await recordAction(operator, { subject: `token ${name}`, kind: 'token-issued', detail }, issued);
   return { token: formatJoinToken({ clusterId, pin, name, secret }), expiresAt };
@@ -67,8 +67,7 @@ function signingCertificate(folder: SwarmFolder, { ca }: SecurityRecords): strin
   const bundle = certificatesIn(readBundle(folder));
   const signing = ca.get(SINGLETON)?.value.signing;
   const found = bundle.find((one) => fingerprintOf(one) === signing) ?? bundle[0];
-  if (found === undefined)
-    throw new SwarmError('DATA_DAMAGED', `${folder.security} holds no certificate of an authority`);
+  if (found === undefined) throw new SwarmError('DATA_DAMAGED', `${folder.security} does not contain a CA certificate`);
   return found.toString();
 }
 
@@ -88,7 +87,7 @@ export async function createClient(
   const secret = newSecret();
   const now = Date.now();
   const expiresAt = lifeMs === null ? null : now + lifeMs;
-  const detail = `access as ${role} ${untilText(expiresAt)}`;
+  const detail = `${role} access ${untilText(expiresAt)}`;
   const issued = recordWrite('client', name, { role, hash: hashSecret(secret), createdAt: now, expiresAt });
   await recordAction(operator, { subject: `client ${name}`, kind: 'client-issued', detail }, issued);
   return { token: formatLinkToken({ kind: 'client', name, secret }), expiresAt };
@@ -112,7 +111,7 @@ export async function certifyClient(
   if (authority === undefined) {
     throw new SwarmError(
       'UNAUTHORIZED',
-      `${folder.security} does not hold the key of the authority; run this where the swarm was created, or make a token without --certificate`,
+      `${folder.security} does not contain the CA key; run this command on the machine that created the swarm, or omit --certificate to issue a token`,
     );
   }
   const key = newKey();
@@ -126,7 +125,7 @@ export async function certifyClient(
     until,
   });
   const [createdAt, expiresAt] = [now.getTime(), until.getTime()];
-  const detail = `access as ${role} by a certificate until ${until.toISOString()}`;
+  const detail = `${role} access by certificate until ${until.toISOString()}`;
   const issued = recordWrite('client', name, { role, createdAt, expiresAt });
   await recordAction(operator, { subject: `client ${name}`, kind: 'client-issued', detail }, issued);
   return { pair: { certificate, key }, expiresAt };
@@ -145,7 +144,7 @@ export async function revoke(operator: Operator, who: string, why: string): Prom
   const { swarm } = operator;
   const records = await querySecurityRecords(swarm);
   const unknown = (what: string): SwarmError =>
-    new SwarmError('UNKNOWN_MEMBER', `no ${what} is known; "raft-manager security status" names them`);
+    new SwarmError('UNKNOWN_MEMBER', `unknown ${what}; run "raft-manager security status" to list members and clients`);
   if (who.startsWith('client/')) {
     const name = who.slice('client/'.length);
     if (!records.client.has(name)) throw unknown(`client ${name}`);
@@ -158,7 +157,7 @@ export async function revoke(operator: Operator, who: string, why: string): Prom
   for (let from = 0; from < ids.length; from += MAX_REVOKED_AT_ONCE) {
     const some = ids.slice(from, from + MAX_REVOKED_AT_ONCE);
     const others = some.filter((id) => id !== who);
-    const along = others.length === 0 ? '' : `; also requested with the same key: ${others.join(', ')}`;
+    const along = others.length === 0 ? '' : `; also revoked because they used the same key: ${others.join(', ')}`;
     const revoked = some.map((id) => recordWrite('revoked', id, { at: Date.now(), why }));
     await recordAction(operator, { subject: `member ${who}`, kind: 'revoked', detail: `${why}${along}` }, ...revoked);
   }
@@ -197,15 +196,15 @@ export async function beginRotation(operator: Operator, options: RotationOptions
   if (!hasAuthorityKey(folder)) {
     throw new SwarmError(
       'UNAUTHORIZED',
-      `${folder.security} does not hold the key of the authority; rotate where the swarm was created`,
+      `${folder.security} does not contain the CA key; run the rotation on the machine that created the swarm`,
     );
   }
   const found = (await querySecurityRecords(swarm)).ca.get(SINGLETON);
   if (found === undefined)
-    throw new SwarmError('NOT_READY', 'no instance has started yet on the machine with the key of the authority');
+    throw new SwarmError('NOT_READY', 'no instance has started yet on the machine that holds the CA key');
   const { value: ca, version } = found;
   const { lifeMs = ca.lifeMs } = options;
-  const lifeText = lifeMs === ca.lifeMs ? '' : `; certificates last ${lifeMs / DAY_MS} days`;
+  const lifeText = lifeMs === ca.lifeMs ? '' : `; certificates are valid for ${lifeMs / DAY_MS} days`;
   const change = (detail: string, changed: CaRecord): Promise<void> => {
     const write = recordWrite('ca', SINGLETON, changed, version);
     return recordAction(operator, { subject: 'authority', kind: 'rotation', detail }, write);
@@ -213,7 +212,7 @@ export async function beginRotation(operator: Operator, options: RotationOptions
   if (ca.phase === 'steady') {
     const next = await prepareNextAuthority(folder, new Date());
     const trusted = [...ca.trusted, next.certificate];
-    const detail = `${fingerprintOf(next.certificate)} follows ${ca.signing}${lifeText}${withoutText(without)}`;
+    const detail = `${fingerprintOf(next.certificate)} replaces ${ca.signing}${lifeText}${withoutText(without)}`;
     return change(detail, { ...ca, phase: 'overlap', trusted, without: [...without], lifeMs });
   }
   const all = [...new Set([...ca.without, ...without])];
@@ -230,7 +229,7 @@ function recordAction(
 }
 
 function untilText(expiresAt: number | null): string {
-  return expiresAt === null ? 'until it is revoked' : `until ${new Date(expiresAt).toISOString()}`;
+  return expiresAt === null ? 'until revoked' : `until ${new Date(expiresAt).toISOString()}`;
 }
 
 function withoutText(ids: readonly string[]): string {
@@ -240,7 +239,7 @@ function withoutText(ids: readonly string[]): string {
 /** @throws SwarmError BAD_INPUT */
 function checkClientName(name: string): void {
   if (isId(name)) return;
-  throw new SwarmError('BAD_INPUT', `"${name}" is not a valid name: expected 1 to 64 of A-Z a-z 0-9 . _ -`);
+  throw new SwarmError('BAD_INPUT', `invalid name "${name}": expected 1 to 64 characters from A-Z a-z 0-9 . _ -`);
 }
 
 /** @throws SwarmError UNAUTHORIZED */
@@ -248,7 +247,7 @@ function checkSecured(folder: SwarmFolder): void {
   if (isSecured(folder)) return;
   throw new SwarmError(
     'UNAUTHORIZED',
-    `the swarm in ${folder.root} has no certificates; run "raft-manager down", "raft-manager security init", "raft-manager up"`,
+    `the swarm in ${folder.root} has no certificates; run "raft-manager down", "raft-manager security init", then "raft-manager up"`,
   );
 }
 

@@ -65,14 +65,14 @@ export async function certificateAtStart(holder: Holder, now: Date): Promise<Key
 function whyUnusable({ certificate }: KeyPair, { folder, memberId }: Holder, now: Date): string | undefined {
   const x509 = new X509Certificate(certificate);
   const identity = certifiedIdentity(x509);
-  if (identity?.name !== memberId) return `its certificate names ${identity?.name ?? 'no member'}`;
+  if (identity?.name !== memberId) return `its certificate was issued to ${identity?.name ?? 'an unknown subject'}`;
   if (identity.clusterId !== loadRoster(folder).clusterId) return 'its certificate belongs to another cluster';
   const trust = { authorities: certificatesIn(readBundle(folder)), revoked: readRevoked(folder) };
   return whyDistrusted(x509, trust, now.getTime());
 }
 
 export function missingCertificate({ folder, memberId }: Holder): SwarmError {
-  const message = `${memberId} has no valid certificate, and ${folder.security} has no key to sign one. Run "raft-manager security token" on the machine where the swarm was created, and here "raft-manager agent FILE --join wss://… --token TOKEN"`;
+  const message = `${memberId} has no valid certificate, and ${folder.security} has no CA key to sign one. Run "raft-manager security token" on the machine that created the swarm, then "raft-manager agent FILE --join wss://… --token TOKEN" on this machine`;
   return new SwarmError('UNAUTHORIZED', message);
 }
 
@@ -116,7 +116,7 @@ export function readSecurityRecords(machine: TaskMachine): SecurityRecords {
 }
 
 function revokedError({ memberId, name, folder }: Holder): SwarmError {
-  const message = `${memberId} was revoked: no member lets it in any more. If that was a mistake, run "raft-manager security token" where the swarm was created and join again with --token, or, if the key of the authority is here, move ${folder.nodeFolder(name)} away; the instance gets a new id`;
+  const message = `${memberId} was revoked, and all members reject its connections. To rejoin under a new id, run "raft-manager security token" on the machine that created the swarm and join with --token, or, if this machine holds the CA key, move ${folder.nodeFolder(name)} aside`;
   return new SwarmError('REVOKED', message, { memberId });
 }
 
@@ -176,7 +176,7 @@ export async function requestCertificate(
       }
       if (!pending.has(memberId)) return undefined;
     }
-    const message = `no authority signs the certificate of ${memberId}: start an instance on the machine with the key of the authority`;
+    const message = `timed out waiting for the certificate of ${memberId} to be signed; start an instance on the machine that holds the CA key`;
     throw new SwarmError('TIMEOUT', message);
   });
 }

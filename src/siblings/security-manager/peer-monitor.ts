@@ -139,8 +139,8 @@ class PeerMonitor implements InstancePlugin {
   #quarantine(contradiction: DoubleVote): void {
     const { onTrouble, quarantine } = this.#host;
     const { voter, term } = contradiction;
-    const why = `${describe(contradiction)}: a majority of such votes elects two coordinators`;
-    const detail = `quarantined for its votes in term ${term}`;
+    const why = `${describe(contradiction)}; double votes can elect two coordinators`;
+    const detail = `quarantined for voting twice in term ${term}`;
     quarantine(voter, why).then(
       () => this.onMisconduct({ kind: 'two-votes', subject: `member ${voter}`, detail }),
       onTrouble,
@@ -179,7 +179,7 @@ class PeerMonitor implements InstancePlugin {
 
 function describe({ voter, term, first, second }: DoubleVote): string {
   const [one, other] = [first, second].map(({ candidate, witness }) => `${candidate} (seen by ${witness})`);
-  return `${voter} has voted for ${one} and for ${other} in term ${term}`;
+  return `${voter} voted for both ${one} and ${other} in term ${term}`;
 }
 
 /** Something to count. */

@@ -237,7 +237,7 @@ async function signPendingRequest(
   const gone = recordWrite('request', memberId, undefined, version);
   const why = whyNotSigned(memberId, request, records);
   if (why !== undefined) {
-    host.onTrouble(new Error(`no certificate for ${memberId}: ${why}`));
+    host.onTrouble(new Error(`rejected the certificate request of ${memberId}: ${why}`));
     return propose(host, [gone]);
   }
   const certificate = await issue({
@@ -258,19 +258,19 @@ async function signPendingRequest(
  */
 export function whyNotSigned(memberId: string, request: RequestRecord, records: SecurityRecords): string | undefined {
   const { name, former, csr, proof } = request;
-  if (memberId === '') return 'the request names no member';
+  if (memberId === '') return 'the request has no member id';
   if (records.revoked.has(memberId)) return `${memberId} was revoked`;
   const known = records.cert.get(memberId)?.value;
   if (known === undefined && former === undefined) {
     const tokens = [...records.join.values()].map(({ value }) => value.used);
     const hasUsedOne = tokens.some((used) => used?.memberId === memberId && used.name === name);
-    return hasUsedOne ? undefined : `${memberId} has used no join token`;
+    return hasUsedOne ? undefined : `${memberId} has not used a join token`;
   }
   const shown = known === undefined ? former : memberId;
   if (shown !== undefined && records.revoked.has(shown)) return `${shown} was revoked`;
   const before = shown === undefined ? undefined : records.cert.get(shown)?.value;
-  if (before === undefined) return `${shown} had no certificate`;
-  if (before.name !== name) return `${shown} has the name ${before.name}, not ${name}`;
+  if (before === undefined) return `${shown} has no previous certificate`;
+  if (before.name !== name) return `${shown} is named ${before.name}, not ${name}`;
   return verifyProof(before.certificate, csr, proof) ? undefined : `the request is not signed with the key of ${shown}`;
 }
 
@@ -284,7 +284,7 @@ async function advanceRotation({ context: { folder, records }, host }: Reconcili
   const step = recordWrite('ca', SINGLETON, next, found.version);
   if (next.phase !== 'steady') return propose(host, [step]);
   const gone = found.value.trusted.map(fingerprintOf).filter((one) => one !== next.signing);
-  const detail = `${next.signing} signs alone; ${gone.join(', ')} is no longer trusted`;
+  const detail = `${next.signing} is now the only CA; ${gone.join(', ')} is no longer trusted`;
   await writeWithAudit(memberStore(host), { by: host.id, subject: 'authority', kind: 'rotation', detail }, [step]);
 }
 
@@ -338,7 +338,7 @@ export function warningsOf(
   if (pair !== undefined && now >= warningAt(pair.certificate)) {
     const { validTo } = new X509Certificate(pair.certificate);
     warnings.push(
-      `the certificate of ${memberId} expires on ${validTo} and was not renewed; is an instance running on the machine with the key of the authority?`,
+      `the certificate of ${memberId} expires on ${validTo} and has not been renewed; check that an instance is running on the machine that holds the CA key`,
     );
   }
   return pair === undefined ? warnings : [...warnings, ...authorityWarnings(bundle, now)];
@@ -348,5 +348,5 @@ export function warningsOf(
 export function authorityWarnings(bundle: string, now: number): readonly string[] {
   return certificatesIn(bundle)
     .filter(({ validTo }) => Date.parse(validTo) - now <= AUTHORITY_NOTICE_MS)
-    .map(({ validTo }) => `the authority of the swarm expires on ${validTo}; run "raft-manager security rotate"`);
+    .map(({ validTo }) => `the CA certificate of the swarm expires on ${validTo}; run "raft-manager security rotate"`);
 }

@@ -59,7 +59,7 @@ interface HandlerOptions {
 /** Handles requests to the security manager over the links of this instance. */
 export function createRequestHandler(options: HandlerOptions): RequestHandler {
   return async (body) => {
-    const request = checked(schema, unpack(body), 'not a request to the security manager');
+    const request = checked(schema, unpack(body), 'invalid security manager request');
     if (request.kind === 'enrol') return pack(await enrol(request, options));
     return pack({ links: options.context.server?.links() ?? [] } satisfies LinksAnswer);
   };
@@ -72,7 +72,8 @@ export function createRequestHandler(options: HandlerOptions): RequestHandler {
 async function enrol(request: Enrol, options: HandlerOptions): Promise<Enrolled> {
   const { context, host } = options;
   const { folder, machine, isSecured } = context;
-  if (!isSecured) throw new SwarmError('UNAUTHORIZED', 'this swarm has no certificates; join it with --token-file');
+  if (!isSecured)
+    throw new SwarmError('UNAUTHORIZED', 'this swarm does not use certificates; join it with --token-file');
   await verifyRequest(request.csr);
   await host.readBarrier();
   const version = checkJoinToken(request, context);
@@ -85,7 +86,7 @@ async function enrol(request: Enrol, options: HandlerOptions): Promise<Enrolled>
   const used = { memberId, name, at: Date.now() };
   const asked = { name, csr, ...(proof === undefined ? {} : { proof }) };
   try {
-    const detail = `${name} joined by token ${request.token}`;
+    const detail = `${name} joined with token ${request.token}`;
     await writeWithAudit(memberStore(host), { by: host.id, subject: `member ${memberId}`, kind: 'joined', detail }, [
       recordWrite('join', request.token, { ...token.value, used }, version),
       recordWrite('request', memberId, asked, pending.get(memberId)?.version ?? 0),
@@ -100,7 +101,7 @@ async function enrol(request: Enrol, options: HandlerOptions): Promise<Enrolled>
 function checkJoinToken({ token, secret }: Enrol, { machine }: SecurityContext): number {
   const found = readSecurityRecords(machine).join.get(token);
   if (found === undefined || !matchesHash(secret, found.value.hash)) {
-    throw new SwarmError('UNAUTHORIZED', 'this token is not accepted');
+    throw new SwarmError('UNAUTHORIZED', 'invalid token');
   }
   if (found.value.used !== undefined) throw usedToken();
   if (found.value.expiresAt <= Date.now()) throw new SwarmError('UNAUTHORIZED', 'this token has expired');
@@ -127,16 +128,16 @@ async function awaitCertificate(
     if (!request.has(memberId))
       throw new SwarmError(
         'UNAUTHORIZED',
-        `${memberId} got no certificate; see the node.log of the instances on the machine with the key of the authority`,
+        `no certificate was issued for ${memberId}; see node.log of the instances on the machine that holds the CA key`,
       );
     await nextChange(deadline - performance.now());
   }
   throw new SwarmError(
     'TIMEOUT',
-    'the token is valid, but no authority signs: start an instance on the machine with the key of the authority, and try again with a new token',
+    'the token is valid, but the certificate was not signed in time; start an instance on the machine that holds the CA key and retry with a new token',
   );
 }
 
 function usedToken(): SwarmError {
-  return new SwarmError('UNAUTHORIZED', 'this token was used already; each token is valid once');
+  return new SwarmError('UNAUTHORIZED', 'this token has already been used; join tokens are single-use');
 }

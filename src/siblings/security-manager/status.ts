@@ -108,10 +108,10 @@ function warningFor(
 ): readonly string[] {
   const certificate = cert.get(id)?.value.certificate;
   if (!isMember || certificate === undefined) return [];
-  if (isRevoked) return [`${id} is revoked and still a member; run "raft-manager members remove ${id}"`];
+  if (isRevoked) return [`${id} is revoked but still a member; run "raft-manager members remove ${id}"`];
   if (now < warningAt(certificate)) return [];
   return [
-    `the certificate of ${id} expires on ${expiresAt} and was not renewed; is it running, and an instance on the machine with the key of the authority?`,
+    `the certificate of ${id} expires on ${expiresAt} and has not been renewed; check that it is running, and that an instance is running on the machine that holds the CA key`,
   ];
 }
 

@@ -52,7 +52,7 @@ export class VoteLedger {
   }
 }
 
-const id = z.string().refine(isId, 'expected the id of a member');
+const id = z.string().refine(isId, 'expected a member id');
 
 const schema = z
   .array(z.strictObject({ term: z.int().positive(), voter: id, candidate: id }))
@@ -65,7 +65,7 @@ export function encodeBallots(ballots: readonly Ballot[]): Uint8Array {
 /** @throws SwarmError MALFORMED if the answer is anything else */
 export function decodeBallots(bytes: Uint8Array): readonly Ballot[] {
   const parsed = schema.safeParse(unpack(bytes));
-  if (!parsed.success) throw new SwarmError('MALFORMED', 'the member did not answer with a list of ballots');
+  if (!parsed.success) throw new SwarmError('MALFORMED', 'invalid response from member: expected a list of ballots');
   return parsed.data.map(({ term, voter, candidate }) => {
     return { term: term as Term, voter: voter as NodeId, candidate: candidate as NodeId };
   });

@@ -133,7 +133,7 @@ export async function expectRunning(options: ClientOptions): Promise<void> {
     await withClient({ ...options, dials: 'once' }, (client) => client.watch(UNSEEN_TIMEOUT_MS));
   } catch (error) {
     if (!hasCode(error, 'NOT_RUNNING')) throw error;
-    throw new SwarmError('NOT_RUNNING', `no swarm is up in ${root}; start it with "raft-manager up"`);
+    throw new SwarmError('NOT_RUNNING', `no swarm is running in ${root}; start it with "raft-manager up"`);
   }
 }
 
@@ -268,18 +268,26 @@ export class SwarmClient implements Swarm {
       const cancel = this.#clock.setTimer(this.#clock.now() + waitMs, () => {
         if (waitMs < timeoutMs) {
           this.#abandon(link);
-          reject(new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} does not answer`));
+          reject(new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} is not responding`));
         } else {
           // Only a query leaves nothing behind that the caller would have to look for.
           const code = kind === REQUEST.query ? 'NO_QUORUM' : 'OUTCOME_UNKNOWN';
-          reject(new SwarmError(code, `no answer within ${Math.ceil(timeoutMs)} ms. Is a majority up?`));
+          reject(
+            new SwarmError(
+              code,
+              `no response within ${Math.ceil(timeoutMs)} ms; check that a majority of the voters is running`,
+            ),
+          );
         }
       });
       link.request(kind, body, (status, answer) => {
         cancel();
         if (status === STATUS_OK) resolve(answer);
         else if (status === STATUS_ERROR) reject(unpackError(answer));
-        else reject(new SwarmError('OUTCOME_UNKNOWN', `the link to ${link.nodeId} closed before it answered`));
+        else
+          reject(
+            new SwarmError('OUTCOME_UNKNOWN', `the connection to ${link.nodeId} closed before a response arrived`),
+          );
       });
     });
   }
@@ -319,7 +327,7 @@ export class SwarmClient implements Swarm {
       if (dials === 'once') break;
       await pause(this.#clock, REDIAL_PAUSE_MS);
     } while (this.#clock.now() < deadline && !this.#closed);
-    const message = `no node of the swarm in ${folder.root} answers${lastError}; start it with "raft-manager up"`;
+    const message = `cannot connect to any node of the swarm in ${folder.root}${lastError}; start it with "raft-manager up"`;
     throw new SwarmError('NOT_RUNNING', message);
   }
 

@@ -82,7 +82,7 @@ function outlineOf(tasks: readonly TaskSpec[]): readonly TaskSpec[] {
     if (size > MAX_BYTES) {
       throw new SwarmError(
         'PROPOSAL_TOO_LARGE',
-        `task ${task.id} has ${size} bytes; at most ${MAX_BYTES} are possible`,
+        `task ${task.id} is too large: ${size} bytes, the maximum is ${MAX_BYTES}`,
       );
     }
     if (bytes <= MAX_BYTES) break;
@@ -93,8 +93,11 @@ function outlineOf(tasks: readonly TaskSpec[]): readonly TaskSpec[] {
     bytes += bytesOf({ kind: 'revise', task: short }) - size;
   }
   if (bytes > MAX_BYTES) {
-    const message = `the tasks have ${bytes} bytes without their texts; at most ${MAX_BYTES} are possible`;
-    throw new SwarmError('PROPOSAL_TOO_LARGE', `${message}. Submit fewer at a time, or give them fewer dependencies`);
+    const message = `the submission is too large: ${bytes} bytes excluding task text, the maximum is ${MAX_BYTES}`;
+    throw new SwarmError(
+      'PROPOSAL_TOO_LARGE',
+      `${message}. Submit fewer tasks at a time, or reduce their dependencies`,
+    );
   }
   return [...outline.values()];
 }

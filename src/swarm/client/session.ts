@@ -160,7 +160,12 @@ export class CommandSession {
     let cancel = (): void => undefined;
     const timeout = new Promise<never>((_, reject) => {
       cancel = this.#clock.setTimer(deadline, () => {
-        reject(new SwarmError('OUTCOME_UNKNOWN', 'the log gave no answer in time. Is a majority of the voters up?'));
+        reject(
+          new SwarmError(
+            'OUTCOME_UNKNOWN',
+            'timed out waiting for the command to commit; check that a majority of the voters is running',
+          ),
+        );
       });
     });
     return Promise.race([answer, timeout]).finally(() => cancel());

@@ -85,7 +85,7 @@ export function unpack(bytes: Uint8Array): unknown {
   try {
     return packr.unpack(bytes);
   } catch (error) {
-    throw new SwarmError('MALFORMED', `the body of a frame cannot be read: ${messageOf(error)}`);
+    throw new SwarmError('MALFORMED', `failed to decode the frame body: ${messageOf(error)}`);
   }
 }
 
@@ -98,7 +98,7 @@ export function unpackNotice(bytes: Uint8Array): Outcome<Notice> {
     if (!(error instanceof SwarmError)) throw error;
     return { ok: false, error };
   }
-  return { ok: false, error: new SwarmError('MALFORMED', 'what the node pushed is no notice') };
+  return { ok: false, error: new SwarmError('MALFORMED', 'the node sent an invalid notification') };
 }
 
 /** Checks the outline only, as notices come from members of the swarm. */
@@ -139,7 +139,7 @@ export function unpackError(bytes: Uint8Array): SwarmError {
   }
   const { code, message, retryAfterMs } = told ?? {};
   if (typeof code !== 'string' || typeof message !== 'string') {
-    return new SwarmError('MALFORMED', 'the node answered with an error that cannot be read');
+    return new SwarmError('MALFORMED', 'the node returned a malformed error response');
   }
   const details = typeof retryAfterMs === 'number' ? { retryAfterMs } : {};
   return new SwarmError(code === 'STOPPED' ? 'NOT_RUNNING' : code, message, details);

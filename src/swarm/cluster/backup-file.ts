@@ -64,12 +64,12 @@ export async function encodeBackup(backup: Backup): Promise<Buffer> {
  */
 export async function decodeBackup(path: string, file: Buffer): Promise<Backup> {
   const first = FIRST_LINE.exec(file.toString('latin1', 0, LONGEST_FIRST_LINE));
-  if (first === null) throw new SwarmError('BAD_INPUT', `${path} is no backup of a swarm`);
+  if (first === null) throw new SwarmError('BAD_INPUT', `${path} is not a swarm backup`);
   const [line, version, sha256] = first;
   checkFormat(path, Number(version), VERSION);
   const body = file.subarray(line.length);
   if (sha256Of(body) !== sha256) {
-    throw new SwarmError('DATA_DAMAGED', `${path} is not what it was when it was written: its SHA-256 differs`);
+    throw new SwarmError('DATA_DAMAGED', `${path} is corrupt: SHA-256 checksum mismatch`);
   }
   const all = await promisify(gunzip)(body);
   const end = all.indexOf('\n');

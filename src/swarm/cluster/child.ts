@@ -180,7 +180,7 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
 /** Turns an error for lack of disk space into `DISK_FULL`; returns other errors unchanged. */
 export function named(error: unknown): unknown {
   if (!isCode(error, 'ENOSPC') && !isCode(error, 'EDQUOT')) return error;
-  return new SwarmError('DISK_FULL', `${(error as Error).message}. Free space; nothing else has to be done`);
+  return new SwarmError('DISK_FULL', `${(error as Error).message}. Free up disk space; no other action is needed`);
 }
 
 export function instanceExitCode(error: unknown): number {
@@ -198,13 +198,13 @@ export function instanceExitCode(error: unknown): number {
 export type Fate = { readonly kind: 'crashed' } | { readonly kind: 'hindered' | 'unfit'; readonly why: string };
 
 const FATES: Readonly<Record<number, Fate>> = {
-  [INSTANCE_EXIT.damaged]: { kind: 'unfit', why: 'its data are damaged' },
+  [INSTANCE_EXIT.damaged]: { kind: 'unfit', why: 'its data is corrupt' },
   [INSTANCE_EXIT.diskFailed]: { kind: 'unfit', why: 'its disk failed' },
-  [INSTANCE_EXIT.quarantined]: { kind: 'unfit', why: 'it is in quarantine' },
+  [INSTANCE_EXIT.quarantined]: { kind: 'unfit', why: 'it is quarantined' },
   [INSTANCE_EXIT.revoked]: { kind: 'unfit', why: 'its certificate was revoked' },
-  [INSTANCE_EXIT.misconfigured]: { kind: 'unfit', why: 'it is not set up to work' },
+  [INSTANCE_EXIT.misconfigured]: { kind: 'unfit', why: 'it is misconfigured' },
   [INSTANCE_EXIT.diskFull]: { kind: 'hindered', why: 'disk full' },
-  [INSTANCE_EXIT.inUse]: { kind: 'hindered', why: 'its folder or its port is in use' },
+  [INSTANCE_EXIT.inUse]: { kind: 'hindered', why: 'its data directory or port is in use' },
 };
 
 /** `word`: the error that the instance has reported. */

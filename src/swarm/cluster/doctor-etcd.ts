@@ -21,8 +21,10 @@ export async function checkEngine(folder: SwarmFolder, roster: Roster): Promise<
     return wrong({ about: code === 'COMPACTION_FAILED' ? 'etcd-compaction' : 'etcd-space', path: null, what, advice });
   });
   if (error !== undefined) {
-    const advice = 'check it with "etcdctl endpoint status" and "etcdctl alarm list"';
-    findings.push(note({ about: 'etcd-space', path: null, what: `the space of etcd is unknown: ${error}`, advice }));
+    const advice = 'check etcd with "etcdctl endpoint status" and "etcdctl alarm list"';
+    findings.push(
+      note({ about: 'etcd-space', path: null, what: `cannot determine etcd space usage: ${error}`, advice }),
+    );
   }
   return [...findings, ...checkRetention(folder, roster)];
 }
@@ -32,7 +34,7 @@ function checkRetention(folder: SwarmFolder, roster: Roster): readonly Finding[]
     loadRetention(folder, roster);
     return [];
   } catch (error) {
-    const advice = 'until then no instance of this swarm can start';
+    const advice = 'no instance of this swarm can start until this is fixed';
     return [wrong(refusal(error, { about: 'etcd-compaction', path: folder.etcdRetention, advice }))];
   }
 }

@@ -73,14 +73,14 @@ export function refusal(error: unknown, { about, advice, path }: Omit<Remark, 'w
       about: 'newer',
       path,
       what: error.message,
-      advice: 'leave it as it is: it opens after the upgrade',
+      advice: 'do not modify it; upgrade raft-manager to open it',
     };
   if (error instanceof SwarmError) {
     const { path: exact } = error.details;
     return { about, path: typeof exact === 'string' ? exact : path, what: error.message, advice };
   }
   if (error instanceof Error && 'syscall' in error) {
-    const rights = 'give this user the right to read it (chown, chmod), or run as its owner';
+    const rights = 'grant this user read access (chown, chmod), or run as the owner';
     return { about: 'unreadable', path, what: error.message, advice: rights };
   }
   throw error;
@@ -104,8 +104,9 @@ export async function checkInstance(place: InstancePlace): Promise<readonly Find
 /** Without its agent file an instance does not start; the others do. */
 export function checkAgentFile({ agentFile, id }: RosterNode): readonly Finding[] {
   if (existsSync(agentFile)) return [];
-  const what = `its agent file ${agentFile} is not there, so it stays down`;
-  const advice = 'put it back, or correct "agentFile" of this instance in swarm.json; then "down" and "up"';
+  const what = `the instance cannot start: agent file ${agentFile} does not exist`;
+  const advice =
+    'restore the file, or correct "agentFile" for this instance in swarm.json; then run "raft-manager down" and "raft-manager up"';
   return [wrong({ about: 'missing', path: agentFile, what, advice }, id)];
 }
 
@@ -114,18 +115,18 @@ function checkStanding({ folder, member, roster }: InstancePlace): readonly Find
   const name = member.id as NodeId;
   const path = folder.identity(name);
   if (isRemoved(folder, name)) {
-    const what = 'it was removed from the swarm, and is left down';
-    const advice = '"raft-manager members add" lets it in again, as a learner';
+    const what = 'the instance was removed from the swarm and will not be started';
+    const advice = 'run "raft-manager members add" to add it back as a learner';
     return [note({ about: 'removed', path: folder.removed(name), what, advice }, name)];
   }
   try {
     const standing = standingOf(folder, name, { isFounder: roster.seeds === undefined });
     if (standing.kind !== 'forgotten' || roster.engine !== undefined) return [];
-    const what = `its data are gone; it was ${standing.former}`;
-    const advice = 'nothing: as long as a majority is up it comes back under a new id, and is sent everything';
+    const what = `the data of the instance is missing; its previous id was ${standing.former}`;
+    const advice = 'no action needed: if a majority is running, it rejoins under a new id and resyncs';
     return [note({ about: 'missing', path: folder.wal(name), what, advice }, name)];
   } catch (error) {
-    const advice = `move ${folder.nodeFolder(name)} away and start it again, as long as a majority of the others is well`;
+    const advice = `if a majority of the other voters is healthy, move ${folder.nodeFolder(name)} aside and restart the instance`;
     return [wrong(refusal(error, { about: 'identity', path, advice }), name)];
   }
 }
@@ -134,8 +135,8 @@ function checkQuarantine(folder: SwarmFolder, name: NodeId): readonly Finding[] 
   const quarantine = quarantineOf(folder, name);
   if (quarantine === undefined) return [];
   const path = folder.quarantined(name);
-  const what = `it is kept out since ${quarantine.at}: it ${quarantine.why}`;
-  const advice = `move ${folder.nodeFolder(name)} away (keep it to find the cause): it comes back under a new id, and is sent everything by the others. Remove the file "quarantined" instead to let it come up as it is`;
+  const what = `quarantined since ${quarantine.at}: ${quarantine.why}`;
+  const advice = `move ${folder.nodeFolder(name)} aside (keep it for diagnosis); the instance rejoins under a new id and resyncs from the others. To start it with its current data instead, delete the "quarantined" file`;
   return [wrong({ about: 'quarantined', path, what, advice }, name)];
 }
 
@@ -143,14 +144,17 @@ function checkLock(folder: SwarmFolder, name: NodeId): readonly Finding[] {
   const path = folder.wal(name);
   const pid = abandonedBy(path);
   if (pid === undefined) return [];
-  const what = `process ${pid}, which had it, was killed`;
-  return [note({ about: 'stale-lock', path, what, advice: 'nothing: the next start takes it over' }, name)];
+  const what = `process ${pid} was killed while holding the lock`;
+  return [
+    note({ about: 'stale-lock', path, what, advice: 'no action needed: the next start takes over the lock' }, name),
+  ];
 }
 
 const DATA_ADVICE: Readonly<Record<string, string>> = {
   DATA_DAMAGED:
-    'move the folder of the instance away and start it again, as long as a majority of the others is well: it comes back under a new id, and is sent everything',
-  DATA_FOREIGN: 'put the right folder here, or move this one away; two instances must never share one',
+    'if a majority of the other voters is healthy, move the data directory of the instance aside and restart it; it rejoins under a new id and resyncs',
+  DATA_FOREIGN:
+    'restore the correct data directory, or move this one aside; two instances must never share a data directory',
 };
 
 /** Every byte of log and snapshots. */
@@ -187,13 +191,15 @@ const lineSchema = z.object({ msg: z.string(), exitCode: z.int().exactOptional()
 
 /** What to do about each end; docs/operations.md says more. */
 const ADVICE: Readonly<Record<number, string>> = {
-  [INSTANCE_EXIT.damaged]: 'move its folder away and start it again, as long as a majority of the others is well',
-  [INSTANCE_EXIT.bug]: 'keep its folder, and report it with its log',
-  [INSTANCE_EXIT.diskFull]: 'free space; it is tried again every five seconds while the swarm is up',
-  [INSTANCE_EXIT.diskFailed]: 'mend or replace the disk, then "raft-manager down" and "up"',
-  [INSTANCE_EXIT.inUse]: 'stop the process that it names; it is tried again every five seconds',
-  [INSTANCE_EXIT.revoked]: 'nothing, if that was meant; else move its folder away, and let it in anew under another id',
-  [INSTANCE_EXIT.misconfigured]: 'correct what the message names',
+  [INSTANCE_EXIT.damaged]: 'if a majority of the other voters is healthy, move its data directory aside and restart it',
+  [INSTANCE_EXIT.bug]: 'keep its data directory, and report the bug with its log attached',
+  [INSTANCE_EXIT.diskFull]:
+    'free up disk space; the instance is restarted every five seconds while the swarm is running',
+  [INSTANCE_EXIT.diskFailed]: 'repair or replace the disk, then run "raft-manager down" and "raft-manager up"',
+  [INSTANCE_EXIT.inUse]: 'stop the process named in the message; the instance is restarted every five seconds',
+  [INSTANCE_EXIT.revoked]:
+    'no action needed if the revocation was intended; otherwise move its data directory aside and rejoin under a new id',
+  [INSTANCE_EXIT.misconfigured]: 'fix the configuration error in the message',
 };
 
 /** Nothing is wrong; or what is wrong is seen in its folder. */
@@ -205,8 +211,8 @@ function checkLastEnd(folder: SwarmFolder, name: NodeId): readonly Finding[] {
   const last = lastLine(path);
   if (last?.exitCode === undefined || TOLD_ELSEWHERE.has(last.exitCode)) return [];
   const { exitCode, msg } = last;
-  const what = `it ended with exit code ${exitCode}: ${msg}`;
-  return [wrong({ about: 'exit', path, what, advice: ADVICE[exitCode] ?? 'look at the last lines of its log' }, name)];
+  const what = `the instance exited with code ${exitCode}: ${msg}`;
+  return [wrong({ about: 'exit', path, what, advice: ADVICE[exitCode] ?? 'check the last lines of its log' }, name)];
 }
 
 /** What the instance itself has logged last; other output of its process is no matter here. */
@@ -231,9 +237,9 @@ function readTail(path: string): string {
 }
 
 const PORT_ADVICE: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'stop the process that has it, or correct "port" in the roster',
-  EADDRNOTAVAIL: 'this machine has no such address any more: correct "host" in the roster',
-  EACCES: 'ports under 1024 are for privileged users: correct "port" in the roster',
+  EADDRINUSE: 'stop the process that is using the port, or change "port" in the roster',
+  EADDRNOTAVAIL: 'the address is no longer assigned to this machine; change "host" in the roster',
+  EACCES: 'ports below 1024 require elevated privileges; change "port" in the roster',
 };
 
 /** Whether an instance that is down could have its port now. Asked by taking it for a moment. */

@@ -31,7 +31,7 @@ export interface Checkup {
 export async function examine(project: ProjectFolder, runtime: Runtime): Promise<Checkup> {
   const place = project.named ?? project.state;
   if (!existsSync(place)) {
-    const message = `${place}: there is no such folder, so nothing to be looked at; name another one, or start with "raft-manager up"`;
+    const message = `${place}: no such directory; specify another one, or start a swarm with "raft-manager up"`;
     throw new SwarmError('BAD_INPUT', message);
   }
   const isBusy = (folder: string): boolean => holderOf(folder) !== undefined;
@@ -69,7 +69,7 @@ function checkSwarm(folder: SwarmFolder): { readonly roster?: Roster; readonly f
     const roster = loadRoster(folder);
     return { roster, found: [...found, ...checkPlaces(roster)] };
   } catch (error) {
-    const advice = 'correct it there, or bring it back from a copy; without it no instance of this swarm can start';
+    const advice = 'fix the file or restore it from a copy; no instance of this swarm can start without it';
     return { found: [...found, wrong(refusal(error, { about: 'roster', path: folder.roster, advice }))] };
   }
 }
@@ -77,8 +77,8 @@ function checkSwarm(folder: SwarmFolder): { readonly roster?: Roster; readonly f
 function checkToken(folder: SwarmFolder): readonly Finding[] {
   const path = folder.token;
   if (!existsSync(path)) {
-    const what = 'the secret of the swarm is missing: nothing can reach its instances, nor they each other';
-    const advice = 'copy the file from another machine of the swarm; where there is none, begin anew';
+    const what = 'the swarm token is missing: clients and peers cannot connect to the instances';
+    const advice = 'copy the file from another machine in the swarm; if no copy exists, create a new swarm';
     return [wrong({ about: 'missing', path, what, advice })];
   }
   try {
@@ -94,17 +94,19 @@ function checkToken(folder: SwarmFolder): readonly Finding[] {
 function checkSupervision({ supervisor: path }: SwarmFolder): readonly Finding[] {
   const pid = abandonedBy(path);
   if (pid === undefined) return [];
-  const what = `process ${pid}, which supervised the swarm, was killed`;
-  const advice = '"raft-manager up" takes it over; the instances as they were';
+  const what = `supervisor process ${pid} was killed`;
+  const advice = 'run "raft-manager up" to take over the lock; the instances keep their state';
   return [note({ about: 'stale-lock', path, what, advice })];
 }
 
 function checkPlaces({ workspace, beside }: Roster): readonly Finding[] {
   const places = [
-    { path: workspace, what: 'the folder in which tasks run is not there' },
-    ...(beside === undefined ? [] : [{ path: beside, what: 'the swarm that its instance joined is not there' }]),
+    { path: workspace, what: 'the working directory for tasks does not exist' },
+    ...(beside === undefined
+      ? []
+      : [{ path: beside, what: 'the directory of the swarm that this instance joined does not exist' }]),
   ];
-  const advice = 'put it back, or correct the roster';
+  const advice = 'restore the directory, or correct the path in the roster';
   return places.filter(({ path }) => !existsSync(path)).map((one) => wrong({ about: 'missing', ...one, advice }));
 }
 
@@ -120,8 +122,8 @@ export function checkRuntime({ version, range }: Runtime): readonly Finding[] {
   const [least, has] = [numbersIn(range), numbersIn(version)];
   const differing = least.findIndex((number, at) => number !== has[at]);
   if (differing === -1 || (has[differing] ?? 0) > (least[differing] ?? 0)) return [];
-  const what = `this is Node ${version}, and the package needs ${range}`;
-  return [wrong({ about: 'node-version', path: null, what, advice: 'install a newer Node, and use it' })];
+  const what = `Node ${version} is not supported: raft-manager requires ${range}`;
+  return [wrong({ about: 'node-version', path: null, what, advice: 'upgrade Node' })];
 }
 
 function numbersIn(version: string): readonly number[] {
@@ -137,12 +139,12 @@ export function checkWritable(state: string): readonly Finding[] {
     return [];
   } catch (error) {
     if (isCode(error, 'EROFS')) {
-      const advice = 'mount it for writing (after an error it may have to be checked first)';
+      const advice = 'remount it read-write (after an I/O error, check the file system first)';
       return [wrong({ about: 'read-only', path: state, what: 'the file system is read-only', advice })];
     }
     if (!isCode(error, 'EACCES')) throw error;
-    const advice = 'give it to this user (chown -R), or run as its owner';
-    return [wrong({ about: 'owner', path: state, what: 'this user may not read and write it', advice })];
+    const advice = 'change the owner to this user (chown -R), or run as the owner';
+    return [wrong({ about: 'owner', path: state, what: 'this user does not have read and write access', advice })];
   }
 }
 
@@ -150,8 +152,8 @@ async function checkRoom(state: string): Promise<readonly Finding[]> {
   const room = await spaceAt(state);
   if (room === undefined || room.freeBytes >= room.reserveBytes) return [];
   const [free, reserve] = [room.freeBytes, room.reserveBytes].map((bytes) => (bytes / MIB).toFixed(1));
-  const what = `${free} MiB are free on its disk; with less than ${reserve} MiB commands are refused (DISK_FULL)`;
-  return [wrong({ about: 'disk-space', path: state, what, advice: 'free space; nothing has to be started again' })];
+  const what = `only ${free} MiB of disk space is free; commands are rejected below ${reserve} MiB (DISK_FULL)`;
+  return [wrong({ about: 'disk-space', path: state, what, advice: 'free up disk space; no restart is needed' })];
 }
 
 /** An instance that lost its data can only be admitted again by a majority. */
@@ -160,9 +162,9 @@ export function checkMajority(folder: SwarmFolder, roster: Roster): readonly Fin
   const voters = roster.nodes.filter(({ voter }) => voter).map(({ id }) => id as NodeId);
   const gone = voters.filter((name) => hasLostItsData(folder, name));
   if (voters.length - gone.length >= majority(voters.length)) return [];
-  const what = `the data of ${gone.join(', ')} are gone, and no majority of this machine’s voters (${voters.length}) is left: unless members elsewhere are one, nothing can be decided`;
+  const what = `the data of ${gone.join(', ')} is missing, so the voters on this machine (${voters.length}) no longer form a majority; the swarm has no quorum unless members on other machines provide one`;
   const advice =
-    'bring the data back if that is possible; if not, "raft-manager recover" says what may be lost, and how to go on with what is left';
+    'restore the data if possible; otherwise run "raft-manager recover" to see what may be lost and how to rebuild from the surviving data';
   return [wrong({ about: 'majority', path: folder.root, what, advice })];
 }
 
@@ -234,15 +236,15 @@ function tooOpen(root: string, [first, ...more]: readonly Seen[]): readonly Find
   const { path, stats } = first;
   const mode = (stats.mode & 0o777).toString(8).padStart(4, '0');
   const should = stats.isDirectory() ? '0700' : '0600';
-  const what = `other users may get at it: its mode is ${mode}, and should be ${should}${andMore(more)}`;
+  const what = `accessible by other users: expected mode ${should}, got ${mode}${andMore(more)}`;
   return [wrong({ about: 'permissions', path, what, advice: `run "chmod -R go= ${shellWord(root)}"` })];
 }
 
 function strangers(root: string, [first, ...more]: readonly Seen[]): readonly Finding[] {
   if (first === undefined) return [];
   const { path, stats } = first;
-  const what = `it belongs to user ${stats.uid}, and not to the owner of ${root}${andMore(more)}`;
-  return [wrong({ about: 'owner', path, what, advice: `run "chown -R" on ${root} with the user it is of` })];
+  const what = `owned by user ${stats.uid}, not by the owner of ${root}${andMore(more)}`;
+  return [wrong({ about: 'owner', path, what, advice: `run "chown -R" on ${root} to give all files the same owner` })];
 }
 
 function andMore({ length }: readonly Seen[]): string {
@@ -251,10 +253,10 @@ function andMore({ length }: readonly Seen[]): string {
 
 function leftover(path: string, stats: Stats, { isBusy }: RightsOptions): readonly Finding[] {
   if (LEFTOVER.test(basename(path)) && !isBusy(dirname(path))) {
-    const what = 'a crash has left it incomplete; it is never read';
-    return [note({ about: 'leftover', path, what, advice: 'it may be removed' })];
+    const what = 'incomplete leftover from a crash; it is never read';
+    return [note({ about: 'leftover', path, what, advice: 'it is safe to delete' })];
   }
   if (!stats.isDirectory() || basename(path) !== 'damaged') return [];
-  const what = 'it keeps what was found damaged';
-  return [note({ about: 'leftover', path, what, advice: 'remove it when you do not need it for an investigation' })];
+  const what = 'contains corrupt data that was set aside';
+  return [note({ about: 'leftover', path, what, advice: 'delete it once it is no longer needed for diagnosis' })];
 }

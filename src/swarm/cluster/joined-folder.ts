@@ -164,7 +164,7 @@ async function checkSameSwarm(
   if (swarm.clusterId === clusterId) return;
   throw new SwarmError(
     'DATA_FOREIGN',
-    `${name} of this state folder belongs to another swarm than ${seeds.join(', ')}; choose another --name or --dir`,
+    `${name} in this state directory belongs to a different swarm than ${seeds.join(', ')}; specify another --name or --dir`,
   );
 }
 
@@ -178,7 +178,7 @@ function tokenHere(project: ProjectFolder, clusterId: string): string {
   if (folder !== undefined) return loadToken(folder);
   throw new SwarmError(
     'UNAUTHORIZED',
-    'joining takes the token of the swarm: copy the file "token" from its folder, and name it with --token-file',
+    'joining requires the swarm token; copy the "token" file from the swarm directory and pass it with --token-file',
   );
 }
 
@@ -210,7 +210,10 @@ async function engineElsewhere(
   const { isInEtcd = false } = swarm.isInEtcd === undefined ? await askSwarm(seeds, swarm.ca) : swarm;
   if (!isInEtcd) return undefined;
   if (engine !== undefined) return engine;
-  throw new SwarmError('BAD_INPUT', 'the log of this swarm is in etcd: say where, with --engine etcd://host:2379');
+  throw new SwarmError(
+    'BAD_INPUT',
+    'this swarm stores its log in etcd; specify the endpoint with --engine etcd://host:2379',
+  );
 }
 
 /** The authorities that a swarm trusts. */
@@ -220,12 +223,12 @@ function bundleOf(folder: SwarmFolder): string | undefined {
 
 /** Asks the nodes in turn; one answer is enough. */
 async function askSwarm(seeds: readonly string[], ca: string | undefined): Promise<JoinedSwarm> {
-  let reason = 'it has published no address';
+  let reason = 'no address has been published';
   for (const url of seeds) {
     if (url.startsWith('wss:') && ca === undefined) {
       throw new SwarmError(
         'UNAUTHORIZED',
-        `${url} speaks TLS: joining takes a token that "raft-manager security token" prints there; say it with --token`,
+        `${url} uses TLS, so joining requires a join token; run "raft-manager security token" on that machine and pass the result with --token`,
       );
     }
     try {
@@ -237,10 +240,13 @@ async function askSwarm(seeds: readonly string[], ca: string | undefined): Promi
       });
       if (typeof clusterId === 'string' && typeof swarm === 'string')
         return { clusterId, name: swarm, isInEtcd: engine === 'etcd' };
-      reason = `${url} is no node of a swarm of this release`;
+      reason = `${url} is not a compatible swarm node`;
     } catch (error) {
       reason = messageOf(error);
     }
   }
-  throw new SwarmError('NOT_RUNNING', `no node of the swarm to be joined answers (${reason}); is it up?`);
+  throw new SwarmError(
+    'NOT_RUNNING',
+    `cannot connect to any node of the swarm to join (${reason}); check that it is running`,
+  );
 }

@@ -81,7 +81,7 @@ export function takeSupervision(folder: SwarmFolder): () => void {
   } catch (error) {
     if (!hasCode(error, 'DATA_LOCKED')) throw error;
     const pid = supervisorOf(folder);
-    const message = `the swarm in ${folder.root} is up already, under process ${pid}; stop it with "raft-manager down"`;
+    const message = `the swarm in ${folder.root} is already running (pid ${pid}); stop it with "raft-manager down"`;
     throw new SwarmError('ALREADY_RUNNING', message, { pid });
   }
 }

@@ -249,7 +249,7 @@ function askAny<T>(asker: Asker, request: (client: SwarmClient) => Promise<T>): 
 async function atLeader<T>(asker: Asker, work: (client: SwarmClient, status: NodeStatus) => Promise<T>): Promise<T> {
   const url = await withMember(asker, undefined, async (client) => {
     const { leaderId } = await client.query({ kind: 'status' });
-    if (leaderId === undefined) throw new SwarmError('NO_QUORUM', 'the swarm has no coordinator just now');
+    if (leaderId === undefined) throw new SwarmError('NO_QUORUM', 'the swarm currently has no coordinator');
     const announced = await client.query({ kind: 'members' });
     return localUrlOf(asker.folder, leaderId) ?? announced.find(({ id }) => id === leaderId)?.url ?? undefined;
   });
@@ -299,7 +299,7 @@ export function changesFor(request: MembershipRequest, clusterStatus: ClusterSta
   const next = knownId(request.next, clusterStatus);
   if (!members(configuration).includes(former)) {
     if (members(configuration).includes(next)) return [];
-    throw new SwarmError('UNKNOWN_MEMBER', `${former} is no member now, so there is no place to take`);
+    throw new SwarmError('UNKNOWN_MEMBER', `cannot replace ${former}: it is not a member`);
   }
   const type = isVoter(configuration, former) ? 'add-voter' : 'add-learner';
   const leaves = { type: 'remove', id: former } as const;
@@ -325,7 +325,7 @@ function changeFor(
     case 'promote':
     case 'demote': {
       if (!isMember) {
-        const message = `${id} is no member now; let it in first: raft-manager members add ${id}`;
+        const message = `${id} is not a member; add it first: raft-manager members add ${id}`;
         throw new SwarmError('UNKNOWN_MEMBER', message);
       }
       const type = kind === 'promote' ? 'add-voter' : 'add-learner';
@@ -338,7 +338,7 @@ function changeFor(
 function knownId(id: string, { nodes }: ClusterStatus): NodeId {
   if (nodes.some((node) => node.id === id)) return id as NodeId;
   const ids = nodes.map((node) => node.id).join(', ');
-  throw new SwarmError('UNKNOWN_NODE', `there is no node ${id}; there are ${ids}`);
+  throw new SwarmError('UNKNOWN_NODE', `unknown node ${id}; nodes: ${ids}`);
 }
 
 /**
@@ -364,18 +364,18 @@ export function checkDanger(changes: readonly MembershipChange[], clusterStatus:
   if (next.voters.length - down.length >= needed) return;
   throw new SwarmError(
     'UNSAFE_CHANGE',
-    `${next.voters.length} voters would be left, of whom ${needed} must be up, and down are ${down.join(', ')}: nothing could be decided. Start them first, or use --force`,
+    `the change would cause quorum loss: ${needed} of the remaining ${next.voters.length} voters must be running (down: ${down.join(', ')}). Start them first, or use --force`,
   );
 }
 
 function checkNewVoter({ id, role, lag, progress }: NodeJson): void {
   if (role === 'down') {
-    throw new SwarmError('UNSAFE_CHANGE', `${id} is down, and could not vote. Start it first, or use --force`);
+    throw new SwarmError('UNSAFE_CHANGE', `${id} is down and cannot vote. Start it first, or use --force`);
   }
   const lacking = progress?.lag ?? lag;
   if (lacking <= MAX_PROMOTION_LAG) return;
   throw new SwarmError(
     'UNSAFE_CHANGE',
-    `${id} lags ${lacking} entries behind, and would hold up every decision. Wait until it has caught up (at most ${MAX_PROMOTION_LAG}), or use --force`,
+    `${id} is ${lacking} entries behind and would delay commits. Wait until it is at most ${MAX_PROMOTION_LAG} entries behind, or use --force`,
   );
 }

@@ -39,14 +39,14 @@ export interface FoundingPlan {
 export function planSwarm(plan: FoundingPlan): Roster {
   const { advertised: text, definitions, instances, port } = plan;
   if (!Number.isInteger(instances) || instances < 1 || instances > MAX_LOCAL_INSTANCES) {
-    throw new SwarmError('BAD_INPUT', `--agents takes a whole number from 1 to ${MAX_LOCAL_INSTANCES}`);
+    throw new SwarmError('BAD_INPUT', `--agents must be an integer from 1 to ${MAX_LOCAL_INSTANCES}`);
   }
   if (plan.leaseMs < MIN_LEASE_MS || plan.leaseMs > MAX_LEASE_MS) {
     const [least, most] = [`${MIN_LEASE_MS} ms`, `${MAX_LEASE_MS / 3_600_000} h`];
-    throw new SwarmError('BAD_INPUT', `--lease takes a time from ${least} to ${most}`);
+    throw new SwarmError('BAD_INPUT', `--lease must be a duration from ${least} to ${most}`);
   }
   if (port !== 0 && port + instances - 1 > 65_535) {
-    throw new SwarmError('BAD_INPUT', `--port ${port} leaves no room for ${instances} consecutive ports`);
+    throw new SwarmError('BAD_INPUT', `--port ${port} is too high for ${instances} consecutive ports`);
   }
   const voters = voterCount(instances);
   const names = instanceNames(definitions, instances);
@@ -84,7 +84,7 @@ function instanceNames(
   const counts = new Map<string, number>();
   return Array.from({ length: instances }, (_, at) => {
     const definition = definitions[at % definitions.length];
-    if (definition === undefined) throw new SwarmError('BAD_INPUT', 'a swarm needs at least one agent file');
+    if (definition === undefined) throw new SwarmError('BAD_INPUT', 'a swarm requires at least one agent file');
     const stem = idStem(definition.name);
     const number = (counts.get(stem) ?? 0) + 1;
     counts.set(stem, number);
@@ -110,8 +110,8 @@ function withCandidate(nodes: readonly RosterNode[]): RosterNode[] {
   if (stands('eligible')) return [...nodes];
   if (!stands('last-resort')) {
     const message =
-      'no voter may stand for election: every agent file says strictEligibility and lacks leader_election';
-    throw new SwarmError('BAD_INPUT', `${message}. Give one of them the capability leader_election`);
+      'no voter is eligible for election: every agent file sets strictEligibility and lacks leader_election';
+    throw new SwarmError('BAD_INPUT', `${message}. Add the leader_election capability to one of them`);
   }
   return nodes.map((node) => (node.standing === 'last-resort' ? { ...node, standing: 'eligible' } : node));
 }
@@ -127,7 +127,7 @@ const LAST_PORT = 65_535;
 export function parseAdvertised(text: string): { readonly host: string; readonly port: number | undefined } {
   const { host, port } = PATTERN.exec(text)?.groups ?? {};
   if (host === undefined || Number(port ?? 1) > LAST_PORT) {
-    const message = `--advertise takes a host, and a port if it is another one, such as example.com or [fd00::2]:7200, not ${text}`;
+    const message = `invalid --advertise ${text}: expected HOST or HOST:PORT, such as example.com or [fd00::2]:7200`;
     throw new SwarmError('BAD_INPUT', message);
   }
   return { host, port: port === undefined ? undefined : Number(port) };
@@ -142,5 +142,5 @@ function advertisedAt(at: number, { text, instances }: { readonly text: string; 
   const { host, port } = parseAdvertised(text);
   if (port === undefined) return host;
   if (port + instances - 1 <= LAST_PORT) return `${host}:${port + at}`;
-  throw new SwarmError('BAD_INPUT', `--advertise ${text} leaves no room for ${instances} consecutive ports`);
+  throw new SwarmError('BAD_INPUT', `the port in --advertise ${text} is too high for ${instances} consecutive ports`);
 }

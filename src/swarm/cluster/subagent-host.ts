@@ -354,7 +354,7 @@ async function findDefinition(agentType: string, project: ProjectFolder): Promis
 /** Writes a definition for an agent that is built into Claude Code and has no file. */
 function builtInDefinition(session: SessionFolder, name: string, agentType: string): Promise<AgentDefinition> {
   const path = definitionPath(session, name);
-  const description = 'An agent that is built into Claude Code; its definition is not on this disk.';
+  const description = 'A built-in Claude Code agent with no definition file.';
   const text = `---\nname: ${JSON.stringify(agentType)}\ndescription: ${description}\n---\n`;
   writeFileSync(path, text, { mode: 0o600 });
   return loadAgentFile(path);

@@ -250,7 +250,7 @@ export class Supervisor {
     instance.isCaughtUp = false;
     instance.shortage = undefined;
     const { command, folder, onEvent } = this.#options;
-    invariant(this.#spawnProcess !== undefined, 'instances are spawned only after `start`');
+    invariant(this.#spawnProcess !== undefined, '`start` must be called before an instance is spawned');
     instance.child = startChild(command(instance.id), folder.nodeLog(instance.id), {
       spawn: this.#spawnProcess,
       mark: { AGENT_ID: instance.id, RAFT_MANAGER_DIR: folder.root },
@@ -330,7 +330,7 @@ export class Supervisor {
     const now = Date.now();
     instance.crashes = [...instance.crashes.filter((at) => now - at < CRASH_WINDOW_MS), now];
     if (instance.crashes.length >= MAX_CRASHES) {
-      const reason = `${MAX_CRASHES} crashes within a minute, the last by ${how}; see ${this.#options.folder.nodeLog(instance.id)}`;
+      const reason = `crashed ${MAX_CRASHES} times within a minute, most recently with ${how}; see ${this.#options.folder.nodeLog(instance.id)}`;
       return this.#giveUp(instance, reason);
     }
     const restartInMs = FIRST_PAUSE_MS * 2 ** (instance.crashes.length - 1);

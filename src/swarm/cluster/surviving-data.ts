@@ -68,11 +68,11 @@ export async function findSurvivingData(project: DataPlace): Promise<SurvivingDa
   const folders = foldersOf(project);
   const [first] = folders;
   if (first === undefined) {
-    throw new SwarmError('NOT_RUNNING', `there is nothing of a swarm in ${project.state}`);
+    throw new SwarmError('NOT_RUNNING', `no swarm data found in ${project.state}`);
   }
   const roster = loadRoster(first);
   if (roster.engine !== undefined) {
-    const message = `the log of the swarm in ${first.root} is in ${roster.engine}: restore that from a snapshot of etcd, or this swarm from a backup`;
+    const message = `the swarm in ${first.root} stores its log in ${roster.engine}; restore etcd from a snapshot, or restore the swarm from a backup`;
     throw new SwarmError('BAD_INPUT', message);
   }
   const clusterId = roster.clusterId as ClusterId;
@@ -86,7 +86,7 @@ export async function findSurvivingData(project: DataPlace): Promise<SurvivingDa
       if (pid !== undefined) {
         throw new SwarmError(
           'ALREADY_RUNNING',
-          `${name} is up, under process ${pid}; stop it first: "raft-manager down"`,
+          `${name} is running (pid ${pid}); stop it first with "raft-manager down"`,
         );
       }
       const memberId = memberIdOf(folder, name);
@@ -96,7 +96,7 @@ export async function findSurvivingData(project: DataPlace): Promise<SurvivingDa
   }
   const best = instances.find(({ state }) => !instances.some((other) => isBefore(state.last, other.state.last)));
   if (best === undefined) {
-    throw new SwarmError('DATA_DAMAGED', `no log is left in ${project.state}; "raft-manager restore" needs a backup`);
+    throw new SwarmError('DATA_DAMAGED', `no log found in ${project.state}; use "raft-manager restore" with a backup`);
   }
   const configuration = configurationOf(best.state, roster);
   const sound = soundOf(instances);
@@ -174,7 +174,7 @@ export function paused({ last, machine, ...rest }: InitialState, reason: string)
   const index = logIndex(last.index + 1);
   const data = encodeEnvelope({ at: Date.now(), body: { kind: 'pause', reason } });
   const { result } = machine.apply({ index, term: last.term, kind: 'command', data });
-  invariant(result.ok, 'a swarm can always be paused');
+  invariant(result.ok, 'the pause command must succeed');
   return { ...rest, machine, last: { index, term: last.term } };
 }
 
@@ -185,7 +185,7 @@ export function paused({ last, machine, ...rest }: InitialState, reason: string)
  * @throws SwarmError ALREADY_RUNNING when `place` exists.
  */
 export async function bootstrapFrom(place: string, roster: Roster, initialState: InitialState): Promise<SwarmFolder> {
-  if (existsSync(place)) throw new SwarmError('ALREADY_RUNNING', `${place} is there already`);
+  if (existsSync(place)) throw new SwarmError('ALREADY_RUNNING', `${place} already exists`);
   const draftRoot = `${place}.${process.pid}.draft`;
   rmSync(draftRoot, { recursive: true, force: true });
   try {
@@ -222,7 +222,7 @@ function withoutAccess({ machine, last }: InitialState): LogPosition {
     index = logIndex(index + 1);
     const data = encodeEnvelope({ at: Date.now(), body: { kind: 'record', writes } });
     const { result } = machine.apply({ index, term: last.term, kind: 'command', data });
-    invariant(result.ok, 'existing records can be removed');
+    invariant(result.ok, 'deleting existing records must succeed');
   }
   return { index, term: last.term };
 }

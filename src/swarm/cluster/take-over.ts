@@ -141,12 +141,12 @@ export interface RestoredState {
 export async function readRefusedState(path: string): Promise<RestoredState> {
   const odd = linkOrDevice(path, lstatSync(path)) ?? firstOdd(path, readdirSync(path), linkOrDevice);
   if (odd !== undefined) {
-    throw new SwarmError('DATA_FOREIGN', `${odd}, and is not followed; remove it, and restore the rest`);
+    throw new SwarmError('DATA_FOREIGN', `${odd} and will not be read; remove it and run the restore again`);
   }
   const { joined, named, standing, state } = locateProject(path, {}, path);
   const { findSurvivingData, initialStateFrom, paused } = await loadSurvivingData();
   const surviving = await findSurvivingData({ state, joined, standing: named ?? standing });
-  const reason = 'restored from a folder that was not made here: look at the tasks, then resume';
+  const reason = 'restored from a directory that was created elsewhere; review the tasks, then resume';
   const { createdAt } = surviving.roster;
   return {
     createdAt,

@@ -70,8 +70,8 @@ export class BlobStore {
     }
     const total = [...this.#stored.values()].reduce((sum, { bytes }) => sum + bytes, 0);
     if (content.length > MAX_BLOB_BYTES || total + content.length > MAX_STORED_BLOB_BYTES) {
-      const room = `one may have ${MAX_BLOB_BYTES} bytes, and all ${MAX_STORED_BLOB_BYTES}`;
-      throw new SwarmError('LIMIT_EXCEEDED', `no room for a content of ${content.length} bytes: ${room}`);
+      const room = `the limits are ${MAX_BLOB_BYTES} bytes per blob and ${MAX_STORED_BLOB_BYTES} bytes in total`;
+      throw new SwarmError('LIMIT_EXCEEDED', `cannot store a blob of ${content.length} bytes: ${room}`);
     }
     // Noted before it is there, so that what arrives meanwhile counts it, or waits for it.
     const writing = this.#write(this.#path(name.sha256), content);

@@ -27,7 +27,7 @@ function readWithPlaces<T>(text: string, schema: z.core.$ZodType<T>): JsonText<T
   const [first] = errors;
   if (first !== undefined) {
     const what = printParseErrorCode(first.error).replace(/([a-z])([A-Z])/g, '$1 $2');
-    return { ok: false, ...placeOf(text, first.offset), why: `this is not JSON: ${what.toLowerCase()}` };
+    return { ok: false, ...placeOf(text, first.offset), why: `invalid JSON: ${what.toLowerCase()}` };
   }
   const parsed = z.safeParse(schema, root && getNodeValue(root));
   if (parsed.success) return { ok: true, value: parsed.data };

@@ -58,7 +58,7 @@ export function findSwarm(project: ProjectFolder): SwarmFolder {
     project.shared === undefined ? '' : `, such as ${project.shared}, which the first release used for this repository`;
   throw new SwarmError(
     'NOT_RUNNING',
-    `no swarm is up in ${project.state}; start one with "raft-manager up", or name its folder with --dir${shared}`,
+    `no swarm is running in ${project.state}; start one with "raft-manager up", or specify its directory with --dir${shared}`,
   );
 }
 

@@ -34,7 +34,7 @@ export function loadRetention(folder: SwarmFolder, { beside }: Pick<Roster, 'bes
   if (!/^\d{1,16}$/.test(text)) {
     throw new SwarmError(
       'DATA_DAMAGED',
-      `${path} must hold a number of milliseconds: delete it, or set --compact-etcd`,
+      `${path} must contain a number of milliseconds; delete it, or set --compact-etcd`,
     );
   }
   return Number(text) === 0 ? undefined : Number(text);

@@ -116,7 +116,7 @@ function loadIdentity(folder: SwarmFolder, name: NodeId): Identity | undefined {
   if (read.ok) return read.value;
   throw new SwarmError(
     'DATA_DAMAGED',
-    `${path}:${read.line}:${read.column} does not say who this instance is: ${read.why}. Remove the folder, and it comes back as a new member`,
+    `${path}:${read.line}:${read.column} is not a valid identity file: ${read.why}. Remove the data directory of the instance to rejoin as a new member`,
     { path },
   );
 }
@@ -173,7 +173,7 @@ export function quarantineOf(folder: SwarmFolder, name: NodeId): Quarantine | un
   if (text === undefined) return undefined;
   const read = readJsonText(text, quarantineSchema, folder.quarantined(name));
   // The instance is in quarantine also if the file is damaged.
-  return read.ok ? read.value : { at: 'unknown', why: 'its file does not say why' };
+  return read.ok ? read.value : { at: 'unknown', why: 'reason unknown (the quarantine file is unreadable)' };
 }
 
 /** @throws SwarmError QUARANTINED when the instance must not start. */
@@ -183,7 +183,7 @@ export function checkNoQuarantine(folder: SwarmFolder, name: NodeId): void {
 }
 
 export function quarantined(folder: SwarmFolder, name: NodeId, why: string): SwarmError {
-  const message = `${name} is in quarantine: ${why}. Its data are kept as they are; "raft-manager doctor" says what to do`;
+  const message = `${name} is quarantined: ${why}. Its data is preserved; run "raft-manager doctor" for next steps`;
   return new SwarmError('QUARANTINED', message, { path: folder.quarantined(name) });
 }
 

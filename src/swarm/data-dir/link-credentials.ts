@@ -40,7 +40,7 @@ export function credentialsFor(folder: SwarmFolder, url: string): LinkCredential
   if (isLoopback(hostname)) return undefined;
   throw new SwarmError(
     'UNAUTHORIZED',
-    `${url} is without TLS and not on this machine: everybody in between could read along. Run "raft-manager security init" where the swarm was made, and join it at wss://`,
+    `refusing to connect to remote address ${url} without TLS: the traffic could be intercepted. Run "raft-manager security init" on the machine that created the swarm, and join with a wss:// URL`,
     { url },
   );
 }
@@ -67,15 +67,15 @@ export function distrustOf(
 ): SwarmError | undefined {
   const refuse = (why: string): SwarmError => new SwarmError('UNAUTHORIZED', why);
   const identity = certifiedIdentity(certificate);
-  if (identity === undefined) return refuse('the certificate names no member of a swarm');
+  if (identity === undefined) return refuse('the certificate does not identify a swarm member');
   const name = identity.kind === 'member' ? identity.name : `client/${identity.name}`;
   const isOurs = authorities.some((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey));
-  if (!isOurs) return refuse(`the certificate of ${name} is of an authority that is not trusted here`);
+  if (!isOurs) return refuse(`the certificate of ${name} was issued by an untrusted certificate authority`);
   if (revoked.has(name)) return new SwarmError('REVOKED', `the certificate of ${name} was revoked`);
   if (Date.parse(certificate.validTo) <= now)
     return refuse(`the certificate of ${name} expired on ${certificate.validTo}`);
   if (Date.parse(certificate.validFrom) > now) {
-    return refuse(`the certificate of ${name} is not valid before ${certificate.validFrom}; compare the clocks`);
+    return refuse(`the certificate of ${name} is not valid before ${certificate.validFrom}; check for clock skew`);
   }
   return undefined;
 }
@@ -103,7 +103,7 @@ function anyKeyPair(folder: SwarmFolder, trust: Trust): KeyPair | undefined {
  */
 export function checkExposure(host: string, secured: boolean, remedy: string): void {
   if (secured || isLoopback(host)) return;
-  const message = `instances on ${host} would speak without TLS, and an attacker on that network could read the secret and join. Run ${remedy}`;
+  const message = `refusing to listen on ${host} without TLS: an attacker on that network could read the swarm token and join. Run ${remedy}`;
   throw new SwarmError('BAD_INPUT', message, { host });
 }
 

@@ -120,7 +120,7 @@ export function createSwarm(root: string, roster: Roster, token?: string): Swarm
   } catch (error) {
     rmSync(draft, { recursive: true, force: true });
     if (!isCode(error, 'ENOTEMPTY', 'EEXIST')) throw error;
-    const message = `another command has just made a swarm in ${root}; look at it with "raft-manager status"`;
+    const message = `another command has just created a swarm in ${root}; check it with "raft-manager status"`;
     throw new SwarmError('ALREADY_RUNNING', message);
   }
   return swarmFolder(root);
@@ -216,10 +216,10 @@ export function updateToken(folder: SwarmFolder, token: string, modeOf = (path: 
   if ((modeOf(folder.token) & 0o077) === 0) return;
   rmSync(folder.token);
   const remedy =
-    'Move the project to a disk that has them (in WSL: from /mnt/c to your Linux home), or name one with --dir';
+    'Move the project to a file system that does (in WSL: from /mnt/c to your Linux home), or specify one with --dir';
   throw new SwarmError(
     'BAD_INPUT',
-    `the disk of ${folder.root} keeps no permissions, so others could act as the swarm. ${remedy}`,
+    `the file system of ${folder.root} does not support permissions, so other users could impersonate the swarm. ${remedy}`,
   );
 }
 
@@ -233,7 +233,10 @@ export function parseRoster(value: unknown, path: string): Roster {
   const parsed = rosterSchema.safeParse(value);
   if (parsed.success) return parsed.data;
   const { message = 'unknown', path: place = [] } = parsed.error.issues[0] ?? {};
-  throw new SwarmError('DATA_DAMAGED', `${path} holds no roster of this version: ${place.join('.')} ${message}`);
+  throw new SwarmError(
+    'DATA_DAMAGED',
+    `${path} does not contain a valid roster for this version: ${place.join('.')} ${message}`,
+  );
 }
 
 /**
@@ -249,13 +252,13 @@ export function loadRoster(folder: SwarmFolder): Roster {
 function readRoster(folder: SwarmFolder): Roster {
   const text = readIfThere(folder.roster);
   if (text === undefined) {
-    throw new SwarmError('NOT_RUNNING', `there is no swarm in ${folder.root}; start one with "raft-manager up"`);
+    throw new SwarmError('NOT_RUNNING', `no swarm found in ${folder.root}; start one with "raft-manager up"`);
   }
   checkFormat(folder.roster, Object(parseJson(text)).format, ROSTER_FORMAT);
   const read = readJsonText(text, rosterSchema);
   if (read.ok) return read.value;
   const place = `${folder.roster}:${read.line}:${read.column}`;
-  throw new SwarmError('DATA_DAMAGED', `${place} is not a roster of this version: ${read.why}`, {
+  throw new SwarmError('DATA_DAMAGED', `${place} is not a valid roster for this version: ${read.why}`, {
     path: folder.roster,
   });
 }
@@ -270,7 +273,7 @@ export function loadToken(folder: SwarmFolder): string {
     return readPrivate(folder.token).trim();
   } catch (error) {
     if (!isMissing(error)) throw error;
-    throw new SwarmError('UNAUTHORIZED', `${folder.token} is missing; a swarm without it cannot be joined`);
+    throw new SwarmError('UNAUTHORIZED', `${folder.token} is missing; it is required to connect to the swarm`);
   }
 }
 

@@ -79,10 +79,10 @@ export function writeRevoked(folder: SwarmFolder, names: Iterable<string>): void
 export function readPrivate(path: string): string {
   const mode = statSync(path).mode & 0o077;
   if (mode === 0) return readFileSync(path, 'utf8');
-  const otherwise = 'if that changes nothing, as on /mnt/c in WSL, move the project to another disk';
+  const otherwise = 'If that has no effect, as on /mnt/c in WSL, move the project to another file system';
   throw new SwarmError(
     'UNAUTHORIZED',
-    `${path} is open to other users; run "chmod 600 ${shellWord(path)}", and ${otherwise}`,
+    `${path} is accessible by other users; run "chmod 600 ${shellWord(path)}". ${otherwise}`,
   );
 }
 
@@ -90,7 +90,10 @@ export function readPrivate(path: string): string {
 export function checkSecurityFolder(folder: SwarmFolder): void {
   const { security } = folder;
   if (!existsSync(security) || (statSync(security).mode & 0o077) === 0) return;
-  throw new SwarmError('UNAUTHORIZED', `${security} is open to other users; run "chmod 700 ${shellWord(security)}"`);
+  throw new SwarmError(
+    'UNAUTHORIZED',
+    `${security} is accessible by other users; run "chmod 700 ${shellWord(security)}"`,
+  );
 }
 
 /** The authority of a swarm that is not created yet is in `security/` of the state folder itself. */

@@ -71,7 +71,7 @@ export function openProject(where: Where = {}): ProjectFolder {
   const place = placeOf(where);
   const ownership = ownershipOf(place);
   if (ownership.kind === 'copied') {
-    const message = `${place.state} is a copy of ${ownership.of}; "raft-manager up" makes a swarm of its own of it`;
+    const message = `${place.state} is a copy of ${ownership.of}; run "raft-manager up" to turn it into a separate swarm`;
     throw new SwarmError('NOT_RUNNING', message);
   }
   if (ownership.kind === 'foreign') throw refusalOf(place.state, ownership.found);
@@ -99,8 +99,8 @@ export function expectReadable(
       expectAccess(folder);
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      const advice = `it belongs to user ${owner}; run the command as that user, or change the owner with chown -R`;
-      throw new SwarmError('DATA_FOREIGN', `this user may not read ${folder}: ${advice}`, { folder, owner });
+      const advice = `it is owned by user ${owner}; run the command as that user, or change the owner with chown -R`;
+      throw new SwarmError('DATA_FOREIGN', `no permission to read ${folder}: ${advice}`, { folder, owner });
     }
   }
 }
@@ -114,14 +114,14 @@ export function swarmsOf({ named, runs, standing }: ProjectFolder): readonly Swa
 }
 
 /** For a folder whose owner a person has to name. */
-export const CONFIRMATION = 'If it is yours, run "raft-manager up" in a terminal: it asks once';
+export const CONFIRMATION = 'If it is yours, run "raft-manager up" in a terminal and confirm once';
 
 /** Says what was found in a folder that may not be used, and what to do. */
 export function refusalOf(state: string, found: string, more = ''): SwarmError {
   const sentences = [
-    `${state} was not made by you on this machine, so nothing of it was read or run: ${found}`,
+    `${state} was not created by you on this machine, so nothing in it was read or executed: ${found}`,
     ...(more === '' ? [] : [more]),
-    `"raft-manager restore ${state}" makes a swarm of your own of its tasks; to do without them, delete it, also from git (git rm -r --cached)`,
+    `Run "raft-manager restore ${state}" to create a new swarm from its tasks. To discard them, delete the directory and untrack it (git rm -r --cached)`,
   ];
   return new SwarmError('DATA_FOREIGN', sentences.join('. '), { state, found });
 }
@@ -143,7 +143,7 @@ export function prepareStateFolder(state: string): void {
   if (tracked !== undefined) {
     // The next checkout would put them here.
     rmSync(made ?? state, { recursive: true });
-    const message = `git tracks ${tracked} in ${state}, and would put it there with the next checkout: run git rm -r --cached ${state}`;
+    const message = `git tracks ${tracked} in ${state} and would restore it on the next checkout; run git rm -r --cached ${state}`;
     throw new SwarmError('DATA_FOREIGN', message, { state });
   }
   if (readMark(state)?.isSigned !== true) markAsOwn(state);
@@ -175,7 +175,7 @@ function explained<T>(state: string, work: () => T): T {
     const reason = `${error.message}${ownerOf(state)}`;
     throw new SwarmError(
       'BAD_INPUT',
-      `cannot write to the state folder ${state}: ${reason}. Choose another with --dir`,
+      `cannot write to the state directory ${state}: ${reason}. Specify another with --dir`,
     );
   }
 }
@@ -185,7 +185,7 @@ function ownerOf(folder: string): string {
   // It also seems to be missing if a folder above it is closed to this user: what was refused names that.
   const uid = existsSync(folder) ? statSync(folder).uid : process.getuid?.();
   if (uid === process.getuid?.()) return '';
-  return `; it belongs to user ${uid}: run as that one, or give it to this one (chown -R)`;
+  return `; it is owned by user ${uid}: run as that user, or change the owner with chown -R`;
 }
 
 /**
@@ -215,7 +215,7 @@ function ownershipAt({ named, state }: ProjectPlace): Ownership {
   if (tracked.length > 0) {
     // Git may have replaced files of ours: that is remembered when it tracks them no longer.
     if (isHere && !own.wasTracked) writeMark(real, { ...own, wasTracked: true });
-    return { kind: 'foreign', found: `git tracks ${tracked.length} files of it, such as ${tracked[0]}` };
+    return { kind: 'foreign', found: `git tracks ${tracked.length} of its files, such as ${tracked[0]}` };
   }
   return own === undefined ? judgeUnmarked(real, mark, isAccess) : judgeMarked(real, own, indexes);
 }
@@ -227,7 +227,7 @@ function judgeMarked(folder: string, mark: FoundMark, indexes: string): Ownershi
   return ownAt(folder, mark);
 }
 
-const WAS_TRACKED = 'git has tracked files of it, and may have replaced them';
+const WAS_TRACKED = 'git previously tracked files in it and may have overwritten them';
 
 function ownAt(folder: string, { path }: FoundMark): Ownership {
   return path === folder ? { kind: 'own' } : { kind: 'moved', from: path };
@@ -246,7 +246,7 @@ function judgeUnmarked(folder: string, mark: FoundMark | undefined, isAccess: bo
 /** What was made on the spot is as old as it says. */
 function doubtAbout(folder: string, mark: FoundMark | undefined): string | undefined {
   const undated = ['security', 'swarm.recovering'].find((name) => existsSync(join(folder, name)));
-  if (undated !== undefined) return `nothing says when ${undated} in it was made`;
+  if (undated !== undefined) return `the creation time of its ${undated} directory cannot be verified`;
   const dated = swarmsIn(folder).map((root) => {
     const { createdAt } = readOwnJson(swarmFolder(root).roster) as { readonly createdAt?: unknown };
     return { path: root, stated: createdAt };
@@ -254,7 +254,7 @@ function doubtAbout(folder: string, mark: FoundMark | undefined): string | undef
   if (mark !== undefined) dated.push({ path: join(folder, MARK_NAME), stated: mark.writtenAt });
   const wrong = dated.find(({ path, stated }) => !wasBornAt(path, stated));
   if (wrong === undefined) return undefined;
-  return `${wrong.path} says that it was made at ${String(wrong.stated)}, and here it was not (a clone, a copy and an unpacked archive are younger)`;
+  return `the recorded creation time of ${wrong.path} (${String(wrong.stated)}) does not match the file system, which suggests a clone, a copy or an extracted archive`;
 }
 
 /**
@@ -290,14 +290,14 @@ type Entry = NonNullable<ReturnType<typeof lstatSync>>;
 /** Why a file or folder cannot be one that we have made. */
 function oddness(path: string, entry: Entry): string | undefined {
   const own = process.getuid?.() ?? entry.uid;
-  if (entry.uid !== own) return `${path} belongs to another user (uid ${entry.uid}), who can use it`;
+  if (entry.uid !== own) return `${path} is owned by another user (uid ${entry.uid}), who can access it`;
   return linkOrDevice(path, entry);
 }
 
 /** Why a file or folder must not even be read: it may lead anywhere, or never end. */
 export function linkOrDevice(path: string, entry: Entry): string | undefined {
   if (entry.isSymbolicLink()) return `${path} is a symbolic link`;
-  return entry.isDirectory() || entry.isFile() ? undefined : `${path} is neither a file nor a folder`;
+  return entry.isDirectory() || entry.isFile() ? undefined : `${path} is not a regular file or directory`;
 }
 
 /** What `judge` says of the first of these entries, or of what is in them, that it objects to. */

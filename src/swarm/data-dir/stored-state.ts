@@ -29,7 +29,7 @@ export function completeState(
   if (to - held <= MAX_ENTRIES_WITHOUT_COMMAND) return undefined;
   return new SwarmError(
     'DATA_DAMAGED',
-    `the stored state lacks the entries ${from} to ${to} of the log, which an earlier release has removed. Compare the instances with "raft-manager verify", and see "raft-manager doctor"; a backup may still hold them`,
+    `the stored state is missing log entries ${from} to ${to}, which an earlier release removed. Compare the instances with "raft-manager verify" and run "raft-manager doctor"; a backup may still contain the entries`,
     { from, to },
   );
 }

@@ -98,7 +98,8 @@ export class Auditor {
       await this.#compare(ids);
     } catch (error) {
       // Without a quorum or leadership there is nothing to compare. The next round tries again.
-      if (!(error instanceof SwarmError)) onAlarm(new SwarmError('NOT_READY', `no comparison: ${String(error)}`));
+      if (!(error instanceof SwarmError))
+        onAlarm(new SwarmError('NOT_READY', `consistency check failed: ${String(error)}`));
     } finally {
       this.#isComparing = false;
     }
@@ -114,7 +115,7 @@ export class Auditor {
     this.#rounds += 1;
     for (const { damage, id } of reports) {
       if (damage !== undefined)
-        onAlarm(new SwarmError('DATA_DAMAGED', `${id} found damage in what it holds: ${damage}`));
+        onAlarm(new SwarmError('DATA_DAMAGED', `${id} detected corruption in its state: ${damage}`));
     }
     const agreement = findDivergence(reports, configuration());
     if (agreement.kind === 'agreed') {
@@ -144,26 +145,26 @@ export class Auditor {
     const selfLast = [...divergent].sort((a, b) => Number(a.id === self) - Number(b.id === self));
     for (const member of selfLast) {
       const { has, id, right, what } = member;
-      const why = `${DIFFERENCES[what]} at index ${index} than a majority: ${has} instead of ${right}`;
+      const why = `${DIFFERENCES[what]} from the majority at index ${index}: expected ${right}, got ${has}`;
       const alarm = (message: string): void => onAlarm(new SwarmError('DIVERGED', `${id} ${message}`));
-      alarm(`${why}; it is told to stop, and is kept out until an operator decides`);
+      alarm(`${why}; stopping it and quarantining it until an operator intervenes`);
       await tolerate(
         () => quarantine(id, { index, why }),
-        ({ message }) => alarm(`cannot be told to stop: ${message}`),
+        ({ message }) => alarm(`could not be stopped: ${message}`),
       );
     }
   }
 }
 
 const DIFFERENCES: Readonly<Record<Divergent['what'], string>> = {
-  stateHash: 'has a state of another hash',
-  digest: 'holds another state under the same hash',
-  logHash: 'has another log',
+  stateHash: 'has a different state hash',
+  digest: 'has the same state hash but a different state',
+  logHash: 'has a different log',
 };
 
 function splitError(index: number, { members: byHash, what }: Extract<Agreement, { kind: 'split' }>): SwarmError {
   const found = [...byHash].map(([hash, ids]) => `${ids.join(', ')}: ${hash}`).join('; ');
-  const message = `the members differ at index ${index} (${what}: ${found}), and no majority of the voters agrees, so no member is stopped. Find out which one is right ("raft-manager verify --full"), and stop the others`;
+  const message = `members diverge at index ${index} (${what}: ${found}) and no majority of the voters agrees, so no member was stopped. Determine the correct one with "raft-manager verify --full" and stop the others`;
   return new SwarmError('DIVERGED', message);
 }
 
@@ -258,13 +259,13 @@ async function hashesOf(
   { index, full }: Checkpoint,
   { name = `verify-${process.pid}`, timeoutMs, ...shared }: AskOptions,
 ): Promise<HashReport> {
-  if (url === null) return { id, unreachable: 'it is down' };
+  if (url === null) return { id, unreachable: 'not running' };
   return withClient({ ...shared, name, url }, async (client): Promise<HashReport> => {
     // Answered at once, while reaching the checkpoint may take longer.
     await client.query({ kind: 'status' }, { timeoutMs: Math.min(timeoutMs, FIRST_ANSWER_MS) });
     const recorded = await client.query({ kind: 'checkpoint', index }, { timeoutMs });
     if (recorded === null) {
-      return { id, unreachable: 'it took over from a snapshot behind the checkpoint; verify again' };
+      return { id, unreachable: 'it restored a snapshot newer than the checkpoint; run verify again' };
     }
     const { stateHash, logHash } = recorded;
     const hashes = { id, stateHash, ...(logHash == null ? {} : { logHash }) };
@@ -272,7 +273,7 @@ async function hashesOf(
     const { digest, release = 'unknown', restoredHash } = await client.inspect(index, timeoutMs);
     const whole = { ...hashes, digest, release };
     if (restoredHash === stateHash) return whole;
-    return { ...whole, damage: `a machine built from its state comes to ${restoredHash}` };
+    return { ...whole, damage: `restoring a snapshot of its state yields a different hash, ${restoredHash}` };
   }).catch((error: unknown) => {
     if (!(error instanceof SwarmError)) throw error;
     return error.code === 'DATA_DAMAGED' ? { id, damage: error.message } : { id, unreachable: error.message };
@@ -289,7 +290,7 @@ export async function orderQuarantine(
   order: { readonly index: number; readonly why: string },
   { timeoutMs, ...shared }: AskOptions,
 ): Promise<void> {
-  if (url === null) throw new SwarmError('NOT_RUNNING', `the URL of ${id} is unknown`);
+  if (url === null) throw new SwarmError('NOT_RUNNING', `no URL is known for ${id}`);
   const options = { ...shared, name: `verify-${process.pid}`, url };
   await withClient(options, (client) => client.quarantine(order, timeoutMs));
 }
@@ -338,7 +339,7 @@ function verdictsOn(reports: readonly HashReport[]): readonly Verdict[] {
     const isState = differs(report, 'stateHash') || differs(report, 'digest');
     if (!isState && !differs(report, 'logHash')) return { ...hashes, verdict: 'equal', why: '' };
     const what = isState ? 'state' : 'log';
-    return { ...hashes, verdict: 'differs', why: `most nodes have another ${what}; replace it` };
+    return { ...hashes, verdict: 'differs', why: `its ${what} differs from that of most nodes; replace this node` };
   });
 }
 

@@ -50,7 +50,10 @@ export class BlobExchange {
       void Promise.all(sent).then(() => resolve());
     });
     if (isSafe()) return name;
-    throw new SwarmError('NO_QUORUM', `only ${[...holders].join(', ')} could store a content of ${name.bytes} bytes`);
+    throw new SwarmError(
+      'NO_QUORUM',
+      `failed to replicate a blob of ${name.bytes} bytes: only ${[...holders].join(', ')} stored it`,
+    );
   }
 
   /**
@@ -68,7 +71,7 @@ export class BlobExchange {
       await store.put(content);
       return content;
     }
-    throw new SwarmError('UNKNOWN_BLOB', `no node that answers has the content ${sha256}`);
+    throw new SwarmError('UNKNOWN_BLOB', `blob ${sha256} was not found on any reachable node`);
   }
 
   /**

@@ -332,7 +332,7 @@ export class IncompleteSubmissions {
       for (const taskId of taskIds) {
         const command: TaskCommand =
           has === 'all'
-            ? { kind: 'approve', taskId, by: 'the coordinator, as the submission is complete' }
+            ? { kind: 'approve', taskId, by: 'the coordinator (submission complete)' }
             : { kind: 'cancel', taskId, reason: ABANDONED };
         yield { key: `submission ${taskId}`, version, allowedMs: SILENCE_MS, command };
       }

@@ -91,7 +91,7 @@ export function askMember(
 ): Promise<Uint8Array> {
   const { clock, dialler, folder, name, random, version } = host;
   const url = host.urlOf(member);
-  if (url === undefined) throw new SwarmError('NOT_RUNNING', `the URL of ${member} is unknown here`);
+  if (url === undefined) throw new SwarmError('NOT_RUNNING', `no URL is known for ${member}`);
   const options = { clock, dialler, folder, name, random, version, url, dials: 'once' } as const;
   return withClient(options, (client) => client.ask(kind, body, timeoutMs));
 }

@@ -247,7 +247,7 @@ export class Instance {
   async #checkpoint(full: boolean): Promise<number> {
     const result = await this.#send(this.#encode({ kind: 'checkpoint', full }));
     if (result.ok && 'index' in result.value) return result.value.index;
-    throw new SwarmError('LEVEL_TOO_LOW', 'some member does not know checkpoints yet');
+    throw new SwarmError('LEVEL_TOO_LOW', 'not all members support checkpoints yet');
   }
 
   /** Makes a checkpoint first, so that the order only concerns the process that has recorded it. */

@@ -53,7 +53,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 
 /** @throws SwarmError MALFORMED when `body` is no query. */
 export function parseQuery(body: Uint8Array): WireQuery {
-  return checked(schema, unpack(body), 'not a query');
+  return checked(schema, unpack(body), 'invalid query');
 }
 
 /** Answers from the present state. The caller has waited for a read barrier where that is needed. */
@@ -207,7 +207,7 @@ export async function inspect(
 ): Promise<Inspection> {
   const image = machine.checkpointAt(index)?.image;
   if (image === undefined) {
-    throw new SwarmError('NOT_READY', `this node holds no state of index ${index}; verify again`);
+    throw new SwarmError('NOT_READY', `this node has no state for index ${index}; run verify again`);
   }
   const digest = createHash('sha256');
   const copy = new TaskMachine();

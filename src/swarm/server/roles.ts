@@ -104,7 +104,7 @@ const NAMES = new Map(Object.entries(REQUEST).map(([name, kind]) => [kind as num
 /** Kinds without a row are for members only. @throws SwarmError UNAUTHORIZED */
 export function checkRequest(role: LinkRole, kind: number): void {
   const name = NAMES.get(kind);
-  require(role, name === undefined ? 'member' : REQUESTS[name], 'this');
+  require(role, name === undefined ? 'member' : REQUESTS[name], 'this request');
 }
 
 /** @throws SwarmError UNAUTHORIZED */
@@ -119,19 +119,19 @@ export function checkControl(role: LinkRole, { kind }: Control): void {
 
 /** Kinds of document requests without a row are for members only. @throws SwarmError UNAUTHORIZED */
 export function checkDocuments(role: LinkRole, kind: unknown): void {
-  require(role, DOCUMENTS.get(kind) ?? 'member', typeof kind === 'string' ? `"${kind}"` : 'this');
+  require(role, DOCUMENTS.get(kind) ?? 'member', typeof kind === 'string' ? `"${kind}"` : 'this request');
 }
 
 /** Checks a command before it is proposed. Members may propose any. @throws SwarmError UNAUTHORIZED */
 export function checkCommand(role: LinkRole, bytes: Uint8Array): void {
   if (role === 'member') return;
   const envelope = decodeEnvelope(bytes);
-  if (envelope === undefined) throw new SwarmError('MALFORMED', 'this is no command');
+  if (envelope === undefined) throw new SwarmError('MALFORMED', 'invalid command');
   require(role, COMMANDS[envelope.body.kind], `"${envelope.body.kind}"`);
 }
 
 function require(role: LinkRole, least: LinkRole, what: string): void {
   if (RANK[role] >= RANK[least]) return;
-  const message = `${what} takes the role ${least}, and this link has ${role}; ask the operator of the swarm for "raft-manager security client NAME --role ${least}"`;
+  const message = `${what} requires the role ${least}, but this connection has the role ${role}; ask the swarm operator to run "raft-manager security client NAME --role ${least}"`;
   throw new SwarmError('UNAUTHORIZED', message, { role, least });
 }

@@ -62,7 +62,7 @@ const controlSchema = z.discriminatedUnion('kind', [
       .array(
         z.object({
           type: z.enum(['add-voter', 'add-learner', 'remove']),
-          id: z.string().refine(isId, 'expected the id of a member'),
+          id: z.string().refine(isId, 'expected a member id'),
         }),
       )
       .max(MAX_INSTANCES),
@@ -123,7 +123,7 @@ export class Service {
         watchers.add(connection, node.status());
         return answer({ ok: true, value: NO_DATA });
       case REQUEST.control:
-        return this.#control(role, checked(controlSchema, unpack(body), 'not an order'), answer);
+        return this.#control(role, checked(controlSchema, unpack(body), 'invalid control request'), answer);
       case REQUEST.storeBlob:
         return told(blobs.put(body).then(pack), answer);
       case REQUEST.readBlob:
@@ -135,7 +135,7 @@ export class Service {
 
   #askPlugin(connection: ClientConnection, { kind, body }: Pick<ClientRequest, 'kind' | 'body'>, answer: Answer): void {
     const handle = this.#options.requests.get(kind);
-    if (handle === undefined) throw new SwarmError('MALFORMED', `unknown kind of request ${kind}`);
+    if (handle === undefined) throw new SwarmError('MALFORMED', `unknown request type ${kind}`);
     told(handle(body, connection), answer);
   }
 
@@ -163,7 +163,10 @@ export class Service {
   #quarantine({ index, why }: { readonly index: number; readonly why: string }, answer: Answer): void {
     const { machine, onQuarantined } = this.#options;
     if (machine.checkpointAt(index) === undefined) {
-      throw new SwarmError('NOT_READY', `this node has not recorded index ${index}, at which it is reported to differ`);
+      throw new SwarmError(
+        'NOT_READY',
+        `this node has no checkpoint at index ${index}, where it was reported to diverge`,
+      );
     }
     answer({ ok: true, value: NO_DATA });
     onQuarantined(why);
@@ -202,15 +205,18 @@ function told(work: Promise<Uint8Array>, answer: Answer): void {
 
 async function readBlob(blobs: Blobs, request: unknown): Promise<Uint8Array> {
   const parsed = blobSchema.safeParse(request);
-  if (!parsed.success) throw new SwarmError('MALFORMED', 'no content of that name');
+  if (!parsed.success) throw new SwarmError('MALFORMED', 'invalid blob request');
   const { sha256 } = parsed.data;
   const content = await blobs.get(sha256);
-  if (content === undefined) throw new SwarmError('UNKNOWN_BLOB', `the content ${sha256} is not here`);
+  if (content === undefined) throw new SwarmError('UNKNOWN_BLOB', `blob ${sha256} was not found on this node`);
   return content;
 }
 
 function tooLarge(length: number): SwarmError {
-  return new SwarmError('LIMIT_EXCEEDED', `the answer of ${length} bytes does not fit into a frame; ask for less`);
+  return new SwarmError(
+    'LIMIT_EXCEEDED',
+    `the response (${length} bytes) exceeds the maximum frame size; request less data`,
+  );
 }
 
 /**
@@ -221,7 +227,7 @@ export function explained(result: TaskResult, command: Uint8Array, level: number
   if (result.ok || result.code !== 'MALFORMED') return result;
   const body = decodeEnvelope(command)?.body;
   if (body === undefined || levelOf(body) === 1) return result;
-  const message = `"${body.kind}" as it was sent needs a log of level ${levelOf(body)}, and it is at ${level}: a member runs an older release, or is not heard; see "raft-manager status"`;
+  const message = `this "${body.kind}" command requires level ${levelOf(body)}, but the log is at level ${level}: a member is running an older release or is unreachable; see "raft-manager status"`;
   return { ok: false, code: 'LEVEL_TOO_LOW', message };
 }
 
@@ -237,7 +243,10 @@ const RAISE = Buffer.from('raise-level');
 export function refuseLevel(command: Uint8Array): void {
   const bytes = Buffer.from(command.buffer, command.byteOffset, command.byteLength);
   if (!bytes.includes(RAISE) || decodeEnvelope(command)?.body.kind !== 'raise-level') return;
-  throw new SwarmError('UNAUTHORIZED', 'the coordinator alone raises the level of the log, when all members know it');
+  throw new SwarmError(
+    'UNAUTHORIZED',
+    'only the coordinator can raise the level of the log, once all members support it',
+  );
 }
 
 /** Events after which the record of the task is another one. */

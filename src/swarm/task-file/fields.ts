@@ -99,7 +99,7 @@ export interface Besides {
 
 export function readContent(root: YamlValue, problems: Problem[], { given, otherwise }: Besides = {}): FileContent {
   if (root.kind === 'empty') {
-    problems.push({ at: root.at, message: 'the file is empty; begin with `tasks:` and a list of tasks' });
+    problems.push({ at: root.at, message: 'the file is empty; start with `tasks:` followed by a list of tasks' });
     return { tasks: [] };
   }
   const entries = entriesOf(root, { what: 'a task file', keys: FILE_KEYS }, problems);
@@ -121,13 +121,13 @@ function readTasks(
 ): readonly PlacedTask[] {
   const tasks = entries.get('tasks');
   if (tasks === undefined) {
-    problems.push({ at: root.at, message: 'there is no `tasks`; begin with `tasks:` and a list of tasks' });
+    problems.push({ at: root.at, message: 'missing `tasks`; start with `tasks:` followed by a list of tasks' });
     return [];
   }
   const items = listOf(tasks.value, '`tasks`', problems);
   if (items?.length === 0) problems.push({ at: tasks.keyAt, message: '`tasks` is empty; list at least one task' });
   if (items !== undefined && items.length > limits.MAX_TASKS_PER_SUBMISSION) {
-    const message = `${items.length} tasks are too many for one file; the maximum is ${limits.MAX_TASKS_PER_SUBMISSION}`;
+    const message = `too many tasks in one file (${items.length}); the maximum is ${limits.MAX_TASKS_PER_SUBMISSION}`;
     problems.push({ at: tasks.keyAt, message });
     return [];
   }
@@ -142,7 +142,7 @@ function readTask(value: YamlValue, problems: Problem[], defaults: TaskDefaults)
   const prompt = readText(entries, { key: 'prompt', max: limits.MAX_WORK_CHARS }, problems);
   const run = readText(entries, { key: 'run', max: limits.MAX_WORK_CHARS }, problems);
   if (!entries.has('prompt') && !entries.has('run')) {
-    const message = `${nameOf(id)} has nothing to do; add \`run\` (a shell command) or \`prompt\` (work for a model)`;
+    const message = `${nameOf(id)} has nothing to do; add \`run\` (a shell command) or \`prompt\` (instructions for a model)`;
     problems.push({ at: id.at, message });
   }
   const requires = readNames(entries, { key: 'requires', max: limits.MAX_CAPABILITIES }, problems);
@@ -175,7 +175,7 @@ function readTask(value: YamlValue, problems: Problem[], defaults: TaskDefaults)
 }
 
 function needsWorktree(key: string): string {
-  return `\`${key}\` is for tasks in worktrees of their own; add \`workspace: worktree\``;
+  return `\`${key}\` applies only to tasks that run in a worktree; add \`workspace: worktree\``;
 }
 
 /** Keys that a task may have, or the file for all of its tasks. */
@@ -194,7 +194,7 @@ function readWorkspace(entries: YamlEntries, problems: Problem[]): Workspace | u
   const text = entry.value.kind === 'scalar' ? entry.value.text : '';
   const workspace = WORKSPACES.find((name) => name === text);
   if (workspace === undefined) {
-    const message = `${quoted(text)} is no workspace; ${suggestion(text, WORKSPACES)}`;
+    const message = `unknown workspace ${quoted(text)}; ${suggestion(text, WORKSPACES)}`;
     problems.push({ at: entry.value.at, message });
   }
   return workspace;
@@ -207,12 +207,12 @@ function nameOf(id: Placed): string {
 function readId(entries: YamlEntries, taskAt: number, problems: Problem[]): Placed {
   const entry = entries.get('id');
   if (entry === undefined || entry.value.kind !== 'scalar') {
-    problems.push({ at: entry?.keyAt ?? taskAt, message: 'this task has no `id`; give it a unique name' });
+    problems.push({ at: entry?.keyAt ?? taskAt, message: 'this task has no `id`; add a unique one' });
     return { text: '', at: taskAt };
   }
   const { text, at } = entry.value;
   if (!isId(text)) {
-    problems.push({ at, message: `${quoted(text)} cannot be an id; use 1 to 64 of the characters A-Z a-z 0-9 . _ -` });
+    problems.push({ at, message: `invalid id ${quoted(text)}; use 1 to 64 characters from A-Z a-z 0-9 . _ -` });
   }
   return { text, at };
 }
@@ -226,10 +226,10 @@ function readText(
   if (entry === undefined) return undefined;
   const { value, keyAt } = entry;
   if (value.kind !== 'scalar' || value.text.trim() === '') {
-    const came = value.kind === 'scalar' ? 'only blanks' : kindName(value);
+    const came = value.kind === 'scalar' ? 'only whitespace' : kindName(value);
     problems.push({
       at: keyAt,
-      message: `\`${key}\` must be text, and is ${came}; write it after the colon, or \`${key}: |\` and lines below`,
+      message: `\`${key}\` must be a string, got ${came}; write it after the colon, or use \`${key}: |\` for multiple lines`,
     });
     return undefined;
   }
@@ -245,7 +245,7 @@ function checkText(
   if (text.includes('\0')) {
     problems.push({ at, message: `\`${key}\` contains a NUL character, which commands do not support; remove it` });
   } else if (text.length > max) {
-    const message = `\`${key}\` has ${text.length} characters, ${max} are allowed; put it into a file and refer to that`;
+    const message = `\`${key}\` has ${text.length} characters, the maximum is ${max}; move the text to a file and reference it`;
     problems.push({ at, message });
   }
 }
@@ -259,11 +259,11 @@ function readNames(
   if (entry === undefined) return [];
   const items = listOf(entry.value, `\`${key}\``, problems) ?? [];
   if (items.length > max)
-    problems.push({ at: entry.keyAt, message: `\`${key}\` has ${items.length} items, ${max} are allowed` });
+    problems.push({ at: entry.keyAt, message: `\`${key}\` has ${items.length} items, the maximum is ${max}` });
   const names = new Map<string, Placed>();
   for (const item of whileFew(problems, items)) {
     const isName = item.kind === 'scalar' && item.text.trim() !== '' && item.text.length <= MAX_NAME_CHARS;
-    const message = `\`${key}\` lists names of 1 to ${MAX_NAME_CHARS} characters, this is ${kindName(item)}`;
+    const message = `\`${key}\` must list names of 1 to ${MAX_NAME_CHARS} characters, got ${kindName(item)}`;
     if (isName) names.set(item.text, { text: item.text, at: item.at });
     else problems.push({ at: item.at, message });
   }
@@ -278,7 +278,7 @@ function readPriority(entries: YamlEntries, problems: Problem[]): Priority {
   const text = entry.value.kind === 'scalar' ? entry.value.text : '';
   const priority = PRIORITIES.find((name) => name === text);
   if (priority === undefined) {
-    const message = `${quoted(text)} is not a priority; ${suggestion(text, PRIORITIES)}`;
+    const message = `unknown priority ${quoted(text)}; ${suggestion(text, PRIORITIES)}`;
     problems.push({ at: entry.value.at, message });
   }
   return priority ?? 'normal';
@@ -291,7 +291,7 @@ function readTimeout(entries: YamlEntries, problems: Problem[]): number | undefi
   const timeoutMs = value.kind === 'scalar' ? parseDuration(value.value) : undefined;
   if (timeoutMs !== undefined && timeoutMs >= 1 && timeoutMs <= limits.MAX_TIMEOUT_MS) return timeoutMs;
   const came = value.kind === 'scalar' ? quoted(value.text) : kindName(value);
-  const message = `\`timeout\` is ${came}; give seconds (\`90\`) or a number with ms, s, m or h (\`5m\`), above 0 and up to 7 days`;
+  const message = `\`timeout\` must be seconds (\`90\`) or a number with ms, s, m or h (\`5m\`), above 0 and at most 7 days, got ${came}`;
   problems.push({ at: value.at, message });
   return undefined;
 }
@@ -306,7 +306,7 @@ function readInteger(
   const { value } = entry;
   const count = value.kind === 'scalar' ? value.value : undefined;
   if (typeof count === 'number' && Number.isInteger(count) && count >= min && count <= max) return count;
-  const message = `\`${key}\` is ${numberName(value)}; give a whole number from ${min} to ${max}`;
+  const message = `\`${key}\` must be an integer from ${min} to ${max}, got ${numberName(value)}`;
   problems.push({ at: value.at, message });
   return undefined;
 }
@@ -318,7 +318,7 @@ function readCost(entries: YamlEntries, problems: Problem[]): number | undefined
   const usd = value.kind === 'scalar' ? value.value : undefined;
   const micros = typeof usd === 'number' && usd > 0 && Number.isFinite(usd) ? microsOf(usd) : 0;
   if (micros >= 1 && micros <= limits.MAX_USAGE) return micros;
-  const message = `\`maxCostUsd\` is ${numberName(value)}; give an amount of dollars, such as \`0.5\``;
+  const message = `\`maxCostUsd\` must be a dollar amount such as \`0.5\`, got ${numberName(value)}`;
   problems.push({ at: value.at, message });
   return undefined;
 }
@@ -327,13 +327,13 @@ function readEnv(entries: YamlEntries, problems: Problem[]): Readonly<Record<str
   const entry = entries.get('env');
   if (entry === undefined) return {};
   if (entry.value.kind !== 'map') {
-    const message = `\`env\` must be a map of variables, and is ${kindName(entry.value)}; write \`env: { NAME: value }\``;
+    const message = `\`env\` must be a map of variables, got ${kindName(entry.value)}; write \`env: { NAME: value }\``;
     problems.push({ at: entry.keyAt, message });
     return {};
   }
   const variables = entry.value.entries;
   if (variables.size > limits.MAX_ENV_VARIABLES) {
-    const message = `\`env\` has ${variables.size} variables, ${limits.MAX_ENV_VARIABLES} are allowed`;
+    const message = `\`env\` has ${variables.size} variables, the maximum is ${limits.MAX_ENV_VARIABLES}`;
     problems.push({ at: entry.keyAt, message });
   }
   return Object.fromEntries(
@@ -349,7 +349,7 @@ function readEnvFrom(entries: YamlEntries, problems: Problem[]): readonly string
   for (const { text, at } of names) {
     checkVariableName({ text, at }, problems);
     if (own.has(text)) {
-      problems.push({ at, message: `${quoted(text)} is in \`env\`, too; remove it from one of them` });
+      problems.push({ at, message: `${quoted(text)} is in both \`env\` and \`envFrom\`; remove it from one of them` });
     }
   }
   return names.map(({ text }) => text);
@@ -358,7 +358,7 @@ function readEnvFrom(entries: YamlEntries, problems: Problem[]): readonly string
 function readVariable({ key, keyAt, value }: YamlEntry, problems: Problem[]): string {
   checkVariableName({ text: key, at: keyAt }, problems);
   if (value.kind !== 'scalar') {
-    const message = `the variable ${quoted(key)} must be text, and is ${kindName(value)}; quote it, or write ""`;
+    const message = `variable ${quoted(key)} must be a string, got ${kindName(value)}; quote it, or write ""`;
     problems.push({ at: keyAt, message });
     return '';
   }
@@ -368,10 +368,10 @@ function readVariable({ key, keyAt, value }: YamlEntry, problems: Problem[]): st
 
 function checkVariableName({ text, at }: Placed, problems: Problem[]): void {
   if (!/^[A-Za-z_][A-Za-z0-9_]{0,127}$/.test(text)) {
-    const message = `${quoted(text)} cannot be a variable; use letters, digits and _, not beginning with a digit`;
+    const message = `invalid variable name ${quoted(text)}; use letters, digits and _, and do not start with a digit`;
     problems.push({ at, message });
   } else if (!mayBeSet(text)) {
-    problems.push({ at, message: `${quoted(text)} would run code before the task; put that code into \`run\`` });
+    problems.push({ at, message: `${quoted(text)} would run code before the task; move that code to \`run\`` });
   }
 }
 
@@ -381,7 +381,7 @@ function entriesOf(
   problems: Problem[],
 ): YamlEntries | undefined {
   if (value.kind !== 'map') {
-    const message = `${what} must be a map of \`key: value\` lines, and this is ${kindName(value)}`;
+    const message = `${what} must be a map of \`key: value\` pairs, got ${kindName(value)}`;
     problems.push({ at: value.at, message });
     return undefined;
   }
@@ -389,14 +389,14 @@ function entriesOf(
     if (keys.includes(key)) continue;
     const meant = OTHER_NAMES[key];
     const hint = meant !== undefined && keys.includes(meant) ? `did you mean ${quoted(meant)}?` : suggestion(key, keys);
-    problems.push({ at: keyAt, message: `${what} has no key ${quoted(key)}; ${hint}` });
+    problems.push({ at: keyAt, message: `unknown key ${quoted(key)} in ${what}; ${hint}` });
   }
   return value.entries;
 }
 
 function listOf(value: YamlValue, what: string, problems: Problem[]): readonly YamlValue[] | undefined {
   if (value.kind === 'list') return value.items;
-  const message = `${what} must be a list, and is ${kindName(value)}; begin each item with \`- \``;
+  const message = `${what} must be a list, got ${kindName(value)}; start each item with \`- \``;
   problems.push({ at: value.at, message });
   return undefined;
 }
@@ -404,10 +404,10 @@ function listOf(value: YamlValue, what: string, problems: Problem[]): readonly Y
 /** Names the quotes around a number, which messages would otherwise omit. */
 function numberName(value: YamlValue): string {
   const isQuoted = value.kind === 'scalar' && typeof value.value === 'string' && Number.isFinite(Number(value.text));
-  return isQuoted ? `the text ${quoted(`"${value.text}"`)} because of its quotes` : kindName(value);
+  return isQuoted ? `the quoted string ${quoted(`"${value.text}"`)}` : kindName(value);
 }
 
 function kindName(value: YamlValue): string {
   if (value.kind === 'scalar') return quoted(value.text);
-  return { empty: 'empty', list: 'a list', map: 'a map' }[value.kind];
+  return { empty: 'an empty value', list: 'a list', map: 'a map' }[value.kind];
 }

@@ -29,9 +29,11 @@ export function quoted(text: string): string {
 export function suggestion(word: string, known: readonly string[]): string {
   const close = nearest(word, known);
   if (close !== undefined) return `did you mean ${quoted(close)}?`;
-  if (known.length === 0) return 'there is none';
+  if (known.length === 0) return 'none are defined';
   const shown = known.slice(0, MAX_CHOICES).map(quoted).join(', ');
-  return known.length > MAX_CHOICES ? `known: ${shown} and ${known.length - MAX_CHOICES} more` : `known: ${shown}`;
+  return known.length > MAX_CHOICES
+    ? `valid choices: ${shown} and ${known.length - MAX_CHOICES} more`
+    : `valid choices: ${shown}`;
 }
 
 const MAX_CHOICES = 16;

@@ -36,7 +36,7 @@ const MAX_TOLD = 20;
 export async function readTaskFile(path: string, besides?: Besides): Promise<TaskFile> {
   const bytes = await readBounded(path);
   if (bytes.byteLength > MAX_TASK_FILE_BYTES) {
-    throw unreadable(path, `larger than the ${MAX_TASK_FILE_BYTES} bytes that are allowed; split it into several runs`);
+    throw unreadable(path, `file exceeds the maximum size of ${MAX_TASK_FILE_BYTES} bytes; split it into several runs`);
   }
   return parseTaskFile(path, decoded(path, bytes), besides);
 }
@@ -54,7 +54,7 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
     .map(({ at, hint, message }): Problem => ({ at, message: `${message}; ${hint}` }));
   for (const { at, earlierAt, key } of whileFew(problems, repeatedKeys)) {
     const { line } = place(earlierAt);
-    problems.push({ at, message: `the key ${quoted(key)} is already on line ${line}; keep one of them` });
+    problems.push({ at, message: `duplicate key ${quoted(key)}, first used on line ${line}; remove one of them` });
   }
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
@@ -112,7 +112,7 @@ export function checkWork({ origin }: TaskFile, executor: Pick<Executor, 'name' 
     if (message === undefined) return [];
     if (spec.run !== undefined || executor.name !== 'command') return { at, message };
     const remedy = 'add a shell command, or choose an --executor for prompts';
-    return { at, message: `task ${quoted(spec.id)} has no \`run\`, which the executor command needs; ${remedy}` };
+    return { at, message: `task ${quoted(spec.id)} has no \`run\`, which the command executor requires; ${remedy}` };
   });
   refuse(origin, problems);
 }
@@ -131,13 +131,13 @@ export function checkVariables({ origin }: TaskFile, environment: Readonly<Recor
 }
 
 function unknownCapability(id: string, { text, at }: Placed, known: readonly string[]): Problem {
-  const message = `task ${quoted(id)} requires ${quoted(text)}, which no agent of this swarm has; ${suggestion(text, known)}`;
+  const message = `task ${quoted(id)} requires ${quoted(text)}, which no agent in this swarm has; ${suggestion(text, known)}`;
   return { at, message };
 }
 
 function noneHasAll(spec: TaskSpec): string {
   const names = spec.requires.map(quoted).join(', ');
-  return `no agent of this swarm has all capabilities that task ${quoted(spec.id)} requires (${names}); split the task, or add an agent`;
+  return `no agent in this swarm has all the capabilities that task ${quoted(spec.id)} requires (${names}); split the task, or add an agent`;
 }
 
 function refuse(origin: Pick<Origin, 'name' | 'place'>, problems: readonly Problem[]): void {
@@ -181,20 +181,20 @@ function decoded(path: string, bytes: Uint8Array): string {
   } catch (error) {
     // The decoder reports invalid UTF-8 as a TypeError.
     if (!(error instanceof TypeError)) throw error;
-    throw unreadable(path, 'not UTF-8 text; save it as UTF-8, or give the path of a task file');
+    throw unreadable(path, 'not valid UTF-8; save it as UTF-8, or specify the path of a task file');
   }
 }
 
 function reasonOf(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return REASONS[code] ?? `cannot be read (${messageOf(error)})`;
+  return REASONS[code] ?? `cannot read the file (${messageOf(error)})`;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file; give the path of a task file',
-  ENOTDIR: 'no such file; a part of its path is not a folder',
-  EISDIR: 'a folder; give the path of a task file',
-  EACCES: 'you do not have permission to read it',
+  ENOENT: 'no such file; specify the path of a task file',
+  ENOTDIR: 'no such file; a component of the path is not a directory',
+  EISDIR: 'is a directory; specify the path of a task file',
+  EACCES: 'permission denied',
 };
 
 function unreadable(path: string, reason: string): SwarmError {
@@ -211,8 +211,11 @@ function checkGraph(tasks: readonly PlacedTask[], place: (at: number) => Place, 
     const earlier = first.get(task.spec.id);
     if (earlier === undefined) first.set(task.spec.id, task);
     else {
-      const used = `is used on line ${place(earlier.at).line} already`;
-      problems.push({ at: task.at, message: `the id ${quoted(task.spec.id)} ${used}; give each task a unique one` });
+      const used = `first used on line ${place(earlier.at).line}`;
+      problems.push({
+        at: task.at,
+        message: `duplicate id ${quoted(task.spec.id)}, ${used}; give each task a unique id`,
+      });
     }
   }
   findUnknown(first, problems);
@@ -247,7 +250,7 @@ function findCycles(tasks: Tasks, problems: Problem[]): void {
     if (start !== undefined) {
       const loop = fromFirst([...trail.keys()].slice(start), order);
       const text = cycleText([...loop, loop[0] ?? '']);
-      const message = `these tasks wait for each other and none can start: ${text}; remove one of the dependencies`;
+      const message = `dependency cycle: ${text}; remove one of the dependencies`;
       if (!found.has(text)) problems.push({ at: tasks.get(loop[0] ?? '')?.at ?? 0, message });
       found.add(text);
       return;

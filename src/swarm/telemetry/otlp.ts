@@ -48,19 +48,21 @@ export function otlpSettings(environment: Environment, warn: (text: string) => v
     read(`EXPORTER_OTLP_TRACES_${name}`) ?? read(`EXPORTER_OTLP_${name}`);
   const number = (name: string, otherwise: number, text = read(name)): number => {
     if (text === undefined || /^\d{1,10}$/.test(text)) return Number(text ?? otherwise);
-    warn(`OTEL_${name} is no number of milliseconds or items: ${text}`);
+    warn(`ignoring OTEL_${name}: expected a non-negative integer, got ${text}`);
     return otherwise;
   };
   const wanted = read('TRACES_EXPORTER');
   if (read('SDK_DISABLED')?.toLowerCase() === 'true' || wanted === 'none') return undefined;
   if (wanted !== undefined && !wanted.split(',').includes('otlp')) {
-    warn(`OTEL_TRACES_EXPORTER=${wanted} is not known here; there are otlp and none`);
+    warn(`unsupported OTEL_TRACES_EXPORTER=${wanted}: expected otlp or none`);
     return undefined;
   }
   const url = endpointOf(read, wanted !== undefined);
   if (url === undefined) return undefined;
   if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol) || exporter('PROTOCOL') === 'grpc') {
-    warn(`traces are sent as JSON over HTTP, so not to ${url}${exporter('PROTOCOL') === 'grpc' ? ' with grpc' : ''}`);
+    warn(
+      `cannot export traces to ${url}${exporter('PROTOCOL') === 'grpc' ? ' with grpc' : ''}: only JSON over HTTP is supported`,
+    );
     return undefined;
   }
   const { 'service.name': service = 'raft-manager', ...resource } = pairsIn(read('RESOURCE_ATTRIBUTES'));
@@ -112,10 +114,10 @@ function ratioOf(sampler = 'always_on', argument = '1', warn: (text: string) => 
       return 0;
     case 'traceidratio':
       if (ratio >= 0 && ratio <= 1) return ratio;
-      warn(`OTEL_TRACES_SAMPLER_ARG is no number from 0 to 1: ${argument}`);
+      warn(`ignoring OTEL_TRACES_SAMPLER_ARG: expected a number from 0 to 1, got ${argument}`);
       return 1;
     default:
-      warn(`OTEL_TRACES_SAMPLER=${sampler} is not known here; all traces are sent`);
+      warn(`unsupported OTEL_TRACES_SAMPLER=${sampler}; exporting all traces`);
       return 1;
   }
 }
@@ -200,7 +202,7 @@ export class OtlpExporter {
 
   #noteArrival(): void {
     this.#isAway = false;
-    if (this.#dropped > 0) this.#report(`${this.#dropped} parts of traces were dropped while it was away`);
+    if (this.#dropped > 0) this.#report(`${this.#dropped} spans were dropped while it was unreachable`);
     this.#dropped = 0;
   }
 
@@ -211,7 +213,7 @@ export class OtlpExporter {
       const { retryAfter, status } = await this.#post(encodeSpans(batch, this.#settings.resource));
       if (RETRIED.includes(status))
         return retryAfter === undefined ? pauseMs : Math.min(MAX_PAUSE_MS, retryAfter * 1_000);
-      if (status >= 300) this.#report(`it has refused ${batch.length} parts of traces with status ${status}`);
+      if (status >= 300) this.#report(`rejected ${batch.length} spans with status ${status}`);
       return undefined;
     } catch (error) {
       if (failures === 0 && !this.#isAway) this.#report(messageOf(error));
@@ -220,7 +222,7 @@ export class OtlpExporter {
   }
 
   #report(what: string): void {
-    this.#onTrouble(new SwarmError('NOT_RUNNING', `the collector of traces at ${this.#settings.url.origin}: ${what}`));
+    this.#onTrouble(new SwarmError('NOT_RUNNING', `trace collector at ${this.#settings.url.origin}: ${what}`));
   }
 
   #post(body: string): Promise<{ readonly status: number; readonly retryAfter: number | undefined }> {

@@ -47,27 +47,28 @@ export class SwarmMetrics {
   readonly #since: number;
   readonly #agents = new Set<string>();
 
-  readonly #tasks = this.#gauge('tasks', 'Tasks in the log by state', ['state']);
-  readonly #busy = this.#gauge('agent_tasks', 'Tasks that an instance holds', ['agent']);
-  readonly #paused = this.#gauge('paused', '1 while a person has paused the assignment of tasks');
-  readonly #exhausted = this.#gauge('budget_exhausted', '1 while the budget of the swarm allows no new work');
-  readonly #members = this.#gauge('members', 'Members that this process reports on by role', ['role']);
-  readonly #lag = this.#gauge('member_lag_entries', 'Log entries that a member lacks', ['member']);
-  readonly #term = this.#gauge('term', 'Current term of the Raft log');
-  readonly #elections = this.#counter('elections_total', 'Elections won by the members that this process reports on');
-  readonly #tokens = this.#counter('tokens_total', 'Tokens that models have used, of all tasks ever', ['type']);
-  readonly #unpriced = this.#counter('unpriced_tokens_total', 'Tokens whose price is not known');
-  readonly #cost = this.#counter('cost_dollars_total', 'Cost of all tasks ever, without unpriced tokens');
+  readonly #tasks = this.#gauge('tasks', 'Number of tasks by state', ['state']);
+  readonly #busy = this.#gauge('agent_tasks', 'Number of tasks held by an instance', ['agent']);
+  readonly #paused = this.#gauge('paused', '1 if scheduling is paused, otherwise 0');
+  readonly #exhausted = this.#gauge('budget_exhausted', '1 if the swarm budget is exhausted, otherwise 0');
+  readonly #members = this.#gauge('members', 'Number of members reported by this process, by role', ['role']);
+  readonly #lag = this.#gauge('member_lag_entries', 'Number of log entries by which a member lags', ['member']);
+  readonly #term = this.#gauge('term', 'Current Raft term');
+  readonly #elections = this.#counter('elections_total', 'Total elections won by the members reported by this process');
+  readonly #tokens = this.#counter('tokens_total', 'Total model tokens used by all tasks', ['type']);
+  readonly #unpriced = this.#counter('unpriced_tokens_total', 'Total tokens with no known price');
+  readonly #cost = this.#counter('cost_dollars_total', 'Total cost of all tasks, excluding unpriced tokens');
 
-  readonly #attempts = this.#counter('attempts_total', 'Attempts that have ended', ['agent', 'outcome']);
-  readonly #merges = this.#counter('merges_total', 'Tasks whose commit was merged', ['agent']);
-  readonly #agentCost = this.#counter('agent_cost_dollars_total', 'Cost of ended attempts', ['agent', 'model']);
-  readonly #runTime = this.#histogram('attempt_duration_seconds', 'Time from start to end of an attempt', RUN_SECONDS, [
+  readonly #attempts = this.#counter('attempts_total', 'Total finished attempts', ['agent', 'outcome']);
+  readonly #merges = this.#counter('merges_total', 'Total tasks whose commit was merged', ['agent']);
+  readonly #agentCost = this.#counter('agent_cost_dollars_total', 'Total cost of finished attempts', [
     'agent',
+    'model',
   ]);
+  readonly #runTime = this.#histogram('attempt_duration_seconds', 'Duration of task attempts', RUN_SECONDS, ['agent']);
   readonly #waitTime = this.#histogram(
     'task_wait_seconds',
-    'Time from the submission of a task to the start of its first attempt',
+    'Time from task submission to the start of the first attempt',
     RUN_SECONDS,
   );
   #commitTime: Histogram | undefined;
@@ -76,7 +77,7 @@ export class SwarmMetrics {
   /** `now`: wall clock in ms. Attempts that ended before it do not count, as a node that starts hears of them again. */
   constructor(version: string, now: number) {
     this.#since = now;
-    this.#gauge('build_info', 'Always 1', ['version']).set({ version }, 1);
+    this.#gauge('build_info', 'Constant 1, labelled with the version', ['version']).set({ version }, 1);
     collectDefaultMetrics({ register: this.#registry });
     for (const name of MISNAMED) this.#registry.removeSingleMetric(name);
   }
@@ -101,7 +102,7 @@ export class SwarmMetrics {
   onCommit(ms: number): void {
     this.#commitTime ??= this.#histogram(
       'commit_duration_seconds',
-      'Time from the arrival of a command at the leader to its commit; commands that are appended together count once',
+      'Time from the leader receiving a command to committing it; a batch of commands counts once',
       COMMIT_SECONDS,
     );
     this.#commitTime.observe(ms / 1_000);
@@ -136,11 +137,11 @@ export class SwarmMetrics {
   #setNode({ commitIndex, disk, logEntries, snapshotBytes, writeMs }: NodeView): void {
     this.#node ??= {
       commitIndex: this.#gauge('commit_index', 'Index of the last committed log entry'),
-      log: this.#gauge('log_entries', 'Entries in the log on the disk of this instance'),
-      snapshot: this.#gauge('snapshot_size_bytes', 'Size of its latest snapshot'),
-      write: this.#gauge('log_write_duration_seconds', 'Smoothed time of a write to the log, with its sync'),
-      free: this.#gauge('disk_free_bytes', 'Free space on the disk of the log'),
-      reserve: this.#gauge('disk_reserve_bytes', 'Free space below which commands are refused'),
+      log: this.#gauge('log_entries', 'Number of log entries on the disk of this instance'),
+      snapshot: this.#gauge('snapshot_size_bytes', 'Size of the latest snapshot of this instance'),
+      write: this.#gauge('log_write_duration_seconds', 'Smoothed duration of a log write, including fsync'),
+      free: this.#gauge('disk_free_bytes', 'Free space on the disk that holds the log'),
+      reserve: this.#gauge('disk_reserve_bytes', 'Free space threshold below which commands are rejected'),
     };
     const { commitIndex: committed, free, log, reserve, snapshot, write } = this.#node;
     committed.set(commitIndex);

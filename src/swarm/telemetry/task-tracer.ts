@@ -188,7 +188,7 @@ export class TaskTracer {
   }
 }
 
-/** Not under the names of `usageAttributes`, or who adds these up would count a model's work several times. */
+/** Uses different keys from `usageAttributes` to avoid double counting. */
 function totalAttributes(usage: Usage | null): Attributes {
   if (usage === null) return {};
   const { costMicros, unpricedTokens } = usage;

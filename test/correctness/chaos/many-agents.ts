@@ -75,7 +75,7 @@ async function replaceHungVoter(folder: SwarmFolder, learner: NodeId): Promise<r
   await eventually(`a learner to vote in the place of ${hung}`, async () => {
     const { adjustments, voters } = await withClient(folder, learner, (client) => quorumManager(client).status());
     expect(voters.length).toBe(before.voters.length);
-    const told = adjustments.find(({ why }) => why.endsWith(` votes in the place of ${hung}`));
+    const told = adjustments.find(({ why }) => why.endsWith(` replaces ${hung} as a voter`));
     return (told !== undefined && !voters.includes(hung)) || undefined;
   });
   await withClient(folder, learner, (client) => quorumManager(client).auto({ auto: false }));

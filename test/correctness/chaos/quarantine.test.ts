@@ -28,10 +28,13 @@ test('an instance that holds another state is kept out, told of everywhere, and 
   const third = await eventually('the instance to be kept out', async () => {
     return (await nodesOf(project)).find(({ id, quarantined }) => id === THIRD && quarantined !== null);
   });
-  expect(third).toMatchObject({ role: 'down', quarantined: expect.stringContaining('holds another state') });
+  expect(third).toMatchObject({
+    role: 'down',
+    quarantined: expect.stringContaining('has the same state hash but a different state'),
+  });
   expect(await project.run(['status'])).toMatchObject({
     exitCode: 0,
-    stdout: expect.stringContaining(`QUARANTINED: ${THIRD} holds another state`),
+    stdout: expect.stringContaining(`QUARANTINED: ${THIRD} has the same state hash but a different state`),
   });
   expect(await addTask(project, 'meanwhile')).toMatchObject({ exitCode: 0 });
   const supervisorLog = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');

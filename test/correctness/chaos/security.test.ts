@@ -126,7 +126,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   const agent = project.start(joining);
   const id = await eventually('the guest to be up', () => /(guest\.\d+) is up at wss:/.exec(agent.stdout())?.[1]);
   const again = await project.run([...joining, '--name', 'second']);
-  expect(again).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/used already/) });
+  expect(again).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/already been used/) });
   await eventually('the guest to learn', async () =>
     (await json<StatusJson>(project, ['status'])).nodes.some((one) => one.id === id && one.role === 'learner'),
   );
@@ -142,7 +142,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   await ok(project, ['security', 'client', 'ci', '--role', 'read', '--folder', access]);
   await ok(project, ['task', 'list', '--dir', access]);
   const refused = await project.run(['task', 'add', 'x', '--run', 'true', '--dir', access]);
-  expect(refused).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/takes the role work/) });
+  expect(refused).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/requires the role work/) });
 
   // All keys are replaced while tasks are worked on.
   await ok(project, ['task', 'add', 't-first', '--run', 'true']);
@@ -191,7 +191,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   // Its process learns it from the others, and ends with a word; so does the next one.
   const revoked = {
     exitCode: 77,
-    stderr: expect.stringContaining(`${id} was revoked: no member lets it in`),
+    stderr: expect.stringContaining(`${id} was revoked, and all members reject its connections`),
   };
   expect(await rejoined.ended).toMatchObject(revoked);
   expect(await project.run(joining)).toMatchObject(revoked);
@@ -202,7 +202,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   await ok(project, certify);
   await ok(project, ['task', 'list', '--dir', certified]);
   const kept = await project.run(['task', 'add', 'y', '--run', 'true', '--dir', certified]);
-  expect(kept).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/takes the role work/) });
+  expect(kept).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/requires the role work/) });
   await ok(project, ['security', 'revoke', 'client/probe']);
   const over = await project.run(['task', 'list', '--dir', certified]);
   expect(over).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/no client probe is known/) });
@@ -221,13 +221,13 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
     },
     { kind: 'client-issued', by, subject: 'client ci', detail: expect.stringMatching(/as read until/) },
     { kind: 'rotation', by, subject: 'authority', detail: expect.stringContaining(' follows ') },
-    { kind: 'rotation', by: member, subject: 'authority', detail: expect.stringContaining('signs alone') },
+    { kind: 'rotation', by: member, subject: 'authority', detail: expect.stringContaining('is now the only CA') },
     { kind: 'rotation', by, subject: 'authority', detail: expect.stringContaining(`not waiting for ${id}`) },
-    { kind: 'rotation', by: member, subject: 'authority', detail: expect.stringContaining('signs alone') },
+    { kind: 'rotation', by: member, subject: 'authority', detail: expect.stringContaining('is now the only CA') },
     { kind: 'token-issued', by },
     { kind: 'joined', by: member, subject: `member ${id}` },
     { kind: 'revoked', by, subject: `member ${id}` },
-    { kind: 'client-issued', by, subject: 'client probe', detail: expect.stringMatching(/by a certificate/) },
+    { kind: 'client-issued', by, subject: 'client probe', detail: expect.stringMatching(/by certificate/) },
     { kind: 'revoked', by, subject: 'client probe' },
     { kind: 'revoked', by, subject: 'client ci', detail: 'it is over' },
   ]);

@@ -172,11 +172,11 @@ describe.runIf(mayMount)('a swarm whose file system has become read-only', () =>
     expect(spawnSync('mount', ['-o', 'remount,ro', project.state]).status).toBe(0);
     expect(await project.run(['up'])).toMatchObject({
       exitCode: 2,
-      stderr: expect.stringMatching(/the file system is read-only; mount it for writing/),
+      stderr: expect.stringMatching(/the file system is read-only; remount it read-write/),
     });
     const { exitCode, stdout } = await project.run(['doctor']);
     expect(exitCode).toBe(1);
-    expect(stdout).toMatch(/^WRONG read-only: .*\n.*mount it for writing.*\n.*instances: 3; wrong: 1, notes: 0\n$/);
+    expect(stdout).toMatch(/^WRONG read-only: .*\n.*remount it read-write.*\n.*instances: 3; wrong: 1, notes: 0\n$/);
     expect(await project.run(['log', '--raw', 'raft-manager-1'])).toMatchObject({ exitCode: 0 });
   });
 });

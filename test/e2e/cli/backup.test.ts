@@ -90,7 +90,7 @@ describe('a backup that is made while tasks come in', () => {
     project.write('text', 'hello');
     expect(await project.run(['restore', 'text'])).toMatchObject({
       exitCode: 2,
-      stderr: expect.stringContaining('is no backup of a swarm'),
+      stderr: expect.stringContaining('is not a swarm backup'),
     });
     const agent = project.write('poet.md', '---\nname: poet\ndescription: writes\n---\n');
     expect(await project.run(['up', '--agents', '1', '--agent-file', agent])).toMatchObject({ exitCode: 0 });

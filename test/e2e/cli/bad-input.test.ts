@@ -26,8 +26,8 @@ async function expectRefused(project: Project, args: readonly string[], told: st
 
 describe('a task file that cannot be worked through', () => {
   test.each([
-    { why: 'missing', file: undefined, told: /tasks\.yaml: no such file; give the path/ },
-    { why: 'empty', file: '', told: /tasks\.yaml:1:1: the file is empty; begin with `tasks:`/ },
+    { why: 'missing', file: undefined, told: /tasks\.yaml: no such file; specify the path/ },
+    { why: 'empty', file: '', told: /tasks\.yaml:1:1: the file is empty; start with `tasks:`/ },
     {
       why: 'wrong YAML',
       file: 'tasks:\n  - id: a\n    run: "echo\n  - b: [\n',
@@ -36,7 +36,7 @@ describe('a task file that cannot be worked through', () => {
     {
       why: 'unknown key',
       file: 'tasks:\n  - { id: a, run: "echo", rnu: x }\n',
-      told: /tasks\.yaml:2:27: a task has no key `rnu`; did you mean `run`\?/,
+      told: /tasks\.yaml:2:27: unknown key `rnu` in a task; did you mean `run`\?/,
     },
     {
       why: 'cycle',
@@ -46,12 +46,12 @@ describe('a task file that cannot be worked through', () => {
     {
       why: 'unknown capability',
       file: 'tasks:\n  - { id: a, run: x, requires: [flying] }\n',
-      told: /tasks\.yaml:2:33: task `a` requires `flying`, which no agent .*; known: `leader_election`/,
+      told: /tasks\.yaml:2:33: task `a` requires `flying`, which no agent .*; valid choices: `leader_election`/,
     },
     {
       why: 'no run: for the executor command',
       file: 'tasks:\n  - { id: a, prompt: Think }\n',
-      told: /tasks\.yaml:2:11: task `a` has no `run`, which the executor command needs/,
+      told: /tasks\.yaml:2:11: task `a` has no `run`, which the command executor requires/,
     },
   ])('$why', async ({ file, told }) => {
     const project = openProject();
@@ -115,28 +115,28 @@ describe('options that cannot be met', () => {
     {
       why: 'a state folder that cannot be made',
       args: ['--dir', 'tasks.yaml/state'],
-      told: /cannot write to the state folder .*Choose another with --dir/,
+      told: /cannot write to the state directory .*Specify another with --dir/,
     },
     { why: 'no time', args: ['--lease', '0'], told: /'--lease <time>' argument '0' is invalid/ },
     {
       why: 'no time for a renewal',
       args: ['--lease', '10ms'],
-      told: /--lease takes a time from 100 ms to 168 h/,
+      told: /--lease must be a duration from 100 ms to 168 h/,
     },
     {
       why: 'ports beyond the last',
       args: ['--port', '65535'],
-      told: /--port 65535 leaves no room for 3 consecutive ports/,
+      told: /--port 65535 is too high for 3 consecutive ports/,
     },
     {
       why: 'an address that others reach, without TLS',
       args: ['--host', '0.0.0.0'],
-      told: /instances on 0\.0\.0\.0 would speak without TLS.*"raft-manager security init"/,
+      told: /refusing to listen on 0\.0\.0\.0 without TLS.*"raft-manager security init"/,
     },
     {
       why: 'what is no address of this machine, either',
       args: ['--host', 'two words'],
-      told: /instances on two words would speak without TLS/,
+      told: /refusing to listen on two words without TLS/,
     },
     {
       why: 'an option that is none',

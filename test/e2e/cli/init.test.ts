@@ -112,7 +112,7 @@ test('a clone in a repository is held to what is reserved around it, and its own
     exitCode: 1,
     json: { checked: false, refused: [{ path: 'a.txt', holder: 'reviewer' }] },
   });
-  expect(stderr).toMatch(/reservations were not checked: no swarm is up in \S+vendor\/lib/);
+  expect(stderr).toMatch(/reservations were not checked: no swarm is running in \S+vendor\/lib/);
   expect(await run(['guard', 'a.txt', '--as', 'reviewer'], { cwd: library })).toMatchObject({ exitCode: 0 });
 });
 

@@ -114,7 +114,7 @@ test('an instance of one swarm is not taken to another', async () => {
   const { url } = await coordinatorOf(standingFolder(other));
   const taken = await project.run(['agent', file, '--join', url]);
   expect(taken).toMatchObject({ exitCode: 2, stdout: '' });
-  expect(taken.stderr).toMatch(/extra of this state folder belongs to another swarm.*--name or --dir/);
+  expect(taken.stderr).toMatch(/extra in this state directory belongs to a different swarm.*--name or --dir/);
 });
 
 test('a voter that lost its data comes back under another id, and votes again (pitfall 20)', async () => {
@@ -142,7 +142,7 @@ test.each([
   {
     why: 'no host to tell',
     args: ['extra.md', '--advertise', 'ws://here'],
-    told: /--advertise takes a host/,
+    told: /invalid --advertise .*: expected HOST or HOST:PORT/,
   },
   { why: 'no host for others', args: ['extra.md', '--listen', '0.0.0.0:0'], told: /say with --advertise/ },
   { why: 'no name', args: ['extra.md', '--name', 'a b'], told: /--name/ },
@@ -166,5 +166,5 @@ test('no swarm to join: exit code 3', async () => {
     'extra.md',
   ]);
   expect(ended).toMatchObject({ exitCode: 3 });
-  expect(ended.stderr).toMatch(/no node of the swarm to be joined answers/);
+  expect(ended.stderr).toMatch(/cannot connect to any node of the swarm to join/);
 });

@@ -41,7 +41,7 @@ describe('members', () => {
 
     expect(await run('promote', 'absent')).toMatchObject({
       exitCode: 2,
-      stderr: expect.stringMatching(/no node absent; there are raft-manager-1, .*\[UNKNOWN_NODE\]/),
+      stderr: expect.stringMatching(/unknown node absent; nodes: raft-manager-1, .*\[UNKNOWN_NODE\]/),
     });
     expect(await run('demote', b)).toMatchObject({
       exitCode: 0,
@@ -63,7 +63,7 @@ describe('members', () => {
     expect(await run('promote', c, '--force')).toMatchObject({ exitCode: 0 });
     expect(await run('remove', b)).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringMatching(/2 voters would be left, of whom 2 must be up.*\[UNSAFE_CHANGE\]/s),
+      stderr: expect.stringMatching(/2 of the remaining 2 voters must be running.*\[UNSAFE_CHANGE\]/s),
     });
     kill((await lifeOf(folder, c)).pid, 'SIGCONT');
   });

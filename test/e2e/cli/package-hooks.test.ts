@@ -35,7 +35,7 @@ describe("the hooks of this package's agents", () => {
       exitCode: 1,
       stderr: 'raft-manager: pre hook failed: exit code 1\n',
     });
-    expect(stdout).toMatch(/^raft-manager: no swarm is up/);
+    expect(stdout).toMatch(/^raft-manager: no swarm is running/);
     expect(stdout).toMatch(/without a quorum the task is not begun\n$/);
   });
 });

@@ -83,7 +83,7 @@ test('a voter that is killed for good is replaced by itself, once that is switch
   expect(after.voters).toContain(spare.id);
   expect(after.voters).toHaveLength(3);
   expect(after.learners).toContain(mortal.id);
-  const why = `${spare.id} votes in the place of ${mortal.id}`;
+  const why = `${spare.id} replaces ${mortal.id} as a voter`;
   expect(after.adjustments).toContainEqual(expect.objectContaining({ by: 'auto', why, outcome: 'done' }));
   expect(await project.run(['task', 'add', 'still-at-work', '--run', 'true'])).toMatchObject({ exitCode: 0 });
   expect((await project.run(['quorum', 'auto', 'status'])).stdout).toMatch(/^auto on: 3 voters.*\n.* auto by /);
@@ -125,7 +125,7 @@ test('a plan is looked at, kept in a file, and carried out; a plan whose time is
   expect(voters).toEqual([leader]);
   expect(await project.run(['quorum', 'apply', file])).toMatchObject({
     exitCode: 1,
-    stderr: expect.stringMatching(/was made for voters .*Plan again \[STALE_VERSION\]/s),
+    stderr: expect.stringMatching(/expects voters .*Create a new plan \[STALE_VERSION\]/s),
   });
 });
 
@@ -141,8 +141,10 @@ describe('quorum refuses', () => {
     expect(await refusal('plan', '--strategy', 'luck')).toContain('Allowed choices are network');
     expect(await refusal('weight', 'raft-manager-1', '2.5')).toContain('from 0.1 to 2, not 2.5');
     expect(await refusal('weight', 'raft-manager-1', 'much')).toContain('expected a number');
-    expect(await refusal('weight', 'unknown', '1')).toContain('there is no member unknown; there are raft-manager-1');
-    expect(await refusal('domain', 'raft-manager-1', 'a b')).toMatch(/takes 1 to 128 letters, .*, not "a b"/);
+    expect(await refusal('weight', 'unknown', '1')).toContain('unknown member unknown; members: raft-manager-1');
+    expect(await refusal('domain', 'raft-manager-1', 'a b')).toMatch(
+      /invalid failure domain "a b": expected 1 to 128 letters, /,
+    );
     expect(await refusal('auto', 'on', '--voters', '4')).toContain('expected 1, 3, 5 or 7');
     expect(await refusal('auto', 'status', '--voters', '3')).toContain('only looks');
     expect(await refusal('apply', project.write('a.json', '{\n  "steps": [,]\n}'))).toMatch(/a\.json:2:13: no plan/);

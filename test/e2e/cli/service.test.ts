@@ -102,7 +102,9 @@ test('an instance that crashes five times in a minute is reported and left down;
     .find((other) => other !== coordinator.id);
   await crashUntilGivenUp(folder, id as NodeId);
   const log = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');
-  await eventually('the report', () => log().includes(`instance ${id} stays down: ${CRASHES} crashes within a minute`));
+  await eventually('the report', () =>
+    log().includes(`instance ${id} stays down: crashed ${CRASHES} times within a minute`),
+  );
   expect(log().split(`instance ${id} ended (signal SIGKILL); it is restarted`)).toHaveLength(CRASHES);
 
   expect(await addTask(project, 'one')).toMatchObject({ exitCode: 0 });
@@ -129,7 +131,7 @@ test('a run whose only instance keeps crashing ends with exit code 3, and --resu
   expect({ exitCode, stdout, stderr }).toEqual({
     exitCode: 3,
     stdout: '',
-    stderr: expect.stringMatching(/stays down: 5 crashes.*--resume/s),
+    stderr: expect.stringMatching(/stays down: crashed 5 times.*--resume/s),
   });
   project.write('go', '');
   await allGone(project);

@@ -81,7 +81,7 @@ test('an "up" at once after the supervisor alone was killed waits for its instan
 test('without a swarm there is no supervisor to stand by for: exit code 3', async () => {
   const project = openProject();
   const before = await project.run(['up', '--standby']);
-  expect(before).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('there is no swarm in') });
+  expect(before).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('no swarm found in') });
   await bringUp(project, 1);
   expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
   const after = await project.run(['up', '--standby']);

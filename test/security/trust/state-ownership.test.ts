@@ -90,7 +90,7 @@ describe('a state folder that was made here', () => {
     git(top, 'add', '-f', join(stateOf(top), 'swarm'));
     expect(whose(top)).toEqual({ kind: 'foreign', found: expect.stringContaining('git tracks 2 files') });
     git(top, 'rm', '-rq', '--cached', '.raft-manager');
-    expect(whose(top)).toMatchObject({ kind: 'unmarked', doubt: expect.stringContaining('git has tracked') });
+    expect(whose(top)).toMatchObject({ kind: 'unmarked', doubt: expect.stringContaining('git previously tracked') });
   });
 
   test('is judged by its age when the key of its user is gone', () => {
@@ -117,8 +117,8 @@ describe('a state folder without a mark', () => {
     { why: 'it does not say when', createdAt: '' },
   ])('takes the word of a person: $why', ({ createdAt }) => {
     layOut(top, createdAt);
-    expect(whose(top)).toMatchObject({ kind: 'unmarked', doubt: expect.stringContaining('was made at') });
-    expect(() => openProject({ environment: {}, cwd: top })).toThrow(/was not made by you.*"raft-manager up"/);
+    expect(whose(top)).toMatchObject({ kind: 'unmarked', doubt: expect.stringContaining('recorded creation time') });
+    expect(() => openProject({ environment: {}, cwd: top })).toThrow(/was not created by you.*"raft-manager up"/);
   });
 
   test('with keys of unknown age takes it, too', () => {
@@ -141,7 +141,7 @@ describe('a state folder without a mark', () => {
     },
     {
       why: 'the token is a pipe without a writer',
-      found: 'neither a file nor a folder',
+      found: 'not a regular file or directory',
       harm: () => execFileSync('sh', ['-c', 'mkfifo "$1"', 'sh', join(stateOf(top), 'swarm/token')]),
     },
   ])('is refused, and nothing in it is followed: $why', ({ found, harm }) => {

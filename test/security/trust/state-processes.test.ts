@@ -13,7 +13,7 @@ test('tasks of a folder of unknown origin run only after "up --adopt", which is 
   for (const { exitCode, stderr } of before) {
     expect({ exitCode, stderr }).toEqual({
       exitCode: 2,
-      stderr: expect.stringContaining('was not made by you on this machine'),
+      stderr: expect.stringContaining('was not created by you on this machine'),
     });
   }
   expect(before[1]?.stderr).toContain('"raft-manager up --adopt"');

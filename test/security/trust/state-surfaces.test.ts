@@ -20,7 +20,7 @@ const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|worktrees)( |$)/;
 const STARTERS = /^(run|up|agent|mcp|node)$/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
-const REFUSAL = /^2 \S+\.raft-manager was not made by you on this machine, so nothing of it was read or run: /;
+const REFUSAL = /^2 \S+\.raft-manager was not created by you on this machine, so nothing in it was read or executed: /;
 
 let folder: string;
 let home: string;
@@ -93,7 +93,7 @@ async function expectHooksRefuse(project: string): Promise<void> {
   for (const event of EVENTS) {
     const { stderr, stdout } = await replyTo(JSON.stringify({ ...event, cwd: project }), environment);
     expect({ event, said: stdout + stderr }).toMatchObject({
-      said: expect.stringContaining('was not made by you'),
+      said: expect.stringContaining('was not created by you'),
     });
   }
 }
@@ -113,7 +113,7 @@ async function expectMcpRefuses(project: string): Promise<void> {
     const { content, isError } = await client.ask(tool, input);
     expect({ tool, isError, said: JSON.stringify(content) }).toMatchObject({
       isError: true,
-      said: expect.stringContaining('was not made by you'),
+      said: expect.stringContaining('was not created by you'),
     });
   }
   await client.leave();

@@ -60,7 +60,7 @@ test('a folder of unknown age is taken over once a person has confirmed it, and 
   const where = { cwd: top, environment: {} };
   await expect(takeOverProject(where)).rejects.toMatchObject({ code: 'DATA_FOREIGN' });
   // As the MCP server and the hooks of Claude Code open it: they cannot ask.
-  expect(() => openProject(where)).toThrow(/run "raft-manager up" in a terminal: it asks once/);
+  expect(() => openProject(where)).toThrow(/run "raft-manager up" in a terminal and confirm once/);
   const confirm = vi.fn(async () => undefined);
   await takeOverProject(where, confirm);
   await takeOverProject(where, confirm);

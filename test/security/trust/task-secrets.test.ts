@@ -123,12 +123,12 @@ describe('a task file', () => {
     {
       why: 'gives and takes the same',
       lines: '    env: { A: x }\n    envFrom: [A]',
-      told: /^t\.yaml:5:15: .*is in `env`, too/,
+      told: /^t\.yaml:5:15: .*is in both `env` and `envFrom`/,
     },
     {
       why: 'names what is no variable',
       lines: '    envFrom: [A-B]',
-      told: /^t\.yaml:4:15: .*cannot be a variable/,
+      told: /^t\.yaml:4:15: invalid variable name/,
     },
     {
       why: 'names what runs code',

@@ -71,7 +71,8 @@ test('every command that needs a running swarm says at once that none is up, and
   leaveSwarmBehind();
   const names = commandsOf(await createProgram()).filter((name) => !OTHERS.test(name) && !WITHOUT_A_SWARM.test(name));
   const ends = await Promise.all(names.map(async (name) => [name, await endOf(name)] as const));
-  const refusal = /^3 no swarm is up in \S+\/state\/swarm($|; start it with "raft-manager up"($|\. Or do without: ))/;
+  const refusal =
+    /^3 no swarm is running in \S+\/state\/swarm($|; start it with "raft-manager up"($|\. Or do without: ))/;
   expect(ends.filter(([, end]) => !refusal.test(end))).toEqual([]);
 });
 
@@ -83,7 +84,7 @@ test.each([
   enterFolder();
   vi.stubEnv('RAFT_MANAGER_DIR', dir);
   const names = commandsOf(await createProgram()).filter((name) => !OTHERS.test(name));
-  const refusal = new RegExp(`^2 cannot write to the state folder .*: ${code}: .*\\. Choose another with --dir$`);
+  const refusal = new RegExp(`^2 cannot write to the state directory .*: ${code}: .*\\. Specify another with --dir$`);
   const ends = await Promise.all(names.map(async (name) => [name, await endOf(name)] as const));
   expect(ends.filter(([, end]) => !refusal.test(end))).toEqual([]);
 });
@@ -92,7 +93,7 @@ test('a disk on which chmod changes nothing is refused before it has the token',
   enterFolder();
   const folder = swarmFolder(realpathSync('.'));
   expect(() => updateToken(folder, 'secret', () => 0o100_777)).toThrow(
-    /keeps no permissions.*in WSL: from \/mnt\/c to/,
+    /does not support permissions.*in WSL: from \/mnt\/c to/,
   );
   expect(existsSync(folder.token)).toBe(false);
 });

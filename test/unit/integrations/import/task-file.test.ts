@@ -44,5 +44,5 @@ test('where there are commits, the tasks of a new file work in worktrees', () =>
 
 test('refuses a file that is no task file, and items that wait for each other', () => {
   expect(() => write('- [ ] a\n', 'name: x\n')).toThrow(/^plan\.yaml:1:1: /);
-  expect(() => write('- [ ] T001 A (depends on T002)\n- [ ] T002 B\n')).toThrow(/wait for each other.*T001 → T002/);
+  expect(() => write('- [ ] T001 A (depends on T002)\n- [ ] T002 B\n')).toThrow(/dependency cycle.*T001 → T002/);
 });

@@ -118,7 +118,7 @@ describe("damage to one instance's documents", () => {
     expect((await victim.get('findings')).value).toHaveLength(20);
     expect((await victim.increment('hits', 1, { strong: true })).from).toBe(VICTIM);
     expect((await at(swarm, 'raft-manager-3').get('hits', { strong: true })).value).toBe(8);
-    const said = troubles.filter((one) => one.includes('the other instances are asked for the rest'));
+    const said = troubles.filter((one) => one.includes('fetching the rest from other instances'));
     expect(said).toEqual(says.map((what) => expect.stringMatching(what)));
     const aside = readdirSync(folder).filter((name) => name.endsWith('.damaged'));
     expect(aside.length).toBe(says.length);

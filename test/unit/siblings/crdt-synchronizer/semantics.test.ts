@@ -52,7 +52,7 @@ describe('a counter', () => {
   test('only grows if it is a g-counter', () => {
     const one = new Replica(1);
     one.try({ ...inc('grow', 3), type: 'g-counter' });
-    expect(() => one.documents.mutate(inc('grow', -1))).toThrow('a g-counter only grows');
+    expect(() => one.documents.mutate(inc('grow', -1))).toThrow('cannot decrement a g-counter');
     expect(one.read('grow')).toBe(3);
   });
 });
@@ -192,8 +192,8 @@ describe('a map', () => {
     one.documents.mutate(set('d/a/b/c/__proto__', 'x'));
     expect(JSON.stringify(one.read('d'))).toBe('{"a":{"b":{"c":{"__proto__":"x"}}}}');
     expect(() => parsePath('d/a/b/c/d/e')).toThrow('the maximum is 4');
-    expect(() => parsePath('d//b')).toThrow('is no field name');
-    expect(() => parsePath('/etc')).toThrow('is no path');
+    expect(() => parsePath('d//b')).toThrow('invalid field name');
+    expect(() => parsePath('/etc')).toThrow('invalid path');
   });
 });
 
@@ -227,14 +227,16 @@ describe('a type', () => {
     for (const { documents } of [one, other]) {
       expect(documents.read('clash')).toEqual({ type: 'or-set', value: ['x'], hidden: ['pn-counter'] });
     }
-    expect(() => one.documents.mutate(inc('clash'))).toThrow('clash is of type or-set; "inc" is for pn-counter');
+    expect(() => one.documents.mutate(inc('clash'))).toThrow(
+      'clash is of type or-set; "inc" applies only to pn-counter',
+    );
   });
 
   test('of a document never changes', () => {
     const one = new Replica(1);
     one.documents.mutate(add('set', 'x'));
     expect(() => one.documents.mutate({ op: 'create', path: 'set', type: 'rga-list' })).toThrow(
-      'cannot be changed to rga-list',
+      'cannot change the type of set from or-set to rga-list',
     );
     expect(() => one.documents.mutate(set('set/field', 'y'))).toThrow('only an or-map has fields');
     expect(one.documents.read('set').value).toEqual(['x']);

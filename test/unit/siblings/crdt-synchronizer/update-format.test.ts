@@ -47,7 +47,7 @@ describe('an update', () => {
       expect.objectContaining({
         code: 'MALFORMED',
         message: expect.stringMatching(
-          /document d cannot be read: 136\d{5} items are announced, but only 1\d\d bytes follow/,
+          /failed to decode the update for document d: the update declares 136\d{5} items, but only 1\d\d bytes remain/,
         ),
       }),
     );
@@ -62,7 +62,7 @@ describe('an update', () => {
     { why: 'list elements', bytes: [...piece(8, 1, 1, 97, 1, 117, 9)] },
     { why: 'object fields', bytes: [...piece(8, 1, 1, 97, 1, 118, 9)] },
   ])('that announces more $why than it has is refused', ({ bytes }) => {
-    expect(() => checkUpdate(Uint8Array.from(bytes))).toThrow(/9 items are announced/);
+    expect(() => checkUpdate(Uint8Array.from(bytes))).toThrow(/declares 9 items/);
   });
 
   test.each([
@@ -75,7 +75,7 @@ describe('an update', () => {
       bytes: piece(8, 1, 1, 97, 1, ...Array(40).fill([117, 1]).flat(), 126),
       says: 'levels',
     },
-    { why: 'trailing bytes', bytes: Uint8Array.from([0, 0, 0]), says: 'follow the end' },
+    { why: 'trailing bytes', bytes: Uint8Array.from([0, 0, 0]), says: 'trailing bytes after the end' },
     { why: 'no bytes', bytes: new Uint8Array(), says: 'truncated' },
   ])('with $why is refused', ({ bytes, says }) => {
     expect(() => checkUpdate(bytes)).toThrow(says);
@@ -88,7 +88,7 @@ describe('an update', () => {
     const whole = from.documents.find('d')?.updateSince() ?? new Uint8Array();
     for (let end = 0; end < whole.length; end += 1) {
       const document = blank();
-      expect(() => document.apply(whole.subarray(0, end))).toThrow('cannot be read');
+      expect(() => document.apply(whole.subarray(0, end))).toThrow('failed to decode');
       expect(document.isBlank).toBe(true);
     }
   });

@@ -159,7 +159,7 @@ describe('a log', () => {
       expect(['doc=a', 'doc=b'].slice(0, found.length), `at ${at}`).toEqual(found);
       expect(found.length).toBeLessThan(2);
       const kept = files().filter((one) => one.endsWith('.damaged'));
-      expect(damage.map(({ message }) => message.includes('asked for the rest'))).toEqual(kept.map(() => true));
+      expect(damage.map(({ message }) => message.includes('fetching the rest'))).toEqual(kept.map(() => true));
       // In the last record, a length past the end looks like a torn write; every other damage is reported.
       expect(kept.length, `at ${at}`).toBeGreaterThanOrEqual(at < lastRecord ? 1 : 0);
       expect(writerId.client).toBeGreaterThan(1);

@@ -56,7 +56,7 @@ describe('a task waits for', () => {
           tasks: 2,
           examples: ['api', 'client'],
           longestMs: 12 * MINUTE,
-          what: 'schema, on which a has worked for 12 min',
+          what: 'schema, running on a for 12 min',
         },
       ],
     });
@@ -93,7 +93,7 @@ describe('a task waits for', () => {
     const hold = { code: 'USAGE_LIMIT', until: log.at + MINUTE, reason: 'the limit ends at noon' };
     log.ok({ kind: 'release', taskId: 'x', fence: assigned[0]?.fence, reason: 'limit', hold });
     expect(why(log).waiting).toMatchObject([
-      { cause: 'account', what: 'the account model@here', advice: 'the limit ends at noon', tasks: 2 },
+      { cause: 'account', what: 'account model@here', advice: 'the limit ends at noon', tasks: 2 },
       { cause: 'instance', examples: ['z'] },
     ]);
   });
@@ -105,7 +105,7 @@ describe('a task waits for', () => {
     log.failOnce('build');
     expect(why(log).waiting).toMatchObject([
       { cause: 'failed-dependency', tasks: 2, what: expect.stringMatching(/^build,/) },
-      { cause: 'person', tasks: 1, what: 'a person: approval', advice: 'raft-manager review' },
+      { cause: 'person', tasks: 1, what: 'review: approval', advice: 'raft-manager review' },
     ]);
   });
 
@@ -119,7 +119,7 @@ describe('a task waits for', () => {
     const found = why(log, [node('a', { waitingForMerge: ['y'] })]);
     expect(found).toMatchObject({
       working: 1,
-      waiting: [{ cause: 'merge', examples: ['y'], what: 'the right to merge, which x has' }],
+      waiting: [{ cause: 'merge', examples: ['y'], what: 'the merge lock, held by x' }],
     });
   });
 
@@ -129,7 +129,7 @@ describe('a task waits for', () => {
     log.failOnce('x');
     expect(waits(log)).toContainEqual({ cause: 'next-attempt', tasks: 1 });
     log.ok({ kind: 'pause', reason: 'lunch' });
-    expect(why(log).waiting).toMatchObject([{ cause: 'pause', tasks: 2, what: 'the end of the pause (lunch)' }]);
+    expect(why(log).waiting).toMatchObject([{ cause: 'pause', tasks: 2, what: 'scheduling to resume (lunch)' }]);
   });
 
   test('nothing, once it has ended', () => {

@@ -109,7 +109,7 @@ describe('applying a plan', () => {
     const readBarrier = async (): Promise<void> => swarm.change('b', { voter: false });
     await expect(applyPlan(made, { ...context, host: { ...context.host, readBarrier } })).rejects.toMatchObject({
       code: 'STALE_VERSION',
-      message: expect.stringMatching(/^step 2 of 2 .* was made for voters a, b, d; now a, d vote/),
+      message: expect.stringMatching(/^step 2 of 2 .* expects voters a, b, d, but the current voters are a, d\./),
     });
     expect(swarm.changes).toEqual(['+d -c']);
   });
@@ -119,7 +119,7 @@ describe('applying a plan', () => {
     swarm.afterChange = () => ['d', 'e'].map((id) => swarm.change(id, { keepsUp: false }));
     await expect(apply(swarm, swarm.planned(five))).rejects.toMatchObject({
       code: 'UNSAFE_CHANGE',
-      message: expect.stringContaining('d, e cannot be reached, or does not keep up; a, b, c vote again'),
+      message: expect.stringContaining('unreachable or lagging: d, e; rolled back to voters a, b, c'),
     });
     expect(swarm.changes).toEqual(['+d +e', '-d -e']);
   });
@@ -129,7 +129,7 @@ describe('applying a plan', () => {
     swarm.afterChange = () => [swarm.change('d', { keepsUp: false }), swarm.change('b', silent(2_000))];
     await expect(apply(swarm)).rejects.toMatchObject({
       code: 'UNSAFE_CHANGE',
-      message: expect.stringContaining('the new voters stay'),
+      message: expect.stringContaining('keeping the new voters'),
     });
     expect(swarm.changes).toEqual(['+d -c']);
   });
@@ -159,7 +159,7 @@ describe('applying a plan', () => {
     swarm.change('e', { isLeader: true });
     await expect(apply(swarm, made)).rejects.toMatchObject({
       code: 'STALE_VERSION',
-      message: expect.stringContaining('would demote e, which leads by now'),
+      message: expect.stringContaining('would demote e, which is now the leader'),
     });
     expect(swarm.changes).toEqual([]);
   });
@@ -172,7 +172,7 @@ describe('applying a plan', () => {
     swarm.members = swarm.members.map(({ id, isLeader }) => (isLeader ? leader(id) : voter(id)));
     await expect(apply(swarm, made)).rejects.toMatchObject({
       code: 'STALE_VERSION',
-      message: expect.stringContaining('tolerates 2 losses now, and 1 after the plan. Plan again'),
+      message: expect.stringContaining('reduce fault tolerance from 2 to 1. Create a new plan'),
     });
     expect(swarm.changes).toEqual([]);
   });
@@ -204,7 +204,7 @@ describe('applying a plan', () => {
   });
 
   test.each([
-    { why: 'too many voters', ids: ['d', 'e', 'f', 'g', 'h'], says: '8 voters are too many' },
+    { why: 'too many voters', ids: ['d', 'e', 'f', 'g', 'h'], says: 'too many voters (8)' },
     { why: 'a voter that is no member', ids: ['stranger'], says: 'stranger cannot be reached' },
   ])('refuses an edited plan: $why', async ({ ids, says }) => {
     const learners = ['d', 'e', 'f', 'g', 'h'].map((id) => learner(id));

@@ -104,7 +104,7 @@ describe('the autopilot', () => {
     leader.run(60_000);
     leader.silence('c');
     expect(leader.run(400_000, { policy: { auto: false } })).toEqual([]);
-    expect(reasonsOf(leader.run(60_000))).toEqual(['d votes in the place of c']);
+    expect(reasonsOf(leader.run(60_000))).toEqual(['d replaces c as a voter']);
   });
 
   test('replaces a silent voter only after the time of the policy', () => {
@@ -112,7 +112,7 @@ describe('the autopilot', () => {
     leader.run(60_000);
     leader.silence('c');
     expect(leader.run(299_000)).toEqual([]);
-    expect(reasonsOf(leader.run(2_000))).toEqual(['d votes in the place of c']);
+    expect(reasonsOf(leader.run(2_000))).toEqual(['d replaces c as a voter']);
   });
 
   test('starts counting again after an election: the new leader has observed no silence', () => {
@@ -133,13 +133,13 @@ describe('the autopilot', () => {
       leader.behind.add('d');
       leader.behind.add('e');
     };
-    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e vote too']);
-    expect(reasonsOf(leader.run(TRIAL_MS, wanted))).toEqual(['d, e did not keep up: the voters before are restored']);
+    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e become voters']);
+    expect(reasonsOf(leader.run(TRIAL_MS, wanted))).toEqual(['d, e failed to catch up; restoring the previous voters']);
     expect(leader.voters).toEqual(['a', 'b', 'c']);
     leader.onAction = () => undefined;
     leader.behind.clear();
     expect(leader.run(29_000, wanted)).toEqual([]);
-    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e vote too']);
+    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e become voters']);
   });
 
   test('rolls nothing back once the voters were changed again', () => {
@@ -147,7 +147,7 @@ describe('the autopilot', () => {
     const wanted = { policy: { voters: 5, survive: 1 } };
     leader.run(29_000, wanted);
     leader.onAction = () => [...'de'].map((id) => leader.behind.add(id));
-    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e vote too']);
+    expect(reasonsOf(leader.run(2_000, wanted))).toEqual(['d and e become voters']);
     [leader.voters, leader.learners] = [[...'abf'].map(nodeId), [...'cde'].map(nodeId)];
     expect(leader.run(TRIAL_MS + 1_000, { policy: { auto: false } })).toEqual([]);
   });
@@ -157,7 +157,7 @@ describe('the autopilot', () => {
     leader.run(60_000);
     leader.silence('c');
     leader.onAction = () => leader.behind.add('d');
-    expect(reasonsOf(leader.run(310_000))).toEqual(['d votes in the place of c']);
+    expect(reasonsOf(leader.run(310_000))).toEqual(['d replaces c as a voter']);
   });
 
   test('pauses between two changes', () => {
@@ -211,7 +211,7 @@ describe('the autopilot', () => {
     leader.weights.set('b', 1.2);
     expect(leader.run(120_000)).toEqual([]);
     leader.weights.set('c', 1.5);
-    expect(leader.run(BEAT_MS)).toEqual([{ kind: 'transfer', target: 'c', why: 'c weighs 1.5, the leader 1' }]);
+    expect(leader.run(BEAT_MS)).toEqual([{ kind: 'transfer', target: 'c', why: 'c has weight 1.5, the leader has 1' }]);
   });
 
   test('does not transfer leadership to a voter that would not keep it', () => {
@@ -240,7 +240,7 @@ describe('the autopilot', () => {
     const leader = new SimulatedLeader('abcde', '');
     const fewer = { policy: { voters: 3, survive: 1 } };
     expect(leader.run(29_000, fewer)).toEqual([]);
-    expect(reasonsOf(leader.run(2_000, fewer))).toEqual(['d and e only learn']);
+    expect(reasonsOf(leader.run(2_000, fewer))).toEqual(['d and e become learners']);
   });
 
   test('does not count its own pause as silence of the members', () => {
@@ -250,7 +250,7 @@ describe('the autopilot', () => {
     leader.now += 400_000;
     leader.silent.set('c', leader.now - 400_000);
     expect(leader.run(299_000)).toEqual([]);
-    expect(reasonsOf(leader.run(2_000))).toEqual(['d votes in the place of c']);
+    expect(reasonsOf(leader.run(2_000))).toEqual(['d replaces c as a voter']);
   });
 
   test('keeps counting a silence across a short pause of its own', () => {
@@ -260,7 +260,7 @@ describe('the autopilot', () => {
     leader.run(150_000);
     leader.now += 1_500;
     expect(leader.run(149_000)).toEqual([]);
-    expect(reasonsOf(leader.run(3_000))).toEqual(['d votes in the place of c']);
+    expect(reasonsOf(leader.run(3_000))).toEqual(['d replaces c as a voter']);
   });
 
   test('asks less often each time a voter refuses leadership', () => {

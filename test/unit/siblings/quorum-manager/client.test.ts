@@ -14,7 +14,7 @@ function askedWith(...refusals: readonly ErrorCode[]) {
   const ask = async (_kind: number, body: Uint8Array): Promise<Uint8Array> => {
     asked.push(decodeRequest(body).request.op);
     const code = refusals[asked.length - 1];
-    if (code !== undefined) throw new SwarmError(code, 'the link to a closed before it answered');
+    if (code !== undefined) throw new SwarmError(code, 'the connection to a closed before a response arrived');
     return pack({});
   };
   return { asked, manager: quorumManager({ ask }, { timeoutMs: 60_000 }) };
@@ -51,7 +51,7 @@ describe('the client of the quorum manager', () => {
   test('says where to look when the leader is lost while it applies a plan', async () => {
     const { manager } = askedWith('OUTCOME_UNKNOWN');
     await expect(manager.apply(made)).rejects.toThrow(
-      /closed before it answered\. Check the voters and plan again: .*quorum status/,
+      /closed before a response arrived\. Check the voters with .*quorum status" and create a new plan/,
     );
   });
 

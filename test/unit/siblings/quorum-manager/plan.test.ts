@@ -328,9 +328,14 @@ describe('a plan', () => {
 });
 
 test.each([
-  { why: 'fewer losses than now, and than the policy asks for', survive: 2, left: 'a b c', verdict: /1 losses/ },
+  {
+    why: 'fewer losses than now, and than the policy asks for',
+    survive: 2,
+    left: 'a b c',
+    verdict: /fault tolerance would drop from \d to 1/,
+  },
   { why: 'fewer losses than now, but enough for the policy', survive: 1, left: 'a b c', verdict: /^safe$/ },
-  { why: 'no loss', survive: 1, left: 'a b', verdict: /0 losses/ },
+  { why: 'no loss', survive: 1, left: 'a b', verdict: /fault tolerance would drop from \d to 0/ },
 ])('five voters become $left, which tolerate $why', ({ left, survive, verdict }) => {
   const members = [leader('a'), voter('b'), voter('c'), voter('d'), voter('e')];
   expect(whyUnsafe(left.split(' ').map(nodeId), members, { survive }) ?? 'safe').toMatch(verdict);

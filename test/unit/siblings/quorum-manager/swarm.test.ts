@@ -89,7 +89,7 @@ describe('the quorum manager of a swarm', () => {
     expect(await votersOf(swarm)).toEqual([FIRST, SECOND, THIRD, FOURTH].filter((id) => id !== dead));
     const { adjustments, survives } = await manager.status();
     expect(survives).toBe(1);
-    expect(adjustments).toMatchObject([{ by: 'auto', why: `${FOURTH} votes in the place of ${dead}` }]);
+    expect(adjustments).toMatchObject([{ by: 'auto', why: `${FOURTH} replaces ${dead} as a voter` }]);
   });
 
   test('promotes learners when more voters are asked for', async () => {

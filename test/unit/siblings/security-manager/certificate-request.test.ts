@@ -61,7 +61,7 @@ describe('a request for a certificate of a new id', () => {
     {
       why: 'for another name',
       asked: () => ({ name: 'painter', former: 'builder.7', proof: signProof(known.key, csr) }),
-      told: /has the name builder, not painter/,
+      told: /is named builder, not painter/,
     },
     {
       why: 'of a revoked member',
@@ -71,9 +71,9 @@ describe('a request for a certificate of a new id', () => {
     {
       why: 'of an unknown former member',
       asked: () => ({ former: 'builder.5', proof: signProof(known.key, csr) }),
-      told: /builder\.5 had no certificate/,
+      told: /builder\.5 has no previous certificate/,
     },
-    { why: 'of an instance that never joined', asked: () => ({}), told: /has used no join token/ },
+    { why: 'of an instance that never joined', asked: () => ({}), told: /has not used a join token/ },
   ])('$why: $told', ({ asked, told }) => {
     const why = whyNotSigned('builder.9', { name: 'builder', csr, ...asked() }, records);
     expect(why ?? 'signed').toMatch(told);

@@ -136,7 +136,7 @@ describe('a member that votes twice in one term', () => {
       by: FIRST,
       subject: `member ${THIRD}`,
       count: 1,
-      detail: `${THIRD} has voted for ${FIRST} (seen by ${FIRST}) and for ${SECOND} (seen by ${FIRST}) in term 1000`,
+      detail: `${THIRD} voted for both ${FIRST} (seen by ${FIRST}) and ${SECOND} (seen by ${FIRST}) in term 1000`,
     });
     expect(troubles.map(({ error }) => (error as SwarmError).message)).toContain(record.detail);
     await until(async () => stopped.includes(THIRD));

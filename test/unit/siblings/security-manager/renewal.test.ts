@@ -90,7 +90,7 @@ test('a client is cut off when its access expires, even on an open link', async 
     onClosed: out,
   });
   await advanceClock(2 * HOUR_MS, swarm);
-  expect(await closed).toMatchObject({ code: 'UNAUTHORIZED', message: 'the access of visitor has expired' });
+  expect(await closed).toMatchObject({ code: 'UNAUTHORIZED', message: 'access for visitor has expired' });
 });
 
 test('the status warns of a certificate that no authority renews', async () => {
@@ -101,6 +101,6 @@ test('the status warns of a certificate that no authority renews', async () => {
   expect((await swarm.state()).warnings).toEqual([]);
   await advanceClock(2.5 * HOUR_MS, swarm);
   const { certificates, warnings } = await swarm.state();
-  expect(warnings[0]).toMatch(/certificate of raft-manager-\d expires on .* was not renewed/);
+  expect(warnings[0]).toMatch(/certificate of raft-manager-\d expires on .* has not been renewed/);
   expect(Date.parse(certificates[0]?.expiresAt ?? '')).toBeGreaterThan(Date.now());
 });

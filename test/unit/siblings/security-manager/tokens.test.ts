@@ -25,7 +25,7 @@ test.each([
   { why: 'without a pin', text: formatJoinToken({ ...JOIN, pin: 'none' }) },
   { why: 'empty', text: 'rmj1_' },
 ])('a join token is refused: $why', ({ text }) => {
-  expect(() => parseJoinToken(text)).toThrow(/no join token/);
+  expect(() => parseJoinToken(text)).toThrow(/invalid or incomplete join token/);
 });
 
 test('a link token can be parsed, and the secret of a swarm is not one', () => {

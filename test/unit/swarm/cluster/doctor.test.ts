@@ -98,28 +98,28 @@ describe('a data folder', () => {
       harm: ({ root }) => chmodSync(root, 0o755),
       about: 'permissions',
       path: ({ root }) => root,
-      what: /its mode is 0755, and should be 0700$/,
+      what: /expected mode 0700, got 0755$/,
     },
     {
       why: 'the token is open to others',
       harm: ({ token }) => chmodSync(token, 0o640),
       about: 'permissions',
       path: ({ token }) => token,
-      what: /its mode is 0640, and should be 0600$/,
+      what: /expected mode 0600, got 0640$/,
     },
     {
       why: 'the token is gone',
       harm: ({ token }) => rmSync(token),
       about: 'missing',
       path: ({ token }) => token,
-      what: /the secret of the swarm is missing/,
+      what: /the swarm token is missing/,
     },
     {
       why: 'the roster is no JSON',
       harm: ({ roster }) => edit(roster, (text) => text.replace('"format": 1,', '"format": 1')),
       about: 'roster',
       path: ({ roster }) => roster,
-      what: /swarm\.json:3:3 is not a roster of this version: this is not JSON: comma expected/,
+      what: /swarm\.json:3:3 is not a valid roster for this version: invalid JSON: comma expected/,
     },
     {
       why: 'the roster says what no roster says',
@@ -133,14 +133,14 @@ describe('a data folder', () => {
       harm: ({ roster }) => rmSync(roster),
       about: 'roster',
       path: ({ roster }) => roster,
-      what: /there is no swarm in/,
+      what: /no swarm found in/,
     },
     {
       why: 'an identity is torn',
       harm: (folder) => writeFileSync(folder.identity(FIRST), '{"memberId":', { mode: 0o600 }),
       about: 'identity',
       path: (folder) => folder.identity(FIRST),
-      what: /identity\.json:1:13 does not say who this instance is/,
+      what: /identity\.json:1:13 is not a valid identity file/,
       instance: FIRST,
     },
     {
@@ -176,7 +176,7 @@ describe('a data folder', () => {
       gravity: 'note',
       about: 'stale-lock',
       path: (folder) => folder.wal(FIRST),
-      what: new RegExp(`process ${FREE_PID}, which had it, was killed`),
+      what: new RegExp(`process ${FREE_PID} was killed while holding the lock`),
       instance: FIRST,
     },
     {
@@ -185,7 +185,7 @@ describe('a data folder', () => {
       gravity: 'note',
       about: 'missing',
       path: (folder) => folder.wal(SECOND),
-      what: /its data are gone; it was raft-manager-2/,
+      what: /the data of the instance is missing; its previous id was raft-manager-2/,
       instance: SECOND,
     },
     {
@@ -202,7 +202,7 @@ describe('a data folder', () => {
       gravity: 'note',
       about: 'leftover',
       path: (folder) => join(folder.wal(FIRST), 'damaged'),
-      what: /found damaged/,
+      what: /corrupt data that was set aside/,
     },
     {
       why: 'it was removed from the swarm',
@@ -223,7 +223,7 @@ describe('a data folder', () => {
         ),
       about: 'exit',
       path: (folder) => folder.nodeLog(FIRST),
-      what: /ended with exit code 74: stopped by itself: oops/,
+      what: /exited with code 74: stopped by itself: oops/,
       instance: FIRST,
     },
   ])('is told of when $why', async ({ harm, gravity = 'wrong', about, path, what, instance = null }) => {
@@ -245,7 +245,7 @@ describe('a data folder', () => {
         path: folder.root,
         instance: null,
         what: expect.stringContaining(
-          'the data of raft-manager-1 are gone, and no majority of this machine’s voters (1) is left',
+          'the data of raft-manager-1 is missing, so the voters on this machine (1) no longer form a majority',
         ),
         advice: expect.stringContaining('"raft-manager recover"'),
       },
@@ -287,7 +287,7 @@ describe('a data folder', () => {
   test('that does not exist is an input error', async () => {
     await expect(checkup(join(tmpdir(), 'no-such-state'))).rejects.toMatchObject({
       code: 'BAD_INPUT',
-      message: expect.stringContaining('there is no such folder'),
+      message: expect.stringContaining('no such directory'),
     });
   });
 });

@@ -117,7 +117,7 @@ describe('what a request changes', () => {
 
   test('refused: no place to take', () => {
     const request: MembershipRequest = { kind: 'replace', former: 'x', next: 'y' };
-    expect(() => told(request, { ...swarm, outside: 'x y' })).toThrow('x is no member now');
+    expect(() => told(request, { ...swarm, outside: 'x y' })).toThrow('cannot replace x: it is not a member');
   });
 });
 
@@ -153,7 +153,7 @@ describe('what a change endangers', () => {
       request: { kind: 'remove', ids: ['b'] },
       swarm: { voters: 'a b c', down: 'c' },
       code: 'UNSAFE_CHANGE',
-      says: '2 voters would be left, of whom 2 must be up, and down are c',
+      says: '2 of the remaining 2 voters must be running (down: c)',
     },
     {
       why: 'a learner far behind',

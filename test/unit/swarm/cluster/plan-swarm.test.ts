@@ -42,7 +42,7 @@ describe('who belongs to a new swarm', () => {
   });
 
   test.each([0, -1, 1.5, 65, Number.NaN])('%d instances are refused', (instances) => {
-    expect(() => plan(instances, [agent('a')])).toThrow(/--agents takes a whole number from 1 to 64/);
+    expect(() => plan(instances, [agent('a')])).toThrow(/--agents must be an integer from 1 to 64/);
   });
 
   test('definitions take turns, and names become ids', () => {
@@ -53,7 +53,7 @@ describe('who belongs to a new swarm', () => {
 
   test('ports are consecutive, and must all exist', () => {
     expect(plan(3, [agent('a')], 7000).nodes.map(({ port }) => port)).toEqual([7000, 7001, 7002]);
-    expect(() => plan(3, [agent('a')], 65_534)).toThrow(/no room for 3 consecutive ports/);
+    expect(() => plan(3, [agent('a')], 65_534)).toThrow(/too high for 3 consecutive ports/);
   });
 
   test.each([
@@ -65,8 +65,8 @@ describe('who belongs to a new swarm', () => {
   });
 
   test.each([
-    { why: 'no room for the ports', advertised: 'example.com:65535', message: /no room for 2 consecutive/ },
-    { why: 'no host', advertised: 'ws://example.com', message: /--advertise takes a host/ },
+    { why: 'no room for the ports', advertised: 'example.com:65535', message: /too high for 2 consecutive/ },
+    { why: 'no host', advertised: 'ws://example.com', message: /invalid --advertise .*: expected HOST or HOST:PORT/ },
   ])('what others are told: $why', ({ advertised, message }) => {
     expect(() => plan(2, [agent('a')], 0, { advertised })).toThrow(message);
   });
@@ -83,7 +83,7 @@ describe('who stands for election', () => {
   });
 
   test('a swarm that could never elect is refused before it starts', () => {
-    expect(() => plan(3, [agent('a', 'strictEligibility: true\n')])).toThrow(/no voter may stand/);
+    expect(() => plan(3, [agent('a', 'strictEligibility: true\n')])).toThrow(/no voter is eligible for election/);
   });
 });
 

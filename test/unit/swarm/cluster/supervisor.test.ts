@@ -94,7 +94,7 @@ describe('one that is kept from its work by what passes is tried again after a p
     {
       why: 'another process in its folder',
       script: readyThen('process.exit(75)'),
-      how: 'exit code 75: its folder or its port is in use',
+      how: 'exit code 75: its data directory or port is in use',
     },
     { why: 'no majority to admit it', script: word('NO_QUORUM', 1), how: 'exit code 1: no' },
     { why: 'no node answers', script: word('NOT_RUNNING', 1), how: 'exit code 1: no' },

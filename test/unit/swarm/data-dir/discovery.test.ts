@@ -81,7 +81,7 @@ describe('the swarm that commands speak of', () => {
       if (path === folder) throw Object.assign(new Error('EACCES: permission denied'), { syscall: 'access' });
     };
     const where = { dir: state, environment: {}, cwd: '/', expectAccess };
-    const refusal = `this user may not read ${folder}: it belongs to user ${process.getuid?.()}; run the command as`;
+    const refusal = `no permission to read ${folder}: it is owned by user ${process.getuid?.()}; run the command as`;
     expect(() => openProject(where)).toThrow(refusal);
     await expect(takeOverProject(where)).rejects.toThrow(refusal);
   });

@@ -69,9 +69,11 @@ describe('a swarm whose members are compared', () => {
 
     expect(stopped).toEqual([{ id: THIRD, error: expect.objectContaining({ code: 'QUARANTINED' }) }]);
     expect(named.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/^raft-manager-3 holds another state under the same hash at index \d+ than a majority/),
+      expect.stringMatching(
+        /^raft-manager-3 has the same state hash but a different state from the majority at index \d+/,
+      ),
     ]);
-    expect(quarantineOf(folder, THIRD)?.why).toContain('holds another state');
+    expect(quarantineOf(folder, THIRD)?.why).toContain('has the same state hash but a different state');
     await expect(raise(THIRD)).rejects.toMatchObject({ code: 'QUARANTINED' });
     await submit(client, 'two', 'afterwards');
     expect((await client.query({ kind: 'tasks' })).map(({ title }) => title)).toEqual(['original', 'afterwards']);

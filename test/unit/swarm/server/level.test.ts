@@ -24,7 +24,9 @@ describe('what some member does not understand yet', () => {
     expect(explained(result, encoded(SAVE), log.machine.level)).toEqual({
       ok: false,
       code: 'LEVEL_TOO_LOW',
-      message: expect.stringMatching(/"save-turn" .* needs a log of level 3, and it is at 1: a member runs an older/),
+      message: expect.stringMatching(
+        /"save-turn" command requires level 3, but the log is at level 1: a member is running an older/,
+      ),
     });
   });
 

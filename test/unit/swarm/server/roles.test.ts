@@ -72,7 +72,7 @@ describe('a role', () => {
   });
 
   test('that may not write everything cannot write what is no command', () => {
-    expect(() => checkCommand('operate', new Uint8Array([1, 2, 3]))).toThrow(/no command/);
+    expect(() => checkCommand('operate', new Uint8Array([1, 2, 3]))).toThrow(/invalid command/);
   });
 
   test('of one who looks is enough for any question, and for no order', () => {

@@ -3,7 +3,7 @@ import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
 import { faults, taskA } from './task-files.ts';
 
 describe('one task', () => {
-  const duration = 'give seconds (`90`) or a number with ms, s, m or h (`5m`), above 0 and up to 7 days';
+  const duration = '`timeout` must be seconds (`90`) or a number with ms, s, m or h (`5m`), above 0 and at most 7 days';
   const keys =
     '`id`, `title`, `source`, `prompt`, `run`, `requires`, `priority`, `dependsOn`, `timeout`, `retries`, `env`, `envFrom`, `model`, `maxTurns`, `maxTokens`, `maxCostUsd` and 3 more';
 
@@ -11,22 +11,22 @@ describe('one task', () => {
     {
       why: 'nothing to do',
       lines: [],
-      told: '2:9: task `a` has nothing to do; add `run` (a shell command) or `prompt` (work for a model)',
+      told: '2:9: task `a` has nothing to do; add `run` (a shell command) or `prompt` (instructions for a model)',
     },
     {
       why: 'an empty command',
       lines: ['run:'],
-      told: '3:5: `run` must be text, and is empty; write it after the colon, or `run: |` and lines below',
+      told: '3:5: `run` must be a string, got an empty value; write it after the colon, or use `run: |` for multiple lines',
     },
     {
       why: 'a blank command',
       lines: ['run: "  "'],
-      told: '3:5: `run` must be text, and is only blanks; write it after the colon, or `run: |` and lines below',
+      told: '3:5: `run` must be a string, got only whitespace; write it after the colon, or use `run: |` for multiple lines',
     },
     {
       why: 'a command that is a list',
       lines: ['run: [make]'],
-      told: '3:5: `run` must be text, and is a list; write it after the colon, or `run: |` and lines below',
+      told: '3:5: `run` must be a string, got a list; write it after the colon, or use `run: |` for multiple lines',
     },
     {
       why: 'a NUL that YAML spells out',
@@ -36,136 +36,136 @@ describe('one task', () => {
     {
       why: 'a title like a novel',
       lines: ['run: x', `title: ${'x'.repeat(501)}`],
-      told: '4:12: `title` has 501 characters, 500 are allowed; put it into a file and refer to that',
+      told: '4:12: `title` has 501 characters, the maximum is 500; move the text to a file and reference it',
     },
     {
       why: 'an unknown key',
       lines: ['run: x', 'colour: red'],
-      told: `4:5: a task has no key \`colour\`; known: ${keys}`,
+      told: `4:5: unknown key \`colour\` in a task; valid choices: ${keys}`,
     },
     {
       why: 'a key with a slip',
       lines: ['run: x', 'priorty: high'],
-      told: '4:5: a task has no key `priorty`; did you mean `priority`?',
+      told: '4:5: unknown key `priorty` in a task; did you mean `priority`?',
     },
     {
       why: 'a key in other letters',
       lines: ['run: x', 'depends_on: [b]'],
-      told: '4:5: a task has no key `depends_on`; did you mean `dependsOn`?',
+      told: '4:5: unknown key `depends_on` in a task; did you mean `dependsOn`?',
     },
     {
       why: 'a key of another tool',
       lines: ['run: x', 'needs: [b]'],
-      told: '4:5: a task has no key `needs`; did you mean `dependsOn`?',
+      told: '4:5: unknown key `needs` in a task; did you mean `dependsOn`?',
     },
     {
       why: 'a key that JavaScript knows',
       lines: ['run: x', '__proto__: b'],
-      told: `4:5: a task has no key \`__proto__\`; known: ${keys}`,
+      told: `4:5: unknown key \`__proto__\` in a task; valid choices: ${keys}`,
     },
     {
       why: 'a swapped priority',
       lines: ['run: x', 'priority: hihg'],
-      told: '4:15: `hihg` is not a priority; did you mean `high`?',
+      told: '4:15: unknown priority `hihg`; did you mean `high`?',
     },
     {
       why: 'a priority as a number',
       lines: ['run: x', 'priority: 1'],
-      told: '4:15: `1` is not a priority; known: `critical`, `high`, `medium`, `normal`, `low`',
+      told: '4:15: unknown priority `1`; valid choices: `critical`, `high`, `medium`, `normal`, `low`',
     },
-    { why: 'no time', lines: ['run: x', 'timeout: 0'], told: `4:14: \`timeout\` is \`0\`; ${duration}` },
+    { why: 'no time', lines: ['run: x', 'timeout: 0'], told: `4:14: ${duration}, got \`0\`` },
     {
       why: 'too much time',
       lines: ['run: x', 'timeout: 169h'],
-      told: `4:14: \`timeout\` is \`169h\`; ${duration}`,
+      told: `4:14: ${duration}, got \`169h\``,
     },
     {
       why: 'an unknown unit',
       lines: ['run: x', 'timeout: 5 min'],
-      told: `4:14: \`timeout\` is \`5 min\`; ${duration}`,
+      told: `4:14: ${duration}, got \`5 min\``,
     },
     {
       why: 'half a retry',
       lines: ['run: x', 'retries: 1.5'],
-      told: '4:14: `retries` is `1.5`; give a whole number from 0 to 99',
+      told: '4:14: `retries` must be an integer from 0 to 99, got `1.5`',
     },
     {
       why: 'fewer than no retries',
       lines: ['run: x', 'retries: -1'],
-      told: '4:14: `retries` is `-1`; give a whole number from 0 to 99',
+      told: '4:14: `retries` must be an integer from 0 to 99, got `-1`',
     },
     {
       why: 'retries in quotes',
       lines: ['run: x', 'retries: "2"'],
-      told: '4:14: `retries` is the text `"2"` because of its quotes; give a whole number from 0 to 99',
+      told: '4:14: `retries` must be an integer from 0 to 99, got the quoted string `"2"`',
     },
     {
       why: 'one capability, no list',
       lines: ['run: x', 'requires: b'],
-      told: '4:15: `requires` must be a list, and is `b`; begin each item with `- `',
+      told: '4:15: `requires` must be a list, got `b`; start each item with `- `',
     },
     {
       why: 'a list of lists',
       lines: ['run: x', 'requires: [[b]]'],
-      told: '4:16: `requires` lists names of 1 to 128 characters, this is a list',
+      told: '4:16: `requires` must list names of 1 to 128 characters, got a list',
     },
     {
       why: 'variables as a list',
       lines: ['run: x', 'env: [A=1]'],
-      told: '4:5: `env` must be a map of variables, and is a list; write `env: { NAME: value }`',
+      told: '4:5: `env` must be a map of variables, got a list; write `env: { NAME: value }`',
     },
     {
       why: 'a variable that runs code',
       lines: ['run: x', 'env: {BASH_ENV: x}'],
-      told: '4:11: `BASH_ENV` would run code before the task; put that code into `run`',
+      told: '4:11: `BASH_ENV` would run code before the task; move that code to `run`',
     },
     {
       why: 'a variable that starts with a digit',
       lines: ['run: x', 'env: {1A: x}'],
-      told: '4:11: `1A` cannot be a variable; use letters, digits and _, not beginning with a digit',
+      told: '4:11: invalid variable name `1A`; use letters, digits and _, and do not start with a digit',
     },
     {
       why: 'a variable without value',
       lines: ['run: x', 'env: {A: }'],
-      told: '4:11: the variable `A` must be text, and is empty; quote it, or write ""',
+      told: '4:11: variable `A` must be a string, got an empty value; quote it, or write ""',
     },
   ])('$why', ({ lines, told }) => {
     expect(faults(taskA(...lines))).toEqual([told]);
   });
 
-  const rule = 'use 1 to 64 of the characters A-Z a-z 0-9 . _ -';
+  const rule = 'use 1 to 64 characters from A-Z a-z 0-9 . _ -';
 
   test.each([
     {
       why: 'missing',
       text: 'tasks: [{run: x}]',
-      told: '1:9: this task has no `id`; give it a unique name',
+      told: '1:9: this task has no `id`; add a unique one',
     },
     {
       why: 'empty',
       text: 'tasks: [{id: , run: x}]',
-      told: '1:10: this task has no `id`; give it a unique name',
+      told: '1:10: this task has no `id`; add a unique one',
     },
     {
       why: 'with a blank',
       text: 'tasks: [{id: a b, run: x}]',
-      told: `1:14: \`a b\` cannot be an id; ${rule}`,
+      told: `1:14: invalid id \`a b\`; ${rule}`,
     },
-    { why: 'a path', text: 'tasks: [{id: ../a, run: x}]', told: `1:14: \`../a\` cannot be an id; ${rule}` },
+    { why: 'a path', text: 'tasks: [{id: ../a, run: x}]', told: `1:14: invalid id \`../a\`; ${rule}` },
     {
       why: 'too long',
       text: `tasks: [{id: ${'x'.repeat(65)}, run: x}]`,
-      told: `1:14: \`${'x'.repeat(60)}…\` cannot be an id; ${rule}`,
+      told: `1:14: invalid id \`${'x'.repeat(60)}…\`; ${rule}`,
     },
     {
       why: 'with a no-break space at its end',
       text: 'tasks: [{id: "a\u00a0", run: x}]',
-      told: `1:14: \`a\\u00a0\` cannot be an id; ${rule}`,
+      told: `1:14: invalid id \`a\\u00a0\`; ${rule}`,
     },
     {
       why: 'with an escape',
       text: 'tasks: [{id: "\\e[2J", run: x}]',
-      told: `1:14: \`\\u001b[2J\` cannot be an id; ${rule}`,
+      told: `1:14: invalid id \`\\u001b[2J\`; ${rule}`,
     },
   ])('an id that is $why', ({ text, told }) => {
     expect(faults(text)).toEqual([told]);
@@ -181,14 +181,13 @@ describe('tasks among each other', () => {
       ...tasks.map(([id, to]) => `  - {id: ${id}, run: x, dependsOn: [${to?.split(' ').join(', ') ?? ''}]}`),
     ].join('\n');
   };
-  const cycle = (place: string, path: string) =>
-    `${place}: these tasks wait for each other and none can start: ${path}; remove one of the dependencies`;
+  const cycle = (place: string, path: string) => `${place}: dependency cycle: ${path}; remove one of the dependencies`;
 
   test.each([
     {
       why: 'an id used twice',
       lines: ['a', 'b', 'a'],
-      told: ['4:10: the id `a` is used on line 2 already; give each task a unique one'],
+      told: ['4:10: duplicate id `a`, first used on line 2; give each task a unique id'],
     },
     {
       why: 'a dependency with a slip',
@@ -198,7 +197,7 @@ describe('tasks among each other', () => {
     {
       why: 'a dependency on nothing',
       lines: ['compile', 'b: deploy'],
-      told: ['3:33: task `b` depends on `deploy`, which does not exist; known: `compile`'],
+      told: ['3:33: task `b` depends on `deploy`, which does not exist; valid choices: `compile`'],
     },
     { why: 'a task that waits for itself', lines: ['a: a'], told: [cycle('2:10', 'a → a')] },
     { why: 'two that wait for each other', lines: ['a: b', 'b: a'], told: [cycle('2:10', 'a → b → a')] },
@@ -242,7 +241,7 @@ describe('tasks among each other', () => {
     const told = faults(text);
     expect(told.slice(0, 3)).toEqual([
       expect.stringContaining('2:10: task `a` has nothing to do'),
-      expect.stringContaining('2:13: a task has no key `color`'),
+      expect.stringContaining('2:13: unknown key `color` in a task'),
       expect.stringContaining('3:10:'),
     ]);
     expect(told).toHaveLength(21);

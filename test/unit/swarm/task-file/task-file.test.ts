@@ -80,16 +80,24 @@ describe('a sound task file', () => {
   });
 
   test.each([
-    { why: 'no turns', line: 'maxTurns: 0', told: '`maxTurns` is `0`; give a whole number from 1 to 10000' },
+    { why: 'no turns', line: 'maxTurns: 0', told: '`maxTurns` must be an integer from 1 to 10000, got `0`' },
     {
       why: 'a number in quotes',
       line: 'maxTurns: "5"',
-      told: '`maxTurns` is the text `"5"` because of its quotes; give a whole number',
+      told: '`maxTurns` must be an integer from 1 to 10000, got the quoted string `"5"`',
     },
-    { why: 'tokens in words', line: 'maxTokens: many', told: '`maxTokens` is `many`; give a whole number' },
-    { why: 'a free lunch', line: 'maxCostUsd: 0', told: '`maxCostUsd` is `0`; give an amount of dollars' },
-    { why: 'a currency', line: 'maxCostUsd: $5', told: '`maxCostUsd` is `$5`; give an amount of dollars' },
-    { why: 'no end of money', line: 'maxCostUsd: .inf', told: '`maxCostUsd` is `.inf`; give an amount' },
+    {
+      why: 'tokens in words',
+      line: 'maxTokens: many',
+      told: '`maxTokens` must be an integer from 1 to 1000000000000, got `many`',
+    },
+    { why: 'a free lunch', line: 'maxCostUsd: 0', told: '`maxCostUsd` must be a dollar amount such as `0.5`, got `0`' },
+    { why: 'a currency', line: 'maxCostUsd: $5', told: '`maxCostUsd` must be a dollar amount such as `0.5`, got `$5`' },
+    {
+      why: 'no end of money',
+      line: 'maxCostUsd: .inf',
+      told: '`maxCostUsd` must be a dollar amount such as `0.5`, got `.inf`',
+    },
     { why: 'a model without name', line: 'model: ""', told: '`model` must be text' },
   ])('may not say $why', ({ line, told }) => {
     expect(() => parseTaskFile('t.yaml', taskA('prompt: think', line))).toThrow(told);
@@ -120,7 +128,7 @@ describe('a sound task file', () => {
   });
 });
 describe('the shape of the file', () => {
-  const begin = 'begin with `tasks:` and a list of tasks';
+  const begin = 'start with `tasks:` followed by a list of tasks';
 
   test.each([
     { why: 'empty', text: '', told: [`1:1: the file is empty; ${begin}`] },
@@ -128,47 +136,47 @@ describe('the shape of the file', () => {
     {
       why: 'no list',
       text: 'tasks:\n',
-      told: ['1:7: `tasks` must be a list, and is empty; begin each item with `- `'],
+      told: ['1:7: `tasks` must be a list, got an empty value; start each item with `- `'],
     },
     { why: 'an empty list', text: 'tasks: []', told: ['1:1: `tasks` is empty; list at least one task'] },
     {
       why: 'a list at the top',
       text: '- id: a',
-      told: ['1:1: a task file must be a map of `key: value` lines, and this is a list'],
+      told: ['1:1: a task file must be a map of `key: value` pairs, got a list'],
     },
     {
       why: 'prose',
       text: 'hello',
-      told: ['1:1: a task file must be a map of `key: value` lines, and this is `hello`'],
+      told: ['1:1: a task file must be a map of `key: value` pairs, got `hello`'],
     },
     {
       why: 'something else at the top',
       text: 'version: 1\ntasks: [{id: a, run: x}]',
       told: [
-        '1:1: a task file has no key `version`; known: `tasks`, `retries`, `workspace`, `setup`, `verify`, `into`',
+        '1:1: unknown key `version` in a task file; valid choices: `tasks`, `retries`, `workspace`, `setup`, `verify`, `into`',
       ],
     },
     {
       why: 'a slip at the top',
       text: 'Task:\n  - id: a',
-      told: ['1:1: a task file has no key `Task`; did you mean `tasks`?', `1:1: there is no \`tasks\`; ${begin}`],
+      told: ['1:1: unknown key `Task` in a task file; did you mean `tasks`?', `1:1: missing \`tasks\`; ${begin}`],
     },
     {
       why: 'a proof that no task would get',
       text: 'verify: npm test\ntasks: [{id: a, run: x}]',
-      told: ['1:1: `verify` is for tasks in worktrees of their own; add `workspace: worktree`'],
+      told: ['1:1: `verify` applies only to tasks that run in a worktree; add `workspace: worktree`'],
     },
     {
       why: 'a task that is none',
       text: 'tasks: [go]',
-      told: ['1:9: a task must be a map of `key: value` lines, and this is `go`'],
+      told: ['1:9: a task must be a map of `key: value` pairs, got `go`'],
     },
   ])('$why', ({ text, told }) => {
     expect(faults(text)).toEqual(told);
   });
 
   test('too many tasks', () => {
-    expect(faults(chain(2_001))).toEqual(['1:1: 2001 tasks are too many for one file; the maximum is 2000']);
+    expect(faults(chain(2_001))).toEqual(['1:1: too many tasks in one file (2001); the maximum is 2000']);
   });
 });
 
@@ -242,7 +250,7 @@ describe('syntax', () => {
     {
       why: 'a key given twice',
       text: taskA('run: x', 'env: {A: 1, B: 2, A: 3}', 'run: y'),
-      told: '4:23: the key `A` is already on line 4; keep one of them',
+      told: '4:23: duplicate key `A`, first used on line 4; remove one of them',
     },
     {
       why: 'a NUL character',
@@ -281,24 +289,24 @@ describe('checks against the swarm', () => {
       why: 'no agent can do it, but one has a similar capability',
       instances: [['raed', 'write']],
       told: [
-        '2:32: task `a` requires `read`, which no agent of this swarm has; did you mean `raed`?',
-        '3:35: task `b` requires `read`, which no agent of this swarm has; did you mean `raed`?',
+        '2:32: task `a` requires `read`, which no agent in this swarm has; did you mean `raed`?',
+        '3:35: task `b` requires `read`, which no agent in this swarm has; did you mean `raed`?',
       ],
     },
     {
       why: 'only two together can do it',
       instances: [['read'], ['write']],
       told: [
-        '3:10: no agent of this swarm has all capabilities that task `b` requires (`read`, `write`); split the task, or add an agent',
+        '3:10: no agent in this swarm has all the capabilities that task `b` requires (`read`, `write`); split the task, or add an agent',
       ],
     },
     {
       why: 'the agents have no capabilities',
       instances: [[]],
       told: [
-        '2:32: task `a` requires `read`, which no agent of this swarm has; there is none',
-        '3:35: task `b` requires `read`, which no agent of this swarm has; there is none',
-        '3:41: task `b` requires `write`, which no agent of this swarm has; there is none',
+        '2:32: task `a` requires `read`, which no agent in this swarm has; none are defined',
+        '3:35: task `b` requires `read`, which no agent in this swarm has; none are defined',
+        '3:41: task `b` requires `write`, which no agent in this swarm has; none are defined',
       ],
     },
   ])('$why', ({ instances, told }) => {
@@ -316,7 +324,7 @@ describe('checks against the swarm', () => {
 
   test('a task without run has nothing for the executor command', () => {
     const told =
-      '3:10: task `b` has no `run`, which the executor command needs; add a shell command, or choose an --executor for prompts';
+      '3:10: task `b` has no `run`, which the command executor requires; add a shell command, or choose an --executor for prompts';
     expect(refusal(() => checkWork(file, commandExecutor))).toEqual([told]);
   });
 });
@@ -333,18 +341,18 @@ describe('the file on disk', () => {
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   test.each([
-    { why: 'missing', name: 'none.yaml', told: 'no such file; give the path of a task file' },
-    { why: 'under a file', name: 'bom.yaml/x', told: 'no such file; a part of its path is not a folder' },
-    { why: 'a folder', name: 'folder', told: 'a folder; give the path of a task file' },
+    { why: 'missing', name: 'none.yaml', told: 'no such file; specify the path of a task file' },
+    { why: 'under a file', name: 'bom.yaml/x', told: 'no such file; a component of the path is not a directory' },
+    { why: 'a folder', name: 'folder', told: 'is a directory; specify the path of a task file' },
     {
       why: 'not UTF-8',
       name: 'latin.yaml',
-      told: 'not UTF-8 text; save it as UTF-8, or give the path of a task file',
+      told: 'not valid UTF-8; save it as UTF-8, or specify the path of a task file',
     },
     {
       why: 'too large',
       name: 'huge.yaml',
-      told: 'larger than the 4194304 bytes that are allowed; split it into several runs',
+      told: 'file exceeds the maximum size of 4194304 bytes; split it into several runs',
     },
   ])('$why', async ({ name, told }) => {
     const path = join(folder, name);
@@ -363,7 +371,7 @@ describe('the file on disk', () => {
     const path = join(folder, 'bad.yaml');
     await expect(readTaskFile(path)).rejects.toMatchObject({
       code: 'BAD_INPUT',
-      message: `${path}:1:8: \`tasks\` must be a list, and is \`1\`; begin each item with \`- \``,
+      message: `${path}:1:8: \`tasks\` must be a list, got \`1\`; start each item with \`- \``,
     });
   });
 

@@ -58,17 +58,17 @@ describe('the standard variables', () => {
     {
       why: 'an unknown exporter',
       environment: { ...ENDPOINT, OTEL_TRACES_EXPORTER: 'zipkin' },
-      warns: /otlp and none/,
+      warns: /expected otlp or none/,
     },
     {
       why: 'an address that is none',
       environment: { OTEL_EXPORTER_OTLP_ENDPOINT: 'collector' },
-      warns: /not to collector/,
+      warns: /cannot export traces to collector/,
     },
     {
       why: 'a timeout that is none',
       environment: { ...ENDPOINT, OTEL_EXPORTER_OTLP_TIMEOUT: '-1' },
-      warns: /no number/,
+      warns: /expected a non-negative integer/,
     },
     { why: 'an unknown sampler', environment: { ...ENDPOINT, OTEL_TRACES_SAMPLER: 'xray' }, warns: /all traces/ },
   ])('are reported when they cannot be followed: $why', ({ environment, warns }) => {
@@ -139,7 +139,7 @@ describe('the exporter', () => {
     while (collector.requests.length < 3) await collector.received();
     await exporter.close();
     expect(collector.spans.map(({ name }) => name)).toEqual(['part 1']);
-    expect(troubles.map(({ message }) => message)).toEqual([expect.stringMatching(/refused 1 parts .* status 400/)]);
+    expect(troubles.map(({ message }) => message)).toEqual([expect.stringMatching(/rejected 1 spans with status 400/)]);
   });
 
   test('delays no task while the collector is away, and keeps a bounded number', async () => {
