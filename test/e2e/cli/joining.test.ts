@@ -117,7 +117,7 @@ test('an instance of one swarm is not taken to another', async () => {
   expect(taken.stderr).toMatch(/extra in this state directory belongs to a different swarm.*--name or --dir/);
 });
 
-test('a voter that lost its data comes back under another id, and votes again (pitfall 20)', async () => {
+test('a voter that lost its data comes back under another id, and votes again', async () => {
   const project = openProject();
   await project.run(['up', '--agents', '3']);
   const folder = standingFolder(project);

@@ -33,7 +33,7 @@ describe('contents beside the log', () => {
     );
   });
 
-  test('that have rotted on the disk are not given out, and are gone then (pitfall 24)', async () => {
+  test('are deleted instead of returned when they are corrupt on disk', async () => {
     const folder = ownFolder();
     const store = new BlobStore(folder);
     const { sha256 } = await store.put(content('a turn'));
