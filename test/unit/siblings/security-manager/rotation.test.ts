@@ -99,7 +99,7 @@ test('the audit log records the beginning and the end of a rotation', async () =
   await beginRotation(swarm.operator);
   const [now] = fingerprints(await swarm.untilState(({ rotation }) => rotation === null));
   expect(await rotations(swarm)).toMatchObject([
-    { by: 'the test', subject: 'authority', detail: `${now} follows ${old}` },
+    { by: 'the test', subject: 'authority', detail: `${now} replaces ${old}` },
     {
       by: expect.stringMatching(/^raft-manager-/),
       subject: 'authority',

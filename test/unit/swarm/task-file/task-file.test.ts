@@ -98,7 +98,7 @@ describe('a sound task file', () => {
       line: 'maxCostUsd: .inf',
       told: '`maxCostUsd` must be a dollar amount such as `0.5`, got `.inf`',
     },
-    { why: 'a model without name', line: 'model: ""', told: '`model` must be text' },
+    { why: 'a model without name', line: 'model: ""', told: '`model` must be a string' },
   ])('may not say $why', ({ line, told }) => {
     expect(() => parseTaskFile('t.yaml', taskA('prompt: think', line))).toThrow(told);
   });
