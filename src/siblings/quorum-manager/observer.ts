@@ -8,23 +8,23 @@ export interface Observation {
   readonly id: NodeId;
   readonly voter: boolean;
   readonly isLeader: boolean;
-  /** Its last answer is recent, and the silence since then is not suspicious. True for the leader. */
+  /** Its last response is recent, and `phi` is below the threshold. True for the leader. */
   readonly reachable: boolean;
   /** Suspicion that the member has failed: see `PhiAccrual`. 0 for the leader. */
   readonly phi: number;
   readonly silentMs: Millis;
-  /** Time for which this leader has reached it without interruption. */
+  /** How long it has been continuously reachable from this leader. */
   readonly steadyMs: Millis;
   /** How often the leader lost contact with it within `FLAP_WINDOW_MS`. */
   readonly flaps: number;
-  /** Log entries that it is known to lack. */
+  /** Number of log entries by which it is known to lag. */
   readonly lag: number;
-  /** It has nearly all of the log and follows it as it grows. True for the leader. */
+  /** It is replicating and lags by at most `maxLag` entries. True for the leader. */
   readonly keepsUp: boolean;
-  /** Whether it can keep leadership, as it reports itself; undefined for the leader and before its first answer. */
+  /** Its self-reported eligibility to lead; undefined for the leader and before its first response. */
   readonly standing: Standing | undefined;
   readonly roundTripMs: Millis | undefined;
-  /** Usual time of a write on its disk. */
+  /** Smoothed latency of a write to its disk. */
   readonly writeMs: Millis | undefined;
   readonly uptimeMs: Millis | undefined;
   /** Failure domain: members with one label are likely to fail together. Default: the host name. */
@@ -34,7 +34,7 @@ export interface Observation {
   readonly weight: number;
 }
 
-/** Silent for so long that the member is not expected to return by itself. */
+/** Whether the member has been unresponsive for so long that it is not expected to recover. */
 export function isPresumedDead({ isLeader, reachable, silentMs }: Observation, replaceAfterMs: Millis): boolean {
   return !isLeader && !reachable && silentMs >= replaceAfterMs;
 }
@@ -47,12 +47,12 @@ export function votersIn(observations: readonly Observation[]): readonly NodeId[
   return observations.filter(({ voter }) => voter).map(({ id }) => id);
 }
 
-/** The same members in any order. */
+/** Whether both lists contain the same members, in any order. */
 export function isSameSet(left: readonly NodeId[], right: readonly NodeId[]): boolean {
   return left.length === right.length && left.every((id) => right.includes(id));
 }
 
-/** What is known about a member besides its link. */
+/** What is known about a member apart from its connection. */
 export interface MemberFacts {
   readonly writeMs?: Millis | undefined;
   readonly uptimeMs?: Millis | undefined;
@@ -65,14 +65,14 @@ export interface ObserverOptions {
   /** Interval between two heartbeats. */
   readonly heartbeatMs: Millis;
   /**
-   * A link without traffic in both directions for longer than this counts as lost, however irregular it was before.
+   * A connection without two-way traffic for longer than this counts as lost, regardless of `phi`.
    */
   readonly freshMs: Millis;
-  /** Log entries that a member may lack and still count as caught up. */
+  /** Maximum lag, in log entries, of a member that counts as caught up. */
   readonly maxLag: number;
 }
 
-/** Time for which a lost contact counts in `flaps`. */
+/** How long a loss of contact counts towards `flaps`. */
 const FLAP_WINDOW_MS = 600_000;
 
 interface Link {
@@ -87,11 +87,11 @@ interface Link {
 }
 
 /**
- * What one leader observes of the other members since its election. It runs once a heartbeat; the caller passes in the
- * time.
+ * What one leader observes of the other members since its election. It runs once per heartbeat; the caller passes in
+ * the time.
  *
- * If the observer itself pauses for longer than `freshMs` (a stopped process, a blocked event loop), the silence of
- * that time says nothing about the members: it is not counted as theirs, and their uninterrupted contact starts again.
+ * If the observer itself pauses for longer than `freshMs` (a stopped process, a blocked event loop), the pause is not
+ * counted as silence of the members, and their `steadyMs` is reset.
  */
 export class PeerObserver {
   readonly #options: ObserverOptions;
@@ -144,19 +144,19 @@ export class PeerObserver {
     const before = this.#links.get(id);
     const link: Link = before ?? { phi: new PhiAccrual(heartbeatMs), beat: 0, missedMs: this.#missedMs, losses: [] };
     this.#links.set(id, link);
-    const isResting = beatMs > 2 * heartbeatMs;
+    const isIdle = beatMs > 2 * heartbeatMs;
     if (beat !== link.beat) {
-      const heardAt = now - silentMs;
+      const receivedAt = now - silentMs;
       link.beat = beat;
-      // Heard before the pause and processed after it: the pause still counts as missed.
-      link.missedMs = this.#missedMs - Math.max(0, (this.#since ?? now) - heardAt);
-      if (isResting) link.phi.resume(heardAt);
-      else link.phi.heartbeat(heardAt);
+      // Received before the pause and processed after it: the pause still counts as missed.
+      link.missedMs = this.#missedMs - Math.max(0, (this.#since ?? now) - receivedAt);
+      if (isIdle) link.phi.resume(receivedAt);
+      else link.phi.heartbeat(receivedAt);
     }
-    // The intervals measured before say nothing about a leader that rests.
-    const detector = isResting ? new PhiAccrual(beatMs) : link.phi;
+    // An idle leader sends heartbeats less often, so the intervals measured earlier do not apply.
+    const detector = isIdle ? new PhiAccrual(beatMs) : link.phi;
     const phi = beat === 0 ? 0 : detector.phiAfter(silentMs);
-    // The latest answer to a resting leader is up to a heartbeat old. One from before a pause says nothing about now.
+    // The latest response to an idle leader can be a heartbeat old. A response from before a pause is stale.
     const oldestMs = Math.max(freshMs, Math.min(2 * beatMs, this.observedMs(now)));
     const reachable = beat > 0 && phi < SUSPECT_PHI && aliveMs <= oldestMs;
     if (!reachable && link.reachableSince !== undefined) link.losses = [...link.losses, now];

@@ -1,16 +1,16 @@
 import type { Millis } from '../../protocol/ids.ts';
 
-/** A member with this φ or more counts as unreachable: wrong once in a hundred million heartbeats. */
+/** A member with this φ or more counts as unreachable: one false positive in a hundred million heartbeats. */
 export const SUSPECT_PHI = 8;
 
 /** Number of intervals kept: about a minute and a half of a leader's heartbeats. */
 const WINDOW = 1_000;
 
 /**
- * Lower bound of the deviation, as a share of the mean interval. With perfectly regular heartbeats the
+ * Lower bound of the deviation, as a fraction of the mean interval. With perfectly regular heartbeats the
  * detector would otherwise declare a node with a busy event loop dead.
  */
-const LEAST_DEVIATION = 0.5;
+const MIN_DEVIATION = 0.5;
 
 /**
  * The φ accrual failure detector (Hayashibara et al., "The φ accrual failure detector", SRDS 2004). φ measures how
@@ -38,7 +38,7 @@ export class PhiAccrual {
     if (last !== undefined) this.#add(at - last);
   }
 
-  /** The same, after an interval that says nothing. */
+  /** Records a heartbeat without sampling the interval that preceded it. */
   resume(at: Millis): void {
     this.#last = at;
   }
@@ -47,15 +47,15 @@ export class PhiAccrual {
     const count = this.#intervals.length;
     const mean = count === 0 ? this.#expectedMs : this.#sum / count;
     const variance = count === 0 ? 0 : Math.max(0, this.#sumOfSquares / count - mean * mean);
-    return phiOf((silentMs - mean) / Math.max(Math.sqrt(variance), LEAST_DEVIATION * mean));
+    return phiOf((silentMs - mean) / Math.max(Math.sqrt(variance), MIN_DEVIATION * mean));
   }
 
   #add(interval: number): void {
-    const forgotten = this.#intervals[this.#next] ?? 0;
+    const evicted = this.#intervals[this.#next] ?? 0;
     this.#intervals[this.#next] = interval;
     this.#next = (this.#next + 1) % WINDOW;
-    this.#sum += interval - forgotten;
-    this.#sumOfSquares += interval * interval - forgotten * forgotten;
+    this.#sum += interval - evicted;
+    this.#sumOfSquares += interval * interval - evicted * evicted;
   }
 }
 

@@ -19,8 +19,8 @@ import { RECORD_LEVEL } from '../../tasks/records.ts';
 import { AUDIT_NAMESPACE, type AuditEvent, appendToAudit, memberStore, parseRecord } from './audit-log.ts';
 import { type DoubleVote, decodeBallots, encodeBallots, VoteLedger } from './vote-ledger.ts';
 
-const ASK_TIMEOUT_MS = 5_000;
-const NOTHING = new Uint8Array(0);
+const REQUEST_TIMEOUT_MS = 5_000;
+const EMPTY_BODY = new Uint8Array(0);
 
 /**
  * Records violations of the protocol in the audit log, aggregated, and quarantines members that vote twice in a term.
@@ -32,13 +32,13 @@ class PeerMonitor implements InstancePlugin {
   readonly #events = new EventAggregator();
   /** Votes that this node saw itself. */
   readonly #ownBallots = new VoteLedger();
-  /** Votes that any member saw, while this node leads. */
+  /** Votes seen by any member, collected while this node is the leader. */
   readonly #allBallots = new VoteLedger();
-  #isUp = false;
+  #isRunning = false;
   #isLeading = false;
   #isWriting = false;
   #cancelWrite: (() => void) | undefined;
-  #endComparisons: (() => void) | undefined;
+  #stopComparisons: (() => void) | undefined;
 
   constructor(host: PluginHost) {
     this.#host = host;
@@ -47,22 +47,22 @@ class PeerMonitor implements InstancePlugin {
   readonly requests = new Map([[REQUEST.ballots, async () => encodeBallots(this.#ownBallots.ballots)]]);
 
   start(): void {
-    this.#isUp = true;
+    this.#isRunning = true;
     this.#schedule();
   }
 
   onLeading(): void {
     this.#isLeading = true;
-    this.#endComparisons = every(this.#host.clock, BALLOT_COMPARISON_MS, () => void this.#compare());
+    this.#stopComparisons = every(this.#host.clock, BALLOT_COMPARISON_MS, () => void this.#compare());
   }
 
   onNotLeading(): void {
     this.#isLeading = false;
-    this.#endComparisons?.();
+    this.#stopComparisons?.();
   }
 
   async stop(): Promise<void> {
-    this.#isUp = false;
+    this.#isRunning = false;
     this.onNotLeading();
     this.#cancelWrite?.();
   }
@@ -77,16 +77,17 @@ class PeerMonitor implements InstancePlugin {
   }
 
   onBallot(ballot: Ballot): void {
-    const contradiction = this.#ownBallots.add({ ...ballot, witness: this.#host.id });
-    if (contradiction === undefined) return;
-    this.#report(contradiction);
-    if (readQuarantinePolicy(this.#host.machine) !== 'off') this.#quarantine(contradiction);
+    const doubleVote = this.#ownBallots.add({ ...ballot, witness: this.#host.id });
+    if (doubleVote === undefined) return;
+    this.#report(doubleVote);
+    if (readQuarantinePolicy(this.#host.machine) !== 'off') this.#quarantine(doubleVote);
   }
 
   /** The leader records each new configuration, whichever operator or sibling changed it. */
   onConfiguration(): void {
     const { voters, learners, votersOutgoing } = this.#host.status().configuration;
     if (!this.#isLeading || votersOutgoing.length > 0) return;
+    // Compared with the stored record, which an older release may have written: the format must not change.
     const detail = `voters ${voters.join(', ')}; learners ${learners.join(', ') || 'none'}`;
     if (detail === this.#lastMembership()) return;
     this.#events.add({ kind: 'membership', subject: `term ${this.#host.status().term}`, detail });
@@ -108,38 +109,38 @@ class PeerMonitor implements InstancePlugin {
     for (const ballot of this.#ownBallots.ballots) this.#checkBallot(ballot, id);
     const others = members(status().configuration).filter((member) => member !== id);
     try {
-      await Promise.all(others.map((member) => this.#ask(member)));
+      await Promise.all(others.map((member) => this.#fetchBallots(member)));
     } catch (error) {
       onTrouble(error);
     }
   }
 
-  async #ask(member: NodeId): Promise<void> {
-    const request = { kind: REQUEST.ballots, body: NOTHING, timeoutMs: ASK_TIMEOUT_MS };
-    // Without an answer the member is down, or runs a release without this request: the others report their votes.
+  async #fetchBallots(member: NodeId): Promise<void> {
+    const request = { kind: REQUEST.ballots, body: EMPTY_BODY, timeoutMs: REQUEST_TIMEOUT_MS };
+    // A member that does not respond is down or runs an older release; the others still report its votes.
     const ballots = await tolerate(async () => decodeBallots(await askMember(this.#host, member, request)));
     for (const ballot of ballots ?? []) this.#checkBallot(ballot, member);
   }
 
   #checkBallot(ballot: Ballot, witness: NodeId): void {
-    const contradiction = this.#allBallots.add({ ...ballot, witness });
-    if (contradiction === undefined) return;
+    const doubleVote = this.#allBallots.add({ ...ballot, witness });
+    if (doubleVote === undefined) return;
     // A member that saw both votes has reported them and acted itself.
-    if (contradiction.first.witness === contradiction.second.witness) return;
-    this.#report(contradiction);
-    if (readQuarantinePolicy(this.#host.machine) === 'reported') this.#quarantine(contradiction);
+    if (doubleVote.first.witness === doubleVote.second.witness) return;
+    this.#report(doubleVote);
+    if (readQuarantinePolicy(this.#host.machine) === 'reported') this.#quarantine(doubleVote);
   }
 
-  #report(contradiction: DoubleVote): void {
-    const detail = describe(contradiction);
+  #report(doubleVote: DoubleVote): void {
+    const detail = describe(doubleVote);
     this.#host.onTrouble(new SwarmError('DIVERGED', detail));
-    this.onMisconduct({ kind: 'two-votes', subject: `member ${contradiction.voter}`, detail });
+    this.onMisconduct({ kind: 'two-votes', subject: `member ${doubleVote.voter}`, detail });
   }
 
-  #quarantine(contradiction: DoubleVote): void {
+  #quarantine(doubleVote: DoubleVote): void {
     const { onTrouble, quarantine } = this.#host;
-    const { voter, term } = contradiction;
-    const why = `${describe(contradiction)}; double votes can elect two coordinators`;
+    const { voter, term } = doubleVote;
+    const why = `${describe(doubleVote)}; double votes can elect two coordinators`;
     const detail = `quarantined for voting twice in term ${term}`;
     quarantine(voter, why).then(
       () => this.onMisconduct({ kind: 'two-votes', subject: `member ${voter}`, detail }),
@@ -149,14 +150,14 @@ class PeerMonitor implements InstancePlugin {
 
   #schedule(): void {
     const dueAt = this.#events.dueAt;
-    if (!this.#isUp || dueAt === undefined || this.#isWriting) return;
+    if (!this.#isRunning || dueAt === undefined || this.#isWriting) return;
     this.#cancelWrite?.();
     this.#cancelWrite = this.#host.clock.setTimer(dueAt, () => void this.#write());
   }
 
   async #write(): Promise<void> {
     const { clock, id: by, machine, onTrouble } = this.#host;
-    // Some member does not know records yet; this is tried again when the log's level rises.
+    // Not all members support records yet; the write is retried when the level of the log rises.
     if (machine.level < RECORD_LEVEL) return;
     const counted = this.#events.takeDue(clock.now());
     this.#isWriting = true;
@@ -167,7 +168,7 @@ class PeerMonitor implements InstancePlugin {
         wallTimeOf(clock),
       );
     } catch (error) {
-      // Without a quorum nothing is written: the events are kept and counted on.
+      // Without a quorum nothing is written, so the events are kept for the next attempt.
       for (const { count, ...seen } of counted) this.#events.add(seen, count);
       if (!(error instanceof SwarmError)) onTrouble(error);
     } finally {
@@ -182,21 +183,21 @@ function describe({ voter, term, first, second }: DoubleVote): string {
   return `${voter} voted for both ${one} and ${other} in term ${term}`;
 }
 
-/** Something to count. */
+/** An event before aggregation. */
 type ObservedEvent = Pick<AuditEvent, 'subject' | 'kind' | 'detail'>;
 
 interface Entry extends Omit<ObservedEvent, 'detail'> {
   count: number;
   detail: string;
-  /** Reported again from this time on. */
+  /** Earliest time of the next report. */
   notBefore: Millis;
 }
 
 const OTHERS = 'others';
 
 /**
- * Counts events by subject and kind, and reports each at most once per window: the first one at once, then
- * the number since. So misbehaviour writes one line a minute at most, and cannot fill the audit log.
+ * Counts events by subject and kind, and reports each at most once per window: the first immediately, then
+ * the count since the last report. Misbehaviour therefore adds at most one line a minute and cannot flood the audit log.
  */
 export class EventAggregator {
   readonly #entries = new Map<string, Entry>();
@@ -231,11 +232,11 @@ export class EventAggregator {
   }
 
   #find({ subject, kind, detail }: ObservedEvent): Entry {
-    const known = this.#entries.get(nameOf(subject, kind));
+    const known = this.#entries.get(keyOf(subject, kind));
     if (known !== undefined) return known;
     const isFull = this.#entries.size >= MAX_AUDIT_TALLIES;
     const who = isFull ? OTHERS : subject;
-    const name = nameOf(who, kind);
+    const name = keyOf(who, kind);
     const entry = this.#entries.get(name) ?? { subject: who, kind, detail, count: 0, notBefore: 0 };
     this.#entries.set(name, entry);
     return entry;
@@ -243,16 +244,16 @@ export class EventAggregator {
 }
 
 /** Kinds contain no space. */
-function nameOf(subject: string, kind: string): string {
+function keyOf(subject: string, kind: string): string {
   return `${kind} ${subject}`;
 }
 
 /**
  * Which members are quarantined for two votes in one term:
  *
- * - `off`: none; the audit log names them.
+ * - `off`: none; they are only recorded in the audit log.
  * - `witnessed`: those whose votes were both seen by one member. A lying member can then remove the member
- *   it accuses, which it could do by an order, too.
+ *   it accuses, which it could also do with a control request.
  * - `reported`: also those whose votes were seen by two members, each of which may be wrong.
  */
 const QUARANTINE_POLICIES = ['off', 'witnessed', 'reported'] as const;

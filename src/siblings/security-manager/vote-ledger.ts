@@ -25,7 +25,7 @@ type Votes = Map<NodeId, readonly Vote[]>;
 export class VoteLedger {
   readonly #terms = new Map<Term, Votes>();
 
-  /** Returns the contradiction that this ballot reveals, once for each pair of candidates. */
+  /** Returns the double vote that this ballot reveals, once for each pair of candidates. */
   add({ term, voter, candidate, witness }: ReportedBallot): DoubleVote | undefined {
     const votes = this.#votesOf(term);
     const known = votes.get(voter) ?? [];
@@ -62,7 +62,7 @@ export function encodeBallots(ballots: readonly Ballot[]): Uint8Array {
   return pack(ballots);
 }
 
-/** @throws SwarmError MALFORMED if the answer is anything else */
+/** @throws SwarmError MALFORMED if `bytes` is not a list of ballots. */
 export function decodeBallots(bytes: Uint8Array): readonly Ballot[] {
   const parsed = schema.safeParse(unpack(bytes));
   if (!parsed.success) throw new SwarmError('MALFORMED', 'invalid response from member: expected a list of ballots');

@@ -10,21 +10,21 @@ import { Supervisor, type SupervisorEvent, type SupervisorOptions } from './supe
 
 export interface LaunchOptions extends Pick<SupervisorOptions, 'onNeeded'> {
   readonly folder: SwarmFolder;
-  /** Program and arguments in front of `--swarm FOLDER --id ID`. */
+  /** Program and arguments that precede `--swarm FOLDER --id ID`. */
   readonly nodeCommand: readonly string[];
   onEvent(event: SupervisorEvent): void;
 }
 
 export interface LaunchedSwarm {
   readonly supervisor: Supervisor;
-  /** Stops every instance in order and gives the folder back. */
+  /** Stops all instances gracefully and releases the supervisor lock. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts the processes of the swarm in `folder` and keeps them up.
+ * Starts the processes of the swarm in `folder` and supervises them.
  *
- * @throws SwarmError ALREADY_RUNNING naming the process that does so already; what an instance fails with.
+ * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor, or the startup error of an instance.
  */
 export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm> {
   const { folder, nodeCommand, onEvent, onNeeded } = options;
@@ -51,12 +51,12 @@ export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm
   };
 }
 
-/** Whether a process supervises the swarm in `folder`, and otherwise how the last supervisor ended. */
+/** Whether a process supervises the swarm in `folder`, and otherwise how the last supervisor exited. */
 export function supervisionOf(folder: SwarmFolder): Hold {
   return holdOf(folder.supervisor);
 }
 
-/** Pids of all processes that hold the folder: the supervisor's alone, else those of instances that it has left behind. */
+/** The pid of the supervisor or, if there is none, the pids of orphaned instances that still hold their locks. */
 export function holdersOf(folder: SwarmFolder): readonly number[] {
   const supervisor = supervisorOf(folder);
   if (supervisor !== undefined) return [supervisor];
@@ -70,9 +70,9 @@ export function supervisorOf(folder: SwarmFolder): number | undefined {
 }
 
 /**
- * Makes this process the one that runs the swarm in `folder`, until the function it returns is called.
+ * Acquires the supervisor lock of the swarm in `folder`, and returns the function that releases it.
  *
- * @throws SwarmError ALREADY_RUNNING naming the process that does so already.
+ * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor.
  */
 export function takeSupervision(folder: SwarmFolder): () => void {
   mkdirSync(folder.supervisor, { recursive: true, mode: 0o700 });

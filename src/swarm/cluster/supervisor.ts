@@ -25,11 +25,11 @@ export type SupervisorEvent =
   | { readonly type: 'ready'; readonly id: NodeId; readonly url: string }
   | { readonly type: 'exited'; readonly id: NodeId; readonly how: string; readonly restartInMs: number }
   | { readonly type: 'gave-up'; readonly id: NodeId; readonly reason: string }
-  /** It works, but its log file cannot be written. */
+  /** The instance is running, but its log file cannot be written. */
   | { readonly type: 'no-log'; readonly id: NodeId; readonly reason: string }
-  /** It was removed from the swarm. It is started when it is added again. */
+  /** The instance was removed from the swarm. It is restarted when it is added back. */
   | { readonly type: 'removed'; readonly id: NodeId }
-  /** Its state differs from that of the majority. It is started when an operator has lifted the quarantine. */
+  /** Its state diverged from the majority. It is restarted when an operator lifts the quarantine. */
   | { readonly type: 'quarantined'; readonly id: NodeId };
 
 export interface SupervisorOptions {
@@ -38,37 +38,37 @@ export interface SupervisorOptions {
   /** Program and arguments that run instance `id`. */
   command(id: NodeId): readonly string[];
   onEvent(event: SupervisorEvent): void;
-  /** From each instance, every ten seconds at least: whether anything needs the swarm. */
+  /** Called for each instance at least every ten seconds, with whether the swarm is in use. */
   onNeeded?(isNeeded: boolean): void;
-  /** Processes that can load their data at the same time. Default: processors of this machine. */
-  readonly atOnce?: number;
+  /** Number of processes that can load their data concurrently. Default: the number of CPUs. */
+  readonly parallelism?: number;
 }
 
-/** Crashes within the window after which an instance is reported and left down. */
+/** Number of crashes within the window after which an instance is reported and no longer restarted. */
 const MAX_CRASHES = 5;
 const CRASH_WINDOW_MS = 60_000;
-const FIRST_PAUSE_MS = 50;
-/** Pause before the restart of an instance that was hindered by an outside cause. */
-const HINDERED_PAUSE_MS = 5_000;
-/** Time for the process of an earlier supervisor to hand its tasks back and end. */
+const FIRST_RESTART_DELAY_MS = 50;
+/** Delay before restarting an instance that failed for an external reason, such as a full disk. */
+const RETRY_DELAY_MS = 5_000;
+/** Time for an instance orphaned by a previous supervisor to release its tasks and exit. */
 const ORPHAN_TIMEOUT_MS = 15_000;
-const LOOK_FOR_ORPHAN_MS = 50;
-/** Time for a stopping instance to hand its tasks back. */
+const ORPHAN_POLL_MS = 50;
+/** Time for a stopping instance to release its tasks. */
 const STOP_GRACE_MS = 10_000;
-/** Time for all instances to withdraw. One that hangs must not keep the others from handing their tasks back. */
+/** Time for all instances to withdraw. One that hangs must not prevent the others from releasing their tasks. */
 const WITHDRAW_GRACE_MS = 2_500;
-/** Time for a halting instance to end the processes of its tasks. */
+/** Time for a halting instance to terminate the processes of its tasks. */
 const HALT_GRACE_MS = 1_000;
 /** After this time the other instances start too, as one of them may be needed for a majority. */
 const HEAD_START_MS = 5_000;
-/** Processes that start at the same time, for each processor: most of what a start takes is waiting for the disk. */
+/** Concurrent starts per CPU. More than one, because startup mostly waits for the disk. */
 const STARTING_PER_PROCESSOR = 4;
-/** A log that takes a processor for longer than the rest of a start. */
+/** Log size above which replay dominates the CPU time of startup. */
 const LONG_LOG_BYTES = 8 * 1024 * 1024;
-/** Interval of the checks for instances that were added again. */
-const LOOK_FOR_RETURN_MS = 500;
+/** Polling interval for removed or quarantined instances that may be started again. */
+const READMISSION_POLL_MS = 500;
 
-/** Errors of a single instance, with which the others can start. */
+/** Errors that affect a single instance and do not prevent the others from starting. */
 const SINGLE_INSTANCE_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'DATA_DAMAGED',
   'DISK_FAILED',
@@ -84,21 +84,21 @@ interface ManagedInstance {
   crashes: number[];
   restart?: NodeJS.Timeout;
   failure?: SwarmError | undefined;
-  /** Its report that the disk is nearly full. */
+  /** The low disk space warning that the instance reported. */
   shortage?: string | undefined;
-  /** The last reported hindrance; undefined while it works. */
-  hindrance?: string | undefined;
+  /** The last reported external failure; undefined while the instance is running. */
+  lastRetryReason?: string | undefined;
 }
 
 /**
- * Keeps one process per instance. A killed one restarts with its identity and data. One that is hindered is started again until
- * it works. One that keeps crashing, or reports that it cannot work, stays down.
+ * Runs one process per instance. A killed instance restarts with its identity and data. One that fails for an external
+ * reason is retried until it starts. One that keeps crashing, or reports a permanent error, stays down.
  */
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #instances: readonly ManagedInstance[];
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
-  #lookForReturn: NodeJS.Timeout | undefined;
+  #readmissionPoll: NodeJS.Timeout | undefined;
   #spawnProcess: Spawn | undefined;
   #waiters: (() => void)[] = [];
 
@@ -108,22 +108,22 @@ export class Supervisor {
   }
 
   /**
-   * Starts every instance that was not removed, and waits until each is ready, or has said that it cannot work.
-   * A majority goes on without those whose data or disk are no good: that is what it is a majority for.
+   * Starts every instance that was not removed, and waits until each is ready, or has reported an error.
+   * Instances with corrupt data or a failed disk are tolerated as long as a majority is ready.
    *
-   * @throws SwarmError of the first instance that cannot work otherwise; the others are stopped then.
+   * @throws SwarmError of the first failed instance if the failures cannot be tolerated; all instances are then stopped.
    */
   async start(): Promise<void> {
     this.#spawnProcess = await loadSpawn();
-    await this.#beginInTurn();
+    await this.#startAll();
     const hasSettled = ({ state }: ManagedInstance): boolean => ['ready', 'down', 'removed'].includes(state);
     await this.#until(() => this.#instances.every(hasSettled));
-    // One that has just been ready and says that it ends is no matter of the start any more.
+    // An instance that became ready and then reported an error is not a startup failure.
     const failed = this.#instances.flatMap(({ failure, state }) => (state === 'down' && failure) || []);
     const [first] = failed;
-    if (first === undefined || this.#canDoWithout(failed)) {
+    if (first === undefined || this.#canTolerate(failed)) {
       if (this.#phase === 'starting') this.#phase = 'running';
-      this.#tryAgainToEnter();
+      this.#retryAdmissions();
       return;
     }
     await this.stop();
@@ -131,55 +131,55 @@ export class Supervisor {
   }
 
   /**
-   * Who begins, and who comes after them. To come up with a long log takes a processor for a second: where all at once
-   * would have to share too few of them, a majority that goes first serves all the sooner.
+   * Splits the instances into two start groups. Replaying a long log takes about a second of CPU time, so with fewer
+   * CPUs than instances the swarm is available sooner if a majority starts first.
    */
-  #turns(): readonly [first: readonly ManagedInstance[], rest: readonly ManagedInstance[]] {
+  #startGroups(): readonly [first: readonly ManagedInstance[], rest: readonly ManagedInstance[]] {
     const { folder } = this.#options;
     const hasLog = ({ id }: ManagedInstance): boolean => existsSync(folder.wal(id));
-    const able = this.#instances.filter((instance) => hasLog(instance) && !isLeftDown(folder, instance.id));
-    const first = able.slice(0, majority(this.#instances.length));
+    const startable = this.#instances.filter((instance) => hasLog(instance) && !isLeftDown(folder, instance.id));
+    const first = startable.slice(0, majority(this.#instances.length));
     if (first.every(({ id }) => logBytes(folder.wal(id)) < LONG_LOG_BYTES)) return [this.#instances, []];
     if (this.#processors >= this.#instances.length || first.length < majority(this.#instances.length))
       return [this.#instances, []];
     return [first, this.#instances.filter((instance) => !first.includes(instance))];
   }
 
-  async #beginInTurn(): Promise<void> {
-    const [first, rest] = this.#turns();
-    await this.#beginFewAtATime(first);
+  async #startAll(): Promise<void> {
+    const [first, rest] = this.#startGroups();
+    await this.#startThrottled(first);
     if (rest.length > 0) await this.#headStart(first);
-    await this.#beginFewAtATime(rest);
+    await this.#startThrottled(rest);
   }
 
-  /** Fifty processes that start at once would keep the processors from those that elect a leader meanwhile. */
-  async #beginFewAtATime(instances: readonly ManagedInstance[]): Promise<void> {
-    const most = STARTING_PER_PROCESSOR * this.#processors;
+  /** Limits concurrent starts, which would otherwise starve the instances that are electing a leader. */
+  async #startThrottled(instances: readonly ManagedInstance[]): Promise<void> {
+    const limit = STARTING_PER_PROCESSOR * this.#processors;
     const starting = (): number => this.#instances.filter(({ state }) => state === 'starting').length;
     for (const instance of instances) {
-      await this.#until(() => starting() < most || this.#phase === 'stopping');
+      await this.#until(() => starting() < limit || this.#phase === 'stopping');
       if (this.#phase === 'stopping') return;
-      this.#begin(instance);
+      this.#startOne(instance);
     }
   }
 
   get #processors(): number {
-    return this.#options.atOnce ?? availableParallelism();
+    return this.#options.parallelism ?? availableParallelism();
   }
 
-  /** Until they serve, or one of them will not. */
+  /** Waits until the first group has caught up, one of its instances fails, or the head start is over. */
   async #headStart(first: readonly ManagedInstance[]): Promise<void> {
-    const serve = (): boolean => first.every(({ isCaughtUp }) => isCaughtUp);
-    const isHindered = (): boolean => first.some(({ state }) => state !== 'starting' && state !== 'ready');
-    await this.#untilAtMost(HEAD_START_MS, () => serve() || isHindered());
+    const areCaughtUp = (): boolean => first.every(({ isCaughtUp }) => isCaughtUp);
+    const hasFailed = (): boolean => first.some(({ state }) => state !== 'starting' && state !== 'ready');
+    await this.#untilAtMost(HEAD_START_MS, () => areCaughtUp() || hasFailed());
   }
 
-  #begin(instance: ManagedInstance): void {
+  #startOne(instance: ManagedInstance): void {
     if (isLeftDown(this.#options.folder, instance.id)) this.#setAside(instance);
-    else this.#spawnOnceFree(instance, performance.now() + ORPHAN_TIMEOUT_MS);
+    else this.#spawnWhenUnlocked(instance, performance.now() + ORPHAN_TIMEOUT_MS);
   }
 
-  #canDoWithout(failures: readonly SwarmError[]): boolean {
+  #canTolerate(failures: readonly SwarmError[]): boolean {
     const ready = this.#instances.filter(({ state }) => state === 'ready').length;
     const isSingle = (failure: SwarmError): boolean =>
       SINGLE_INSTANCE_ERRORS.has(failure.code) || isOfTheSwarm(failure);
@@ -187,62 +187,62 @@ export class Supervisor {
   }
 
   /** Restarts instances that could not be admitted before the others were up. */
-  #tryAgainToEnter(): void {
+  #retryAdmissions(): void {
     for (const instance of this.#instances) {
       const { failure, state } = instance;
       if (state !== 'down' || failure === undefined || !isOfTheSwarm(failure)) continue;
       instance.failure = undefined;
-      this.#tryLater(instance, failure.message);
+      this.#retryLater(instance, failure.message);
     }
   }
 
-  /** The report of an instance whose disk is nearly full; undefined without one. */
+  /** The low disk space warning of a running instance, if there is one. */
   get shortage(): string | undefined {
     return this.#instances.find(({ child, shortage }) => child !== undefined && shortage !== undefined)?.shortage;
   }
 
-  /** Stops all instances. First they all hand their tasks back, then they end. Those that take too long are killed. */
+  /** Stops all instances. They all release their tasks first, then exit. Those that take too long are killed. */
   async stop(): Promise<void> {
     this.#phase = 'stopping';
     this.#wake();
-    clearInterval(this.#lookForReturn);
-    const late = setTimeout(() => void this.halt(), STOP_GRACE_MS);
+    clearInterval(this.#readmissionPoll);
+    const deadline = setTimeout(() => void this.halt(), STOP_GRACE_MS);
     for (const instance of this.#instances) {
       clearTimeout(instance.restart);
       if (instance.state === 'ready') instance.child?.order({ type: 'withdraw' });
       else if (instance.state !== 'withdrawn') instance.child?.kill();
     }
-    // Otherwise a task that one hands back could be assigned to another, which counts as an attempt.
+    // Otherwise a task released by one instance could be assigned to another, which counts as an attempt.
     await this.#untilAtMost(WITHDRAW_GRACE_MS, () => this.#instances.every(({ state }) => state !== 'ready'));
     for (const { child } of this.#instances) child?.order({ type: 'drain' });
     await this.#until(() => this.#instances.every(({ child, state }) => child === undefined || state === 'drained'));
     for (const { child } of this.#instances) child?.order({ type: 'stop' });
     await this.#until(() => this.#instances.every(({ child }) => child === undefined));
-    clearTimeout(late);
+    clearTimeout(deadline);
   }
 
-  /** Ends all processes at once, including those of running tasks. Acknowledged data is on disk. */
+  /** Terminates all processes immediately, including those of running tasks. Acknowledged data is on disk. */
   async halt(): Promise<void> {
     this.#phase = 'stopping';
     this.#wake();
-    clearInterval(this.#lookForReturn);
+    clearInterval(this.#readmissionPoll);
     for (const { child, restart } of this.#instances) {
       clearTimeout(restart);
       child?.order({ type: 'halt' });
     }
-    const late = setTimeout(() => {
+    const deadline = setTimeout(() => {
       for (const { child } of this.#instances) child?.kill();
     }, HALT_GRACE_MS);
     await this.#until(() => this.#instances.every(({ child }) => child === undefined));
-    clearTimeout(late);
+    clearTimeout(deadline);
   }
 
-  /** Waits until the process of an earlier supervisor has left the folder, as two must never use it. */
-  #spawnOnceFree(instance: ManagedInstance, deadline: number): void {
-    const isTaken = holderOf(this.#options.folder.wal(instance.id)) !== undefined;
-    if (!isTaken || performance.now() > deadline) return this.#spawn(instance);
+  /** Waits for an orphaned process to unlock the data directory, which two processes must never share. */
+  #spawnWhenUnlocked(instance: ManagedInstance, deadline: number): void {
+    const isLocked = holderOf(this.#options.folder.wal(instance.id)) !== undefined;
+    if (!isLocked || performance.now() > deadline) return this.#spawn(instance);
     instance.state = 'waiting';
-    instance.restart = setTimeout(() => this.#spawnOnceFree(instance, deadline), LOOK_FOR_ORPHAN_MS);
+    instance.restart = setTimeout(() => this.#spawnWhenUnlocked(instance, deadline), ORPHAN_POLL_MS);
   }
 
   #spawn(instance: ManagedInstance): void {
@@ -277,7 +277,7 @@ export class Supervisor {
     if (message.type === 'no-log') return this.#options.onEvent({ ...message, id: instance.id });
     if (message.type === 'withdrawn' && instance.state !== 'ready') return;
     instance.state = message.type;
-    if (message.type === 'ready') instance.hindrance = undefined;
+    if (message.type === 'ready') instance.lastRetryReason = undefined;
     if (message.type === 'ready') this.#options.onEvent({ type: 'ready', id: instance.id, url: message.url });
     this.#wake();
   }
@@ -290,38 +290,38 @@ export class Supervisor {
     this.#wake();
   }
 
-  /** Leaves an instance that was removed, or is in quarantine, alone until its folder says otherwise. */
+  /** Keeps a removed or quarantined instance stopped until its marker file is deleted. */
   #setAside(instance: ManagedInstance): void {
     instance.state = 'removed';
     const { folder, onEvent } = this.#options;
     onEvent({ type: isRemoved(folder, instance.id) ? 'removed' : 'quarantined', id: instance.id });
     if (this.#phase === 'stopping') return;
-    this.#lookForReturn ??= setInterval(() => this.#takeBack(), LOOK_FOR_RETURN_MS);
+    this.#readmissionPoll ??= setInterval(() => this.#startReadmitted(), READMISSION_POLL_MS);
   }
 
-  #takeBack(): void {
-    const isAway = ({ state }: ManagedInstance): boolean => state === 'removed';
-    for (const instance of this.#instances.filter(isAway)) {
+  #startReadmitted(): void {
+    const isSetAside = ({ state }: ManagedInstance): boolean => state === 'removed';
+    for (const instance of this.#instances.filter(isSetAside)) {
       if (!isLeftDown(this.#options.folder, instance.id)) this.#spawn(instance);
     }
-    if (this.#instances.some(isAway)) return;
-    clearInterval(this.#lookForReturn);
-    this.#lookForReturn = undefined;
+    if (this.#instances.some(isSetAside)) return;
+    clearInterval(this.#readmissionPoll);
+    this.#readmissionPoll = undefined;
   }
 
   #afterCrash(instance: ManagedInstance, exit: ChildExit): void {
     const how = describeExit(exit);
     const reported = instance.failure;
-    // If its data were deleted, its disk is in order, and it restarts under another id.
+    // If its data was deleted, the disk is not at fault, and the instance restarts under a new id.
     const isWiped = exit.code === INSTANCE_EXIT.diskFailed && !existsSync(this.#options.folder.wal(instance.id));
     const fate = isWiped ? ({ kind: 'crashed' } as const) : fateOf(exit.code, reported);
     instance.failure = undefined;
     if (fate.kind === 'crashed') return this.#restart(instance, how);
-    // During the start of the swarm the operator is told instead.
+    // During startup the error is reported to the operator instead.
     if (fate.kind === 'hindered' && this.#phase === 'running') {
-      return this.#tryLater(instance, `${how}: ${fate.why}`);
+      return this.#retryLater(instance, `${how}: ${fate.why}`);
     }
-    // The instance's own report says more, if it arrived.
+    // The error that the instance reported, if any, is more specific.
     const reason = `${fate.why} (${how}); see ${this.#options.folder.nodeLog(instance.id)}`;
     this.#giveUp(instance, reason, reported);
   }
@@ -333,23 +333,23 @@ export class Supervisor {
       const reason = `crashed ${MAX_CRASHES} times within a minute, most recently with ${how}; see ${this.#options.folder.nodeLog(instance.id)}`;
       return this.#giveUp(instance, reason);
     }
-    const restartInMs = FIRST_PAUSE_MS * 2 ** (instance.crashes.length - 1);
+    const restartInMs = FIRST_RESTART_DELAY_MS * 2 ** (instance.crashes.length - 1);
     this.#spawnIn(instance, restartInMs);
     this.#options.onEvent({ type: 'exited', id: instance.id, how, restartInMs });
   }
 
-  #giveUp(instance: ManagedInstance, reason: string, word?: SwarmError): void {
-    instance.failure = word ?? new SwarmError('STOPPED', `instance ${instance.id}: ${reason}`);
-    this.#options.onEvent({ type: 'gave-up', id: instance.id, reason: word?.message ?? reason });
+  #giveUp(instance: ManagedInstance, reason: string, reported?: SwarmError): void {
+    instance.failure = reported ?? new SwarmError('STOPPED', `instance ${instance.id}: ${reason}`);
+    this.#options.onEvent({ type: 'gave-up', id: instance.id, reason: reported?.message ?? reason });
   }
 
-  /** Restarts the instance until it works. Reported once, as the log of this process may be on the same full disk. */
-  #tryLater(instance: ManagedInstance, how: string): void {
-    this.#spawnIn(instance, HINDERED_PAUSE_MS);
-    if (instance.hindrance !== how) {
-      this.#options.onEvent({ type: 'exited', id: instance.id, how, restartInMs: HINDERED_PAUSE_MS });
+  /** Retries until the instance starts. Reported once, as the log of this process may be on the same full disk. */
+  #retryLater(instance: ManagedInstance, how: string): void {
+    this.#spawnIn(instance, RETRY_DELAY_MS);
+    if (instance.lastRetryReason !== how) {
+      this.#options.onEvent({ type: 'exited', id: instance.id, how, restartInMs: RETRY_DELAY_MS });
     }
-    instance.hindrance = how;
+    instance.lastRetryReason = how;
   }
 
   #spawnIn(instance: ManagedInstance, ms: number): void {
@@ -363,9 +363,9 @@ export class Supervisor {
   }
 
   async #untilAtMost(ms: number, condition: () => boolean): Promise<void> {
-    const over = new AbortController();
-    await Promise.race([delay(ms, undefined, { signal: over.signal }).catch(() => undefined), this.#until(condition)]);
-    over.abort();
+    const timer = new AbortController();
+    await Promise.race([delay(ms, undefined, { signal: timer.signal }).catch(() => undefined), this.#until(condition)]);
+    timer.abort();
   }
 
   #wake(): void {
@@ -375,7 +375,7 @@ export class Supervisor {
   }
 }
 
-/** Log and snapshots. */
+/** Total size of the log and the snapshots in `folder`. */
 function logBytes(folder: string): number {
   return readdirSync(folder).reduce((sum, name) => {
     return sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0);

@@ -50,9 +50,9 @@ const readyThen = (exit: string): string => READY.replace('EXIT', exit);
 describe('an instance that ends so is reported and left down, not started again', () => {
   test.each([
     { why: 'its disk failed', code: INSTANCE_EXIT.diskFailed },
-    { why: 'its data are damaged', code: INSTANCE_EXIT.damaged },
+    { why: 'its data is corrupt', code: INSTANCE_EXIT.damaged },
     { why: 'its certificate was revoked', code: INSTANCE_EXIT.revoked },
-    { why: 'it is not set up to work', code: INSTANCE_EXIT.misconfigured },
+    { why: 'it is misconfigured', code: INSTANCE_EXIT.misconfigured },
   ])('$why ($code)', async ({ why, code }) => {
     const { failure, types, last } = await supervise(
       readyThen(`process.exit(${code})`),
@@ -233,7 +233,7 @@ describe('of three instances with a log, on a machine with two processors', () =
     const supervisor = new Supervisor({
       folder,
       ids,
-      atOnce: 2,
+      parallelism: 2,
       command: (of) => [process.execPath, '-e', script, folder.root, of],
       onEvent({ type, id: of }) {
         events.push(`${of} ${type}`);
@@ -284,7 +284,7 @@ test('of many instances a few start at a time', async () => {
   const supervisor = new Supervisor({
     folder: swarmFolder(join(root, String(swarms))),
     ids: Array.from({ length: 12 }, (_, at) => nodeId(`n${at + 1}`)),
-    atOnce: 1,
+    parallelism: 1,
     command: () => [process.execPath, '-e', `${readyThen('undefined')} process.on('message', () => process.exit(0));`],
     onEvent({ type }) {
       starting += type === 'started' ? 1 : -1;
