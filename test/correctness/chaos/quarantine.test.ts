@@ -43,7 +43,7 @@ test('an instance that holds another state is kept out, told of everywhere, and 
   expect(readFileSync(folder.nodeLog(THIRD), 'utf8')).toContain('"exitCode":76');
   const examined = await project.run(['doctor']);
   expect(examined).toMatchObject({ exitCode: 1, stdout: expect.stringContaining(`quarantined ${THIRD}: `) });
-  expect(examined.stdout).toContain(`move ${folder.nodeFolder(THIRD)} away`);
+  expect(examined.stdout).toContain(`move ${folder.nodeFolder(THIRD)} aside`);
 
   renameSync(folder.nodeFolder(THIRD), join(project.folder, 'for-later'));
   await eventually('it to vote again, as another', async () => {

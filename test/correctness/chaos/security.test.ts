@@ -205,7 +205,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   expect(kept).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/requires the role work/) });
   await ok(project, ['security', 'revoke', 'client/probe']);
   const over = await project.run(['task', 'list', '--dir', certified]);
-  expect(over).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/no client probe is known/) });
+  expect(over).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/unknown client probe/) });
 
   // All of that is in the audit log: what commands did, and whom a member let in for a token.
   await ok(project, ['security', 'revoke', 'client/ci', '--why', 'it is over']);

@@ -139,7 +139,9 @@ describe('quorum refuses', () => {
       return stderr;
     };
     expect(await refusal('plan', '--strategy', 'luck')).toContain('Allowed choices are network');
-    expect(await refusal('weight', 'raft-manager-1', '2.5')).toContain('from 0.1 to 2, not 2.5');
+    expect(await refusal('weight', 'raft-manager-1', '2.5')).toContain(
+      'invalid weight 2.5: expected a number from 0.1 to 2',
+    );
     expect(await refusal('weight', 'raft-manager-1', 'much')).toContain('expected a number');
     expect(await refusal('weight', 'unknown', '1')).toContain('unknown member unknown; members: raft-manager-1');
     expect(await refusal('domain', 'raft-manager-1', 'a b')).toMatch(

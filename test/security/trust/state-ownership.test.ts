@@ -88,7 +88,7 @@ describe('a state folder that was made here', () => {
   test('is refused once git writes into it, until a person has confirmed it', () => {
     make(top);
     git(top, 'add', '-f', join(stateOf(top), 'swarm'));
-    expect(whose(top)).toEqual({ kind: 'foreign', found: expect.stringContaining('git tracks 2 files') });
+    expect(whose(top)).toEqual({ kind: 'foreign', found: expect.stringContaining('git tracks 2 of its files') });
     git(top, 'rm', '-rq', '--cached', '.raft-manager');
     expect(whose(top)).toMatchObject({ kind: 'unmarked', doubt: expect.stringContaining('git previously tracked') });
   });

@@ -40,12 +40,12 @@ const DAMAGES: readonly Damage[] = [
   {
     why: 'a changed byte in the middle',
     does: (folder) => flip(filesIn(folder)[0] ?? '', 0.5),
-    says: [/log in .* is damaged after record/],
+    says: [/log in .* is corrupt after record/],
   },
   {
     why: 'an overwritten header',
     does: (folder) => writeFileSync(filesIn(folder)[0] ?? '', 'not what it was'),
-    says: [/is damaged after record 0/],
+    says: [/is corrupt after record 0/],
   },
   {
     why: 'one of two copies changed',
@@ -54,7 +54,7 @@ const DAMAGES: readonly Damage[] = [
       appendFileSync(file, readFileSync(file).subarray(8));
       flip(file, 0.999);
     },
-    says: [/is damaged after record/],
+    says: [/is corrupt after record/],
   },
   {
     why: 'an unreadable file',

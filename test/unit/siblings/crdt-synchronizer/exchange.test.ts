@@ -81,7 +81,7 @@ describe('a document that is refused', () => {
     lab.run(30_000);
     const troubles = lab.sites.flatMap((site) => site.troubles);
     expect(new Set(troubles.map(({ code }) => code))).toEqual(new Set(['LIMIT_EXCEEDED']));
-    for (const { message } of troubles) expect(message).toMatch(/big has \d+ bytes/);
+    for (const { message } of troubles) expect(message).toMatch(/into big: the document has \d+ bytes/);
     // It is not sent again at once.
     const { bytes } = lab.traffic;
     lab.run(20_000);

@@ -147,7 +147,7 @@ describe('applying a plan', () => {
     swarm.afterChange = () => [swarm.change('d', { keepsUp: false }), swarm.change('e', { voter: false })];
     await expect(apply(swarm, swarm.planned(five))).rejects.toMatchObject({
       code: 'STALE_VERSION',
-      message: expect.stringContaining('the voters changed again: a, b, c, d. Plan again'),
+      message: expect.stringContaining('the voters changed again, to a, b, c, d. Create a new plan'),
     });
     expect(swarm.changes).toEqual(['+d +e']);
   });
@@ -205,7 +205,7 @@ describe('applying a plan', () => {
 
   test.each([
     { why: 'too many voters', ids: ['d', 'e', 'f', 'g', 'h'], says: 'too many voters (8)' },
-    { why: 'a voter that is no member', ids: ['stranger'], says: 'stranger cannot be reached' },
+    { why: 'a voter that is no member', ids: ['stranger'], says: 'unreachable or lagging: stranger' },
   ])('refuses an edited plan: $why', async ({ ids, says }) => {
     const learners = ['d', 'e', 'f', 'g', 'h'].map((id) => learner(id));
     const swarm = new ScriptedSwarm(leader('a'), voter('b'), voter('c'), ...learners);

@@ -102,12 +102,12 @@ describe('what a request changes', () => {
     {
       why: 'no member',
       request: { kind: 'remove', ids: ['q'] },
-      says: 'there is no node q; there are a, b, c, d, x',
+      says: 'unknown node q; nodes: a, b, c, d, x',
     },
     {
       why: 'the new member is unknown',
       request: { kind: 'replace', former: 'a', next: 'q' },
-      says: 'no node q',
+      says: 'unknown node q',
     },
     { why: 'no member votes', request: { kind: 'promote', ids: ['x'] }, says: 'members add x' },
     { why: 'no member learns', request: { kind: 'demote', ids: ['x'] }, says: 'members add x' },
@@ -160,7 +160,7 @@ describe('what a change endangers', () => {
       request: { kind: 'promote', ids: ['b'] },
       swarm: { voters: 'a', learners: 'b', lag: { b: 1_001 } },
       code: 'UNSAFE_CHANGE',
-      says: 'b lags 1001 entries behind',
+      says: 'b is 1001 entries behind',
     },
     {
       why: 'a learner that is down',
