@@ -18,17 +18,12 @@ export type {
   SwarmStatus,
   WorkOutcome,
 } from './api/client-port.ts';
-export type { SwarmEvent } from './api/connect.ts';
 export { type ConnectOptions, connectSwarm } from './api/connect.ts';
-export type { ExecutorChoice, SwarmInstance, WorkOptions } from './api/create-swarm.ts';
-export {
-  type CreateSwarmOptions,
-  createSwarm,
-  type InProcessSwarm,
-  type JoinedInstance,
-  type JoinSwarmOptions,
-  joinSwarm,
-} from './api/create-swarm.ts';
+export { type CreateSwarmOptions, createSwarm, type InProcessSwarm } from './api/create-swarm.ts';
+export type { ExecutorChoice, WorkOptions } from './api/executor.ts';
+export type { SwarmInstance } from './api/instance.ts';
+export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from './api/join-swarm.ts';
+export type { SwarmEvent } from './api/notices.ts';
 export { SwarmClient } from './api/swarm-client.ts';
 export type { Assignment, Work, WorkResult } from './api/work.ts';
 export type { HookReport } from './hooks/runner.ts';

@@ -22,8 +22,10 @@ import type {
   SwarmStatus,
   WorkOutcome,
 } from './client-port.ts';
-import { connectSwarm, Notices, type SwarmEvent } from './connect.ts';
-import { LeaseKeeper, type Work, workOn } from './work.ts';
+import { connectSwarm } from './connect.ts';
+import { LeaseKeeper } from './lease-keeper.ts';
+import { Notices, type SwarmEvent } from './notices.ts';
+import { type Work, workOn } from './work.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
 /** Between two queries for work without an event: a task may become ready by time alone. */

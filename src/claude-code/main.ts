@@ -1,15 +1,11 @@
-import { dirname, resolve } from 'node:path';
-import { hasCode, SwarmError } from '../protocol/errors.ts';
-import { type OtherProject, pathFrom, realPathOf, surroundingsOf } from '../swarm/data-dir/discovery.ts';
-import { swarmsOf } from '../swarm/data-dir/state-folder.ts';
-import { mayMean } from '../tasks/glob.ts';
+import { SwarmError } from '../protocol/errors.ts';
 import { asData } from '../tasks/text.ts';
+import { onFileEdit } from './events/file-edit.ts';
 import { onSessionEnd, onSessionStart } from './events/session.ts';
 import { afterAgentCall, beforeAgentCall, onSubagentStart, onSubagentStop } from './events/subagent.ts';
 import { onTaskCompleted, onTaskCreated, onTeammateIdle } from './events/task.ts';
-import { type Answer, type HookInput, NOTHING, type Reply, readInput, replyOf, textOf } from './hook-format.ts';
-import { withNode } from './node-link.ts';
-import { briefFor, namesIn, READ_TIMEOUT, refusal, type Session, sessionOf } from './session.ts';
+import { type Answer, type HookInput, NOTHING, type Reply, readInput, replyOf } from './hook-format.ts';
+import { type Session, sessionOf } from './session.ts';
 
 type Handler = (input: HookInput, session: Session) => Promise<Answer>;
 
@@ -93,45 +89,4 @@ export async function answerHook(): Promise<never> {
   process.stdout.write(stdout);
   process.stderr.write(stderr);
   process.exit(exitCode);
-}
-
-/** Before an edit: refuses it if another agent reserved the file, in any repository around it. */
-export async function onFileEdit(input: HookInput, session: Session): Promise<Answer> {
-  const named = textOf(input.toolInput, 'file_path') ?? textOf(input.toolInput, 'notebook_path');
-  if (named === undefined) return NOTHING;
-  const file = realPathOf(resolve(input.cwd, named));
-  const { ownTops: tops, others } = surroundingsOf(dirname(file), session.project);
-  const answers = await Promise.allSettled([
-    refusalIn({ project: session.project, tops }, file, namesIn(session, input)),
-    // Member ids are valid in their own swarm only; the session's name is the same in all.
-    ...others.map((other) => refusalIn(other, file, [session.holder]).catch(ifDown)),
-  ]);
-  for (const answer of answers) {
-    if (answer.status === 'fulfilled' && answer.value !== undefined) return { kind: 'deny', reason: answer.value };
-  }
-  for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
-  return NOTHING;
-}
-
-/** The reason why the file may not be written; undefined if it may. */
-async function refusalIn(
-  { project, tops }: OtherProject,
-  file: string,
-  names: readonly string[],
-): Promise<string | undefined> {
-  if (tops.length === 0) return undefined;
-  const { reservations } = await withNode(swarmsOf(project), READ_TIMEOUT, (node) => briefFor(node, []));
-  for (const top of tops) {
-    const path = pathFrom(top, file);
-    const inTheWay = reservations.find(
-      ({ holder, paths }) => !names.includes(holder) && paths.some((pattern) => mayMean(pattern, path)),
-    );
-    if (inTheWay !== undefined) return refusal(`${path} in ${top}`, inTheWay);
-  }
-  return undefined;
-}
-
-/** A swarm that is down has no reservations to respect. */
-function ifDown(error: unknown): undefined {
-  if (!hasCode(error, 'NOT_RUNNING')) throw error;
 }

@@ -10,10 +10,11 @@ import { ifSwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import { asData } from '../tasks/text.ts';
+import { logLines } from './log-lines.ts';
 import type { Session } from './session.ts';
+import { statusOf } from './status.ts';
 import type { SwarmEvent } from './swarm-link.ts';
 import { faultOf, faultText } from './tool.ts';
-import { logLines, statusOf } from './tools/swarm.ts';
 
 const STATUS_URI = 'swarm://status';
 const LOG_URI = 'swarm://log';

@@ -8,21 +8,10 @@ import {
   type Subagent,
 } from '../../swarm/data-dir/claude-session.ts';
 import { DATA_NOTICE } from '../../tasks/text.ts';
+import { changesLine, coordinatorLine, countsLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import type { LinkTimeout, NodeLink } from '../node-link.ts';
-import {
-  allNames,
-  briefFor,
-  changesLine,
-  coordinatorLine,
-  countsLine,
-  heldLine,
-  ownNames,
-  READ_TIMEOUT,
-  readyLine,
-  reservedLine,
-  type Session,
-} from '../session.ts';
+import { allNames, briefFor, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
 
 /** Tells a new or resumed session its name, what it holds, and what changed since. */
 export async function onSessionStart(input: HookInput, session: Session): Promise<Answer> {

@@ -1,18 +1,12 @@
 import * as z from 'zod';
-import { ifCode, SwarmError } from '../../protocol/errors.ts';
-import { durationText } from '../../protocol/ids.ts';
-import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
-import type { WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import { quorumManager } from '../../siblings/quorum-manager/client.ts';
 import { STRATEGIES } from '../../siblings/quorum-manager/policy.ts';
 import { createJoinToken, revoke } from '../../siblings/security-manager/manager.ts';
 import { securityState } from '../../siblings/security-manager/status.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import type { LogLine } from '../../swarm/port.ts';
-import type { Brief } from '../../swarm/worker/brief.ts';
-import { countsText } from '../../tasks/task.ts';
-import { asData, clip } from '../../tasks/text.ts';
-import type { Session } from '../session.ts';
+import { asData } from '../../tasks/text.ts';
+import { logLines } from '../log-lines.ts';
+import { statusOf } from '../status.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
 export const swarmTools: readonly Tool[] = [
@@ -172,139 +166,3 @@ function listed({ learners, voters }: { readonly voters: readonly string[]; read
 }
 
 const JOIN_TOKEN_LIFE_MS = 3_600_000;
-
-/** Clients do not wait for a tool much longer than a minute. */
-const BENCH_ROUNDS = 3;
-
-export const performanceTools: readonly Tool[] = [
-  defineTool({
-    name: 'performance',
-    title: 'Why work takes long',
-    description:
-      'What tasks wait for, and which agent, node, disk or hook is slow (why-slow); how fast writes and reads are, measured gently (bench).',
-    annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
-    input: z.strictObject({ action: z.enum(['why-slow', 'bench']) }),
-    output: z.object({ findings: z.array(z.string()) }),
-    async run({ action }, { session, signal }) {
-      const benchmarker = performanceBenchmarker((await session.siblings()).swarm);
-      if (action === 'why-slow') {
-        const found = await benchmarker.whySlow();
-        const findings = findingsOf(found);
-        return { data: { ...found, findings }, text: findings.join('\n') };
-      }
-      const { rows } = await benchmarker.bench({ rounds: BENCH_ROUNDS, signal });
-      const findings = rows.map(({ latencyMs, workload }) => {
-        const { p50 = 0, p99 = 0 } = latencyMs ?? {};
-        return `${workload}: median ${durationText(p50)}, p99 ${durationText(p99)}`;
-      });
-      return { data: { rows, findings }, text: findings.join('\n') };
-    },
-  }),
-];
-
-/** Findings of each kind in the text. The data has all. */
-const MAX_FINDINGS = 10;
-
-function findingsOf({ slow, waiting, working }: WhySlow): string[] {
-  return [
-    `${working} tasks are worked on`,
-    ...waiting.slice(0, MAX_FINDINGS).map(({ advice, longestMs, tasks, what }) => {
-      return `${tasks} wait for ${asData(what)}, the longest ${durationText(longestMs)}: ${asData(advice)}`;
-    }),
-    ...slow
-      .slice(0, MAX_FINDINGS)
-      .map(({ advice, figure, kind, name }) => `slow: ${kind} ${name}, ${figure}: ${advice}`),
-  ];
-}
-
-/** Limits the answer to what a model can use. */
-const MAX_RESERVATIONS_SHOWN = 30;
-
-interface Status {
-  readonly [field: string]: unknown;
-  readonly me: string | null;
-  readonly coordinator: string | null;
-  readonly quorum: boolean;
-  readonly tasks?: Record<string, number>;
-  /** The same as one line of text. */
-  readonly text: string;
-}
-
-/** The state of the swarm. Without a quorum only the nodes' states are known, and not the log's. */
-export async function statusOf(session: Session): Promise<Status> {
-  const clusterStatus = await session.clusterStatus();
-  const brief = clusterStatus.quorum ? await briefOf(session) : undefined;
-  const { coordinator, nodes, swarm, term } = clusterStatus;
-  const quorum = brief !== undefined;
-  const state = nodes.map(({ id, role }) => ({ id, role }));
-  const head = { swarm, me: session.name ?? null, coordinator, term, quorum, nodes: state };
-  if (brief === undefined) return { ...head, text: `no quorum: ${nodesText(clusterStatus)}; nothing can be decided` };
-  const { counts, held, paused, ready, reservations } = brief;
-  return {
-    ...head,
-    paused,
-    tasks: { ...counts },
-    held: held.map(({ id, fence, title }) => ({ taskId: id, fence, title })),
-    ready,
-    reservations: reservations.slice(-MAX_RESERVATIONS_SHOWN),
-    text: textOf(clusterStatus, brief),
-  };
-}
-
-/** Undefined if the quorum was just lost. */
-function briefOf(session: Session): Promise<Brief | undefined> {
-  const { capabilities, name } = session;
-  const holders = name === undefined ? [] : [name];
-  return session.query({ kind: 'brief', holders, capabilities, since: null }).catch(ifCode('NO_QUORUM'));
-}
-
-function nodesText({ nodes }: ClusterStatus): string {
-  const voters = nodes.filter(({ voter }) => voter);
-  return `${voters.filter(({ role }) => role !== 'down').length} of ${voters.length} voters up`;
-}
-
-function textOf(clusterStatus: ClusterStatus, { counts, held, paused, ready, reservations }: Brief): string {
-  const parts = [
-    `coordinator ${clusterStatus.coordinator} in term ${clusterStatus.term}`,
-    nodesText(clusterStatus),
-    ...(clusterStatus.etcd?.warnings ?? []).map(({ code }) => `etcd: ${code} (see "raft-manager status")`),
-    ...(paused === null ? [] : [`PAUSED${paused === '' ? '' : ` (${asData(paused)})`}`]),
-    `tasks: ${countsText(counts) || 'none'}`,
-    `you hold ${held.map(({ id, fence }) => `${id} (fence ${fence})`).join(', ') || 'nothing'}`,
-    ...(ready === null ? [] : [`ready to be taken: ${ready.id}`]),
-    ...(reservations.length === 0 ? [] : [`${reservations.length} reservations`]),
-  ];
-  return parts.join('; ');
-}
-
-/** Maximum length of a command's JSON. */
-const MAX_COMMAND_CHARS = 240;
-const MAX_TEXT_CHARS = 80;
-
-/** The last committed entries, or the first ones from index `from` on. */
-export async function logLines(
-  session: Session,
-  { from, limit }: { readonly from?: number | undefined; readonly limit: number },
-) {
-  const first = from ?? (await firstOfLast(session, limit));
-  const { lines } = await session.query({ kind: 'log', from: first, limit });
-  return { lines: lines.map(readable), nextIndex: (lines.at(-1)?.index ?? first - 1) + 1 };
-}
-
-async function firstOfLast(session: Session, limit: number): Promise<number> {
-  const { commitIndex } = await session.query({ kind: 'log', from: 1, limit: 0 });
-  return Math.max(1, commitIndex - limit + 1);
-}
-
-function readable({ index, term, kind, at, command }: LogLine): string {
-  const time = at === null ? '-' : new Date(at).toISOString();
-  if (kind !== 'command') return `${index} term ${term} ${time} ${kind}`;
-  const { kind: name = 'unreadable', ...rest } = (command ?? {}) as { readonly kind?: string };
-  return `${index} term ${term} ${time} ${name} ${detailsOf(rest)}`;
-}
-
-/** Stays valid JSON if shortened: then it is one string. */
-function detailsOf(command: object): string {
-  const whole = asData(command, { maxChars: MAX_TEXT_CHARS });
-  return whole.length <= MAX_COMMAND_CHARS ? whole : asData(`${clip(whole, MAX_COMMAND_CHARS)}…`);
-}

@@ -1,17 +1,15 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import { isNoTaskNow } from '../../swarm/client/retry.ts';
 import type { TaskFence, TaskSpec } from '../../tasks/command.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
-import { type StateCounts, TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
+import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { asData } from '../../tasks/text.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { LEASE_MS, type Session } from '../session.ts';
-import type { SwarmEvent } from '../swarm-link.ts';
-import { type Call, defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';
+import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
+import { attempt, claimWhenReady, NOT_ASKED } from './waiting.ts';
 
 const taskInput = z.strictObject({
   id: taskIdSchema.optional(),
@@ -140,54 +138,6 @@ export const taskTools: readonly Tool[] = [
   }),
 ];
 
-/** Tools that keep agents from editing the same files. */
-export const fileTools: readonly Tool[] = [
-  defineTool({
-    name: 'files_reserve',
-    title: 'Reserve files',
-    description:
-      'Keeps others from editing paths while you do, all or none. Globs relative to the repository; "merge" is the right to merge. Yours until files_release, the end of the session or of the task.',
-    annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
-    input: z.strictObject({
-      paths: pathsSchema,
-      mode: z.enum(['exclusive', 'shared']).default('exclusive'),
-      taskId: taskIdSchema.optional().describe('reserve for a task you hold; with its fence'),
-      fence: fenceSchema.optional(),
-      reservationId: z.string().optional().describe('of your choice: repeating the call is safe then'),
-    }),
-    output: z.object({ reservationId: z.string(), fence: z.int() }),
-    async run({ fence: given, mode, paths: wanted, reservationId, taskId: id }, { session }) {
-      if ((id === undefined) !== (given === undefined)) {
-        throw new SwarmError('BAD_INPUT', 'taskId and fence go together: the fence is the one of the task');
-      }
-      const granted = await session.execute({
-        kind: 'reserve',
-        reservationId: reservationId ?? `r-${randomBytes(4).toString('hex')}`,
-        holder: await session.holder(),
-        paths: wanted,
-        mode,
-        leaseMs: LEASE_MS,
-        ...(id === undefined || given === undefined ? {} : { task: { taskId: id, fence: given } }),
-      });
-      const { reservationId: name, fence } = granted;
-      const text = `${name} is yours with fence ${fence}: ${asData(wanted)} (${mode})`;
-      return { data: { reservationId: name, fence }, text };
-    },
-  }),
-  defineTool({
-    name: 'files_release',
-    title: 'Release files',
-    description: 'Gives a reservation back.',
-    annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
-    input: z.strictObject({ reservationId: z.string(), fence: fenceSchema.describe('from files_reserve') }),
-    output: z.object({ reservationId: z.string() }),
-    async run({ fence: given, reservationId }, { session }) {
-      await session.execute({ kind: 'release-reservation', reservationId, fence: given });
-      return { data: { reservationId }, text: `${reservationId} is released` };
-    },
-  }),
-];
-
 function specOf({ id, maxCostUsd, ...rest }: z.output<typeof taskInput>): Partial<TaskSpec> {
   if (rest.prompt === undefined && rest.run === undefined) {
     throw new SwarmError('BAD_INPUT', `task ${id ?? rest.title ?? ''} needs work: a prompt or a run`);
@@ -226,69 +176,6 @@ function detailText(task: TaskDetail): string {
 
 function outputOf({ output: text }: TaskDetail): string {
   return text.length <= MAX_OUTPUT_SHOWN ? text : `…${text.slice(-MAX_OUTPUT_SHOWN)}`;
-}
-
-/** Maximum wait without an event: a task may become ready by time alone, and events can be lost. */
-const LOOK_AGAIN_MS: Millis = 1_000;
-/** Wait after a refusal, which costs a log entry. */
-const REFUSED_PAUSE_MS: Millis = 5_000;
-/** Minimum wait: a busy swarm has events all the time. */
-const LEAST_PAUSE_MS: Millis = 25;
-
-/** `refused`: the swarm assigns no tasks at the moment. */
-type Attempt =
-  | { readonly kind: 'claimed'; readonly claim: TaskFence }
-  | { readonly kind: 'refused' | 'too-late' | 'not-asked'; readonly why: string };
-
-const NOT_ASKED: Attempt = { kind: 'not-asked', why: 'nothing is ready' };
-
-interface Waiting {
-  readonly capabilities: readonly string[];
-  readonly waitMs: Millis;
-  claim(): Promise<TaskFence>;
-}
-
-/** Undefined if no task became ready in time. @throws the abort reason of the call */
-async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call): Promise<TaskFence | undefined> {
-  const { session, signal, tell } = call;
-  const events = new EventSignal(session, signal);
-  const deadline = performance.now() + waitMs;
-  try {
-    for (;;) {
-      signal.throwIfAborted();
-      events.reset();
-      const { attempted, counts } = await look(waiting, session);
-      if (attempted.kind === 'claimed') return attempted.claim;
-      const left = deadline - performance.now();
-      if (left <= 0) return undefined;
-      tell(`${attempted.why}; ${counts.running} running, ${counts.queued} queued`, waitMs / 1_000);
-      const pause = attempted.kind === 'refused' ? REFUSED_PAUSE_MS : LEAST_PAUSE_MS;
-      await events.wait({ atLeast: Math.min(left, pause), atMost: Math.min(left, pause + LOOK_AGAIN_MS) });
-    }
-  } finally {
-    events.close();
-  }
-}
-
-/** Queries before it claims: a query costs nothing, a refused claim costs a log entry. */
-async function look(
-  { capabilities, claim }: Pick<Waiting, 'capabilities' | 'claim'>,
-  session: Session,
-): Promise<{ readonly attempted: Attempt; readonly counts: StateCounts }> {
-  const query = { kind: 'brief', holders: [], capabilities, since: null } as const;
-  const { counts, paused, ready } = await session.query(query);
-  if (paused !== null) return { attempted: { kind: 'not-asked', why: `paused ${asData(paused)}` }, counts };
-  return { attempted: ready === null ? NOT_ASKED : await attempt(claim), counts };
-}
-
-async function attempt(claim: () => Promise<TaskFence>): Promise<Attempt> {
-  try {
-    return { kind: 'claimed', claim: await claim() };
-  } catch (error) {
-    if (!isNoTaskNow(error)) throw error;
-    // Another client claimed the task first; another task may be ready.
-    return { kind: error.code === 'NOTHING_READY' ? 'too-late' : 'refused', why: error.message };
-  }
 }
 
 /** @throws SwarmError STALE_FENCE if a repeated request claimed a task that ended since */
@@ -377,59 +264,4 @@ function fenceOf({ action, fence: given, taskId: id }: Update): TaskFence {
 function firstLine(text: string): string {
   const [first = ''] = text.trim().split('\n');
   return first === '' ? 'given up' : first.slice(0, 300);
-}
-
-/** Wakes a waiting call when an event may have made a task ready. */
-class EventSignal {
-  readonly #signal: AbortSignal;
-  readonly #unlisten: () => void;
-  #hasEvent = false;
-  #wake: () => void = () => undefined;
-
-  constructor(session: Session, signal: AbortSignal) {
-    this.#signal = signal;
-    this.#unlisten = session.listen((event) => {
-      if (!isRelevant(event)) return;
-      this.#hasEvent = true;
-      this.#wake();
-    });
-  }
-
-  /** Forgets earlier events, before the state is queried. */
-  reset(): void {
-    this.#hasEvent = false;
-  }
-
-  /**
-   * Resolves after `atLeast` if there was an event since `reset`, else at the next one, after `atMost`, or on abort.
-   */
-  async wait({ atLeast, atMost }: { readonly atLeast: Millis; readonly atMost: Millis }): Promise<void> {
-    await this.#sleep(Math.min(atLeast, atMost), 'always');
-    if (!this.#hasEvent) await this.#sleep(atMost - atLeast, 'until an event');
-  }
-
-  close(): void {
-    this.#unlisten();
-  }
-
-  #sleep(ms: Millis, how: 'always' | 'until an event'): Promise<void> {
-    if (ms <= 0 || this.#signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const done = (): void => {
-        clearTimeout(late);
-        this.#signal.removeEventListener('abort', done);
-        this.#wake = () => undefined;
-        resolve();
-      };
-      const late = setTimeout(done, ms);
-      this.#signal.addEventListener('abort', done);
-      if (how === 'until an event') this.#wake = done;
-    });
-  }
-}
-
-/** Output, turns and notes of workers make no task ready. */
-function isRelevant(event: SwarmEvent): boolean {
-  if (event.type !== 'applied') return event.type !== 'role';
-  return event.events.some(({ type }) => type !== 'output' && type !== 'turn' && type !== 'note');
 }

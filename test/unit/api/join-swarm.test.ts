@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type InProcessSwarm, type JoinSwarmOptions, joinSwarm } from '../../../src/api/create-swarm.ts';
+import type { InProcessSwarm } from '../../../src/api/create-swarm.ts';
+import { type JoinSwarmOptions, joinSwarm } from '../../../src/api/join-swarm.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { SwarmClient as Link } from '../../../src/swarm/client/client.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type ConnectOptions, Notices } from '../../../src/api/connect.ts';
-import { LeaseKeeper } from '../../../src/api/work.ts';
+import type { ConnectOptions } from '../../../src/api/connect.ts';
+import { LeaseKeeper } from '../../../src/api/lease-keeper.ts';
+import { Notices } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { Notice, Swarm } from '../../../src/swarm/port.ts';
 import type { RenewCommand, ResultValues } from '../../../src/tasks/command.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { type ConnectOptions, EventQueue, Notices, type SwarmEvent } from '../../../src/api/connect.ts';
+import type { ConnectOptions } from '../../../src/api/connect.ts';
+import { EventQueue, Notices, type SwarmEvent } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { Swarm } from '../../../src/swarm/port.ts';
 

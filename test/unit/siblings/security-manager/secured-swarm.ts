@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type JoinedInstance, joinSwarm } from '../../../../src/api/create-swarm.ts';
+import { type JoinedInstance, joinSwarm } from '../../../../src/api/join-swarm.ts';
 import type { Executor } from '../../../../src/executors/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, nodeId } from '../../../../src/protocol/ids.ts';

@@ -1,0 +1,126 @@
+import type { Millis } from '../../protocol/ids.ts';
+import { isNoTaskNow } from '../../swarm/client/retry.ts';
+import type { TaskFence } from '../../tasks/command.ts';
+import type { StateCounts } from '../../tasks/task.ts';
+import { asData } from '../../tasks/text.ts';
+import type { Session } from '../session.ts';
+import type { SwarmEvent } from '../swarm-link.ts';
+import type { Call } from '../tool.ts';
+
+/** Maximum wait without an event: a task may become ready by time alone, and events can be lost. */
+const LOOK_AGAIN_MS: Millis = 1_000;
+/** Wait after a refusal, which costs a log entry. */
+const REFUSED_PAUSE_MS: Millis = 5_000;
+/** Minimum wait: a busy swarm has events all the time. */
+const LEAST_PAUSE_MS: Millis = 25;
+
+/** `refused`: the swarm assigns no tasks at the moment. */
+type Attempt =
+  | { readonly kind: 'claimed'; readonly claim: TaskFence }
+  | { readonly kind: 'refused' | 'too-late' | 'not-asked'; readonly why: string };
+
+export const NOT_ASKED: Attempt = { kind: 'not-asked', why: 'nothing is ready' };
+
+interface Waiting {
+  readonly capabilities: readonly string[];
+  readonly waitMs: Millis;
+  claim(): Promise<TaskFence>;
+}
+
+/** Undefined if no task became ready in time. @throws the abort reason of the call */
+export async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call): Promise<TaskFence | undefined> {
+  const { session, signal, tell } = call;
+  const events = new EventSignal(session, signal);
+  const deadline = performance.now() + waitMs;
+  try {
+    for (;;) {
+      signal.throwIfAborted();
+      events.reset();
+      const { attempted, counts } = await look(waiting, session);
+      if (attempted.kind === 'claimed') return attempted.claim;
+      const left = deadline - performance.now();
+      if (left <= 0) return undefined;
+      tell(`${attempted.why}; ${counts.running} running, ${counts.queued} queued`, waitMs / 1_000);
+      const pause = attempted.kind === 'refused' ? REFUSED_PAUSE_MS : LEAST_PAUSE_MS;
+      await events.wait({ atLeast: Math.min(left, pause), atMost: Math.min(left, pause + LOOK_AGAIN_MS) });
+    }
+  } finally {
+    events.close();
+  }
+}
+
+/** Queries before it claims: a query costs nothing, a refused claim costs a log entry. */
+async function look(
+  { capabilities, claim }: Pick<Waiting, 'capabilities' | 'claim'>,
+  session: Session,
+): Promise<{ readonly attempted: Attempt; readonly counts: StateCounts }> {
+  const query = { kind: 'brief', holders: [], capabilities, since: null } as const;
+  const { counts, paused, ready } = await session.query(query);
+  if (paused !== null) return { attempted: { kind: 'not-asked', why: `paused ${asData(paused)}` }, counts };
+  return { attempted: ready === null ? NOT_ASKED : await attempt(claim), counts };
+}
+
+export async function attempt(claim: () => Promise<TaskFence>): Promise<Attempt> {
+  try {
+    return { kind: 'claimed', claim: await claim() };
+  } catch (error) {
+    if (!isNoTaskNow(error)) throw error;
+    // Another client claimed the task first; another task may be ready.
+    return { kind: error.code === 'NOTHING_READY' ? 'too-late' : 'refused', why: error.message };
+  }
+}
+
+/** Wakes a waiting call when an event may have made a task ready. */
+class EventSignal {
+  readonly #signal: AbortSignal;
+  readonly #unlisten: () => void;
+  #hasEvent = false;
+  #wake: () => void = () => undefined;
+
+  constructor(session: Session, signal: AbortSignal) {
+    this.#signal = signal;
+    this.#unlisten = session.listen((event) => {
+      if (!isRelevant(event)) return;
+      this.#hasEvent = true;
+      this.#wake();
+    });
+  }
+
+  /** Forgets earlier events, before the state is queried. */
+  reset(): void {
+    this.#hasEvent = false;
+  }
+
+  /**
+   * Resolves after `atLeast` if there was an event since `reset`, else at the next one, after `atMost`, or on abort.
+   */
+  async wait({ atLeast, atMost }: { readonly atLeast: Millis; readonly atMost: Millis }): Promise<void> {
+    await this.#sleep(Math.min(atLeast, atMost), 'always');
+    if (!this.#hasEvent) await this.#sleep(atMost - atLeast, 'until an event');
+  }
+
+  close(): void {
+    this.#unlisten();
+  }
+
+  #sleep(ms: Millis, how: 'always' | 'until an event'): Promise<void> {
+    if (ms <= 0 || this.#signal.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const done = (): void => {
+        clearTimeout(late);
+        this.#signal.removeEventListener('abort', done);
+        this.#wake = () => undefined;
+        resolve();
+      };
+      const late = setTimeout(done, ms);
+      this.#signal.addEventListener('abort', done);
+      if (how === 'until an event') this.#wake = done;
+    });
+  }
+}
+
+/** Output, turns and notes of workers make no task ready. */
+function isRelevant(event: SwarmEvent): boolean {
+  if (event.type !== 'applied') return event.type !== 'role';
+  return event.events.some(({ type }) => type !== 'output' && type !== 'turn' && type !== 'note');
+}
