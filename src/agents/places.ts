@@ -58,31 +58,39 @@ export const PACKAGE_AGENTS = fileURLToPath(new URL('../../agents', import.meta.
  * texts, and their hooks need no permission. Add a line when an agent file changes, and keep the released ones.
  */
 export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
-  'coder.md': ['a7161a65338aa8bb17287027f8c471d43640c49118c0e29dba2420068657b556'],
+  'coder.md': [
+    'a7161a65338aa8bb17287027f8c471d43640c49118c0e29dba2420068657b556',
+    'a1b1ba82c9e82848f2c68a04e568e70efb1ad944bd1b268da304687075200305',
+  ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
     '72aad7efc80e1c803d92c53ed903f46793943c5736ba17cd16583532b4ce2e5e',
     'a29f87f1f797c81a108bc222f6c7504704fa43f648742086340dfe85103b5d85',
+    '1f1e3d3866b9e3c72b409a6bbbfab07e0483d8e5be5215eb29d14d2734d1a7dc',
   ],
   'performance-benchmarker.md': [
     '43a193458fc8605aa1f3d3c4118779af83aa521f409f4d6d9f01b271e9047796',
     '5d417afc99002266c08b12ee945de46fb6f049f76c8d8031427bcf3f1862252c',
     '8627876b833ade95163326386e8f9ccaf61284a59c27483ca3b97226cef4a347',
+    '789c031b1bd5146df38648fc0eba672a51a8d6ad229c7edfe2302715f1a390f0',
   ],
   'quorum-manager.md': [
     '2c69018172bf8baf8bc27268f3a6b1a6089da37294e83062654a31e0999f747e',
     '07c3923c72ee11b54d3efb59779cc6150a98a15c082b5307a4f1d42d96e39fa8',
     '723b9fde0f8f875ea6643bb8c9fb8479e9e2ae1c41d67e508be2160d687b6a32',
+    'e585fc79a07bd04311dad52b7f5eaf1c078db9efadccc6c217d63d0dc45fce6e',
   ],
   'raft-manager.md': [
     'cdd58eda29e131d9a490675626d2ac96b1ac33bcba3639a0afb263120a52aceb',
     '33426b559cace49e464fcd3b1baa28272268d0aa0e16920f9890f3c8184efa98',
     '91d1b8dcf924f9b1d518875e101bb723ef43bac96bd66b1ab6da13503c84c4e3',
+    '2585b3ef627bc4248c978b9649915048cb60fe1efd0a1dea569f05e3c95e510f',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
     '54369e8a9dcbd4258161c1c71a21af71f1d1c075b6010114fb675ece233e2a6d',
     'c0cfe222d64210cbdbe06eae5299ed72e232016565663a20b0b2797347175254',
+    '2f53a7dc28c90c2fe07473dab3d937740d3b18c4cababea94ce131a5a06a0aef',
   ],
 };
 

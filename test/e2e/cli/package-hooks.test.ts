@@ -36,6 +36,6 @@ describe("the hooks of this package's agents", () => {
       stderr: 'raft-manager: pre hook failed: exit code 1\n',
     });
     expect(stdout).toMatch(/^raft-manager: no swarm is running/);
-    expect(stdout).toMatch(/without a quorum the task is not begun\n$/);
+    expect(stdout).toMatch(/cannot start the task without a quorum\n$/);
   });
 });
