@@ -277,7 +277,7 @@ export class Board {
   }
 }
 
-const NEXT_STEP = '; "raft-manager review" decides, and goes on with it';
+const NEXT_STEP = '; use "raft-manager review" to review pending tasks and resume it';
 
 /** Events that change what the foot shows. */
 const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused', 'resumed']);
@@ -287,7 +287,7 @@ function partsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot>
   return {
     costIsPartial,
     costUsd,
-    paused: paused ?? (budget.exhausted === null ? null : `the budget is used up: ${budget.exhausted}`),
+    paused: paused ?? (budget.exhausted === null ? null : `budget exhausted: ${budget.exhausted}`),
     holds: holds.map(({ account, reason, until }) => ({ account, until, reason })),
   };
 }

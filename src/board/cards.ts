@@ -121,18 +121,18 @@ export async function openedTask(task: TaskDetail, card: Card, repository: strin
 
 const ENDS = {
   completed: 'completed by',
-  failed: 'failed under',
-  released: 'handed back by',
-  lost: 'lost by',
-  cancelled: 'cancelled under',
-  'over-budget': 'stopped for its budget under',
+  failed: 'failed on',
+  released: 'released by',
+  lost: 'lease lost by',
+  cancelled: 'cancelled on',
+  'over-budget': 'exceeded its budget on',
 } as const;
 
 /** The log has one time for each of these, and its fence or index as their place. */
 function historyOf(task: TaskDetail): OpenedTask['history'] {
   const { endedAt, finishedIndex, history = [], merged, state, submittedAt, submittedIndex } = task;
   const steps = history.flatMap(({ agent, code, endedAt: until, fence, outcome, startedAt }, at) => [
-    ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} begun by ${agent}` }]),
+    ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
     ...(until === null || outcome === null
       ? []
       : [{ at: until, index: fence, text: `${ENDS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` }]),

@@ -64,9 +64,9 @@ function fileIn(part: string, room: number): ChangedFile | undefined {
 }
 
 function omissionOf({ hunks, isBinary }: ReturnType<typeof parsePatch>[0], isTooLarge: boolean): string | null {
-  if (isTooLarge) return 'too large to be shown here';
+  if (isTooLarge) return 'diff too large to display';
   if (isBinary) return 'binary';
-  return hunks.length === 0 ? 'no line has changed' : null;
+  return hunks.length === 0 ? 'no content changes' : null;
 }
 
 function countLines(text: string): number {

@@ -26,13 +26,13 @@ export function refusalOf(
   const { host = '', origin, 'sec-fetch-site': site = 'none' } = request.headers;
   const named = request.rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
   if (named.length !== 1 || !access.hosts.has(host.toLowerCase())) {
-    return { status: 421, error: 'the board has another address' };
+    return { status: 421, error: 'the Host header does not match the address of the board' };
   }
   if (origin !== undefined && origin !== `${access.scheme}://${host}`) {
-    return { status: 403, error: 'other pages may not use the board' };
+    return { status: 403, error: 'cross-origin requests are not allowed' };
   }
   if (site === 'same-origin' || site === 'none' || isNavigation(request)) return undefined;
-  return { status: 403, error: 'other pages may not use the board' };
+  return { status: 403, error: 'cross-origin requests are not allowed' };
 }
 
 /** A link on another page may open the board: it has no token there, and cannot be framed. */
@@ -46,7 +46,7 @@ export function tokenRefusalOf(
   { token }: Pick<Access, 'token'>,
 ): Refusal | undefined {
   if (isSame(headers.authorization ?? '', `Bearer ${token}`)) return undefined;
-  return { status: 401, error: 'this is the link of another board; use the one that "raft-manager board" has printed' };
+  return { status: 401, error: 'missing or invalid access token; use the link printed by "raft-manager board"' };
 }
 
 /** A code that can be exchanged for the token once. */

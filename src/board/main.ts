@@ -107,7 +107,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
     board.close();
     await client.close();
     throw isCode(error, 'EADDRINUSE')
-      ? new SwarmError('PORT_IN_USE', `port ${port} is in use; choose another one with --port`)
+      ? new SwarmError('PORT_IN_USE', `port ${port} is already in use; specify another with --port`)
       : error;
   }
   const { port: bound } = server.address() as AddressInfo;
@@ -138,7 +138,7 @@ function namesOf(host: string, tls: ServeOptions['tls']): readonly string[] {
   if (tls === undefined) {
     throw new SwarmError(
       'BAD_INPUT',
-      `${host} can be reached from other machines, so the board needs a certificate there: --tls-cert FILE --tls-key FILE. Without one, leave --host out and forward the port: ssh -L PORT:127.0.0.1:PORT`,
+      `serving the board on ${host} requires TLS because other machines can connect to it; specify --tls-cert FILE --tls-key FILE, or omit --host and forward the port: ssh -L PORT:127.0.0.1:PORT`,
     );
   }
   const name = (local?.[0] ?? (host.includes(':') ? `[${host}]` : host)).toLowerCase();
@@ -148,7 +148,7 @@ function namesOf(host: string, tls: ServeOptions['tls']): readonly string[] {
   const others = certificate.subjectAltName?.replaceAll(/(DNS|IP Address):/g, '') ?? certificate.subject;
   throw new SwarmError(
     'BAD_INPUT',
-    `the certificate is for ${others}, and not for ${host}; name one of these with --host`,
+    `the certificate is valid for ${others}, not ${host}; specify one of those with --host`,
   );
 }
 
@@ -158,13 +158,15 @@ function certificateIn({ cert, key }: NonNullable<ServeOptions['tls']>): X509Cer
   };
   const certificate = orElse(
     () => new X509Certificate(cert),
-    (error) => refuse(`--tls-cert: not a certificate in PEM: ${messageOf(error)}`),
+    (error) => refuse(`--tls-cert: expected a PEM certificate: ${messageOf(error)}`),
   );
   const privateKey = orElse(
     () => createPrivateKey(key),
-    (error) => refuse(`--tls-key: not a private key in PEM without a passphrase: ${messageOf(error)}`),
+    (error) => refuse(`--tls-key: expected an unencrypted PEM private key: ${messageOf(error)}`),
   );
-  return certificate.checkPrivateKey(privateKey) ? certificate : refuse('--tls-key: not the key of the certificate');
+  return certificate.checkPrivateKey(privateKey)
+    ? certificate
+    : refuse('--tls-key: the key does not match the certificate');
 }
 
 /**
@@ -193,7 +195,7 @@ class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
     if (this.#ended === undefined) return this.#client.execute(command, options);
     throw new SwarmError(
       'STOPPED',
-      'the run has ended; "raft-manager review" decides on what waits, and goes on with it',
+      'the run has ended; use "raft-manager review" to review pending tasks and resume it',
     );
   };
 

@@ -69,7 +69,8 @@ export class BoardMetrics {
     const inputs = { clusterId, localToken, trust: undefined, records };
     const verdict = authorize(claim, inputs, Date.now());
     if (!verdict.ok) throw verdict.error;
-    if (verdict.value === 'newcomer') throw new SwarmError('UNAUTHORIZED', 'this token only lets an instance join');
+    if (verdict.value === 'newcomer')
+      throw new SwarmError('UNAUTHORIZED', 'a join token cannot be used to read metrics');
   }
 
   async #open(): Promise<SwarmMetrics> {

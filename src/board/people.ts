@@ -12,7 +12,7 @@ import { choicesFor } from './cards.ts';
 /** What people ask for on the page becomes the commands of the command line, which the log accepts or refuses. */
 
 const priority = z.enum(['critical', 'high', 'medium', 'low']);
-const text = z.string().trim().min(1, 'expected some text');
+const text = z.string().trim().min(1, 'must not be empty');
 
 const SCHEMAS = {
   task: z.strictObject({
@@ -45,7 +45,7 @@ export interface Asker {
 
 /** A body that a page has sent. @throws SwarmError BAD_INPUT */
 function read<Name extends keyof typeof SCHEMAS>(name: Name, body: unknown): z.output<(typeof SCHEMAS)[Name]> {
-  return checked(SCHEMAS[name] as z.ZodType, body, 'this cannot be done', 'BAD_INPUT') as never;
+  return checked(SCHEMAS[name] as z.ZodType, body, 'invalid request', 'BAD_INPUT') as never;
 }
 
 function execute({ swarm }: Asker, command: unknown): Promise<unknown> {
@@ -55,7 +55,7 @@ function execute({ swarm }: Asker, command: unknown): Promise<unknown> {
 /** @throws SwarmError UNKNOWN_TASK */
 export async function detailOf({ swarm }: Pick<Asker, 'swarm'>, id: string): Promise<TaskDetail> {
   const task = await swarm.query({ kind: 'task', id });
-  if (task === null) throw new SwarmError('UNKNOWN_TASK', `there is no task ${id}`);
+  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist`);
   return task;
 }
 
@@ -63,7 +63,7 @@ export async function detailOf({ swarm }: Pick<Asker, 'swarm'>, id: string): Pro
 export async function addTask(asker: Asker, body: unknown, latest: string | undefined): Promise<string> {
   const { title, ...work } = read('task', body);
   if (work.prompt === undefined && work.run === undefined) {
-    throw new SwarmError('BAD_INPUT', 'a task needs work: a prompt for an agent, or a command');
+    throw new SwarmError('BAD_INPUT', 'a task requires a prompt or a shell command');
   }
   const model = latest === undefined ? null : await asker.swarm.query({ kind: 'task', id: latest });
   const spec = { id: idFor(title), title, ...work, ...present({ worktree: model?.worktree ?? undefined }) };
@@ -85,11 +85,11 @@ export async function decide(asker: Asker, id: string, body: unknown): Promise<v
   const { choice, text: answer } = read('decision', body);
   const choices = choicesFor(await detailOf(asker, id));
   if (!choices.includes(choice)) {
-    const others = choices.length === 0 ? 'nothing can be decided on it' : `but: ${choices.join(', ')}`;
-    throw new SwarmError('WRONG_STATE', `${id} cannot take "${choice}" now, ${others}`);
+    const others = choices.length === 0 ? 'no actions are available' : `available actions: ${choices.join(', ')}`;
+    throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
   if (choice === 'answer') {
-    if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer needs some text');
+    if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer requires text');
     await execute(asker, commandFor(id, { choice, text: answer }, asker.by));
   } else await execute(asker, commandFor(id, { choice: choice === 'cancel' ? 'drop' : choice }, asker.by));
 }

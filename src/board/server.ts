@@ -104,14 +104,19 @@ class Web {
     if (response.headersSent) response.destroy();
     else if (error instanceof SwarmError)
       refuse(response, { status: statusOf(error), error: error.message }, error.code);
-    else refuse(response, { status: 500, error: 'the board has failed; its terminal says why' }, 'BAD_INPUT');
+    else
+      refuse(
+        response,
+        { status: 500, error: 'internal server error; see the terminal output of the board for details' },
+        'BAD_INPUT',
+      );
     if (!(error instanceof SwarmError)) this.#options.onTrouble(error);
   }
 
   #sendFile(request: IncomingMessage, response: ServerResponse, path: string): void {
     const file = this.#files.get(path);
     if (request.method !== 'GET' && request.method !== 'HEAD') throw notAllowed('GET, HEAD');
-    if (file === undefined) throw refusedWith(404, 'there is nothing here');
+    if (file === undefined) throw refusedWith(404, 'not found');
     const { content, etag, type } = file;
     const headers = { ...HEADERS, etag, 'cache-control': 'no-cache' };
     if (request.headers['if-none-match'] === etag) response.writeHead(304, headers).end();
@@ -132,7 +137,7 @@ class Web {
     const [, , place = '', encoded = '', part = '', ...more] = path.split('/');
     const id = decoded(encoded);
     const route = more.length === 0 ? ROUTES[[place, ...(id === '' ? [] : ['ID']), part].join('/')] : undefined;
-    if (route === undefined || (id !== '' && !isId(id))) throw refusedWith(404, 'there is nothing here');
+    if (route === undefined || (id !== '' && !isId(id))) throw refusedWith(404, 'not found');
     const method = call.request.method ?? '';
     const handle = Object.hasOwn(route, method) ? route[method] : undefined;
     if (handle === undefined) throw notAllowed(Object.keys(route).join(', '));
@@ -145,7 +150,11 @@ class Web {
     const { code } = (await readBody(request)) as { readonly code?: unknown };
     const { access, code: expected } = this.#options;
     if (typeof code === 'string' && expected.take(code)) return { token: access.token };
-    throw refusedWith(401, 'this link was used before; "raft-manager board" has printed another one', 'UNAUTHORIZED');
+    throw refusedWith(
+      401,
+      'this one-time link is invalid or was already used; use the link printed by "raft-manager board"',
+      'UNAUTHORIZED',
+    );
   }
 }
 
@@ -213,7 +222,7 @@ function streamTo(response: ServerResponse): LineStream {
 
 async function readBody(request: IncomingMessage): Promise<unknown> {
   if (!/^application\/json\b/.test(request.headers['content-type'] ?? '')) {
-    throw refusedWith(415, 'expected a body of JSON');
+    throw refusedWith(415, 'expected Content-Type application/json');
   }
   const parts: Buffer[] = [];
   let length = Number(request.headers['content-length'] ?? 0);
@@ -229,19 +238,19 @@ async function readBody(request: IncomingMessage): Promise<unknown> {
     const body: unknown = JSON.parse(Buffer.concat(parts).toString('utf8'));
     return typeof body === 'object' && body !== null ? body : {};
   } catch {
-    throw refusedWith(400, 'the body is no JSON');
+    throw refusedWith(400, 'the request body is not valid JSON');
   }
 }
 
 function tooLarge(): SwarmError {
-  return refusedWith(413, `a request may have ${MAX_BODY_BYTES} bytes`);
+  return refusedWith(413, `the request body exceeds ${MAX_BODY_BYTES} bytes`);
 }
 
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw refusedWith(404, 'there is nothing here');
+    throw refusedWith(404, 'not found');
   }
 }
 
@@ -251,7 +260,7 @@ function refusedWith(status: number, message: string, code: ErrorCode = 'BAD_INP
 }
 
 function notAllowed(allowed: string): SwarmError {
-  return refusedWith(405, `this takes ${allowed}`);
+  return refusedWith(405, `method not allowed; use ${allowed}`);
 }
 
 const STATUS: Partial<Record<ErrorCode, number>> = {

@@ -2,11 +2,11 @@
 import type { Card, ChangedFile, Column, OutputLine, OutputPage, Priority } from '../wire.ts';
 
 export const COLUMNS: readonly { readonly id: Column; readonly name: string; readonly empty: string }[] = [
-  { id: 'needs-you', name: 'Needs you', empty: 'Nothing needs you.' },
-  { id: 'ready', name: 'Ready', empty: 'Nothing waits for an agent.' },
-  { id: 'at-work', name: 'At work', empty: 'No agent is at work.' },
-  { id: 'merging', name: 'Merging', empty: 'Nothing is being merged.' },
-  { id: 'done', name: 'Done', empty: 'Nothing is done yet.' },
+  { id: 'needs-you', name: 'Needs review', empty: 'No tasks need review.' },
+  { id: 'ready', name: 'Ready', empty: 'No tasks are queued.' },
+  { id: 'at-work', name: 'Running', empty: 'No tasks are running.' },
+  { id: 'merging', name: 'Merging', empty: 'No tasks are being merged.' },
+  { id: 'done', name: 'Done', empty: 'No finished tasks yet.' },
 ];
 
 /** The most urgent first. */

@@ -75,7 +75,9 @@ function ColumnOfCards({ empty, id, name }: { id: Column; name: string; empty: s
       <h2 id={`name-${id}`}>
         {name} <span class="count">{isKnown && (list.length === all ? all : `${list.length} of ${all}`)}</span>
       </h2>
-      {list.length === 0 && <p class="empty">{isKnown && (filter.value === '' ? empty : 'None has these words.')}</p>}
+      {list.length === 0 && (
+        <p class="empty">{isKnown && (filter.value === '' ? empty : 'No tasks match the filter.')}</p>
+      )}
       {id === 'ready' && isKnown && cards.value.size === 0 && <FirstTask />}
       {list.length > 0 && (id === 'needs-you' ? <Calls list={list} /> : <Cards column={id} list={list} />)}
     </section>
@@ -274,7 +276,7 @@ export function Facts({ card, children }: { card: Card; children?: ComponentChil
       {(state === 'failed' || state === 'cancelled') && <span data-state={state}>{state}</span>}
       {agent !== null && <bdi>{visible(agent)}</bdi>}
       <Time card={card} />
-      {attempt > 1 && <span>try {attempt}</span>}
+      {attempt > 1 && <span>attempt {attempt}</span>}
       {children}
     </span>
   );
@@ -291,7 +293,7 @@ function Time({ card: { column, endedAt, since, startedAt } }: { card: Card }): 
   const waits = column === 'needs-you' || column === 'ready';
   return (
     <span>
-      {waits && from !== null && 'waits '}
+      {waits && from !== null && 'waiting '}
       {text}
     </span>
   );
@@ -310,7 +312,7 @@ export function Decisions({ card, without }: { card: Card; without?: Choice }): 
   if (choices.length === 0) return null;
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset cannot be laid out in a row everywhere
-    <div class="decisions" role="group" aria-label="Decide" aria-busy={pending.value.has(card.id)}>
+    <div class="decisions" role="group" aria-label="Task actions" aria-busy={pending.value.has(card.id)}>
       {choices.map((choice) => (
         <button
           type="button"

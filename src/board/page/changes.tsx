@@ -49,7 +49,7 @@ export function ChangesView({ card, takesComments }: { card: Card; takesComments
   if (value === undefined) return <p class="empty">{error ?? ''}</p>;
   return (
     <div class="changes">
-      {error !== undefined && <p class="error">Not up to date: {error}</p>}
+      {error !== undefined && <p class="error">Failed to refresh: {error}</p>}
       <Files changes={value} comments={comments} />
     </div>
   );
@@ -60,14 +60,15 @@ function Files({ changes, comments }: { changes: Changes; comments: CommentPort 
   const first = useMemo(() => unfoldedFirst(files), []);
   /** Folded or unfolded by the person. */
   const turned = useSignal<ReadonlySet<string>>(new Set());
-  if (base === null) return <p class="empty">The changes of this task cannot be told from those of others.</p>;
-  if (files.length === 0) return <p class="empty">Nothing is changed yet.</p>;
+  if (base === null)
+    return <p class="empty">No diff is available: this task has no worktree or commit on this machine.</p>;
+  if (files.length === 0) return <p class="empty">No changes yet.</p>;
   const sum = (of: 'added' | 'removed'): number => files.reduce((total, file) => total + file[of], 0);
   return (
     <>
       <p class="total">
         {files.length} {files.length === 1 ? 'file' : 'files'} <Counts added={sum('added')} removed={sum('removed')} />
-        {comments !== undefined && <span>Choose a line number to comment on it.</span>}
+        {comments !== undefined && <span>Select a line number to add a comment.</span>}
       </p>
       {files.map((file) => (
         <FileView
@@ -82,7 +83,7 @@ function Files({ changes, comments }: { changes: Changes; comments: CommentPort 
           comments={comments}
         />
       ))}
-      {isCut && <p class="empty">There are more changes than can be shown here.</p>}
+      {isCut && <p class="empty">The diff is too large to display in full.</p>}
     </>
   );
 }
@@ -111,7 +112,7 @@ function FileView({ comments, file, isOpen, onTurn }: FileProps): JSX.Element {
           <bdi>{visible(path)}</bdi>
           {was !== null && (
             <span class="was">
-              was <bdi>{visible(was)}</bdi>
+              renamed from <bdi>{visible(was)}</bdi>
             </span>
           )}
           <Counts added={added} removed={removed} />

@@ -51,15 +51,15 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
         {visible(card.title)}
       </p>
       <p>
-        {card.column === 'at-work' || card.column === 'merging' ? 'Its agent stops. ' : ''}
-        {card.branch === null ? '' : 'Its branch and its folder stay.'}
+        {card.column === 'at-work' || card.column === 'merging' ? 'Its agent will be stopped. ' : ''}
+        {card.branch === null ? '' : 'Its branch and worktree will be kept.'}
       </p>
       {waiting.length > 0 && (
         <>
           <p>
             {waiting.length === 1
-              ? 'One task needs it and will not run:'
-              : `${waiting.length} tasks need it and will not run:`}
+              ? 'One task depends on it and will not run:'
+              : `${waiting.length} tasks depend on it and will not run:`}
           </p>
           <ul>
             {waiting.slice(0, 5).map(({ id, title }) => (
@@ -74,7 +74,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
       <div class="buttons">
         {/* The first one has the focus: who types without looking cancels nothing. */}
         <button type="button" onClick={closeDialog}>
-          Keep it
+          Keep task
         </button>
         <button
           type="button"
@@ -84,7 +84,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
             void decide(card, 'cancel');
           }}
         >
-          Cancel the task
+          Cancel task
         </button>
       </div>
     </Modal>
@@ -94,7 +94,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
 function Keys(): JSX.Element {
   const areOn = useSignal(hasLetterKeys());
   return (
-    <Modal name="Keys">
+    <Modal name="Keyboard shortcuts">
       <dl class="keys">
         {HELP.map(({ does, keys }) => (
           <div key={does}>
@@ -116,7 +116,7 @@ function Keys(): JSX.Element {
             setLetterKeys(currentTarget.checked);
           }}
         />
-        Single letters and digits are keys
+        Enable single-key shortcuts
       </label>
       <div class="buttons">
         <button type="button" onClick={closeDialog}>
@@ -151,8 +151,8 @@ function AddTask(): JSX.Element {
     const { after, kind, priority, title, work } = form.value;
     const dependsOn = after.split(/[\s,]+/).filter(Boolean);
     const unknown = dependsOn.filter((id) => !cards.value.has(id));
-    if (unknown.length > 0) error.value = `There is no task ${unknown.join(', ')}.`;
-    else if (kind === 'run' && work.trim() === '') error.value = 'Type the command.';
+    if (unknown.length > 0) error.value = `Unknown task: ${unknown.join(', ')}.`;
+    else if (kind === 'run' && work.trim() === '') error.value = 'Enter a command.';
     if (error.value !== undefined) return;
     // For an agent the title alone can be enough.
     const text = work.trim() === '' ? title.trim() : work;
@@ -182,17 +182,17 @@ function AddTask(): JSX.Element {
           onInput={({ currentTarget }) => set({ title: currentTarget.value })}
         />
         <fieldset>
-          <legend>Done by</legend>
+          <legend>Task type</legend>
           <label>
             <input type="radio" name="kind" checked={kind === 'prompt'} onChange={() => set({ kind: 'prompt' })} />
-            an agent
+            Agent prompt
           </label>
           <label>
-            <input type="radio" name="kind" checked={kind === 'run'} onChange={() => set({ kind: 'run' })} />a shell
-            command
+            <input type="radio" name="kind" checked={kind === 'run'} onChange={() => set({ kind: 'run' })} />
+            Shell command
           </label>
         </fieldset>
-        <label for="new-work">{kind === 'prompt' ? 'What the agent is told, if more than the title' : 'Command'}</label>
+        <label for="new-work">{kind === 'prompt' ? 'Prompt (defaults to the title)' : 'Command'}</label>
         <textarea
           id="new-work"
           rows={6}
@@ -215,7 +215,7 @@ function AddTask(): JSX.Element {
             </select>
           </div>
           <div>
-            <label for="new-after">After these tasks (ids)</label>
+            <label for="new-after">Depends on (task IDs)</label>
             <input
               id="new-after"
               autocomplete="off"

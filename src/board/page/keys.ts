@@ -22,20 +22,20 @@ export const CHOICE_KEYS: Readonly<Record<Choice, string>> = { approve: 'a', ans
 
 /** For the list that `?` shows. */
 export const HELP: readonly { readonly keys: readonly string[]; readonly does: string }[] = [
-  { keys: ['j', 'k'], does: 'next and previous task; arrows, too' },
-  { keys: ['h', 'l'], does: 'column to the left and to the right; arrows, too' },
+  { keys: ['j', 'k'], does: 'next or previous task (also arrow keys)' },
+  { keys: ['h', 'l'], does: 'previous or next column (also arrow keys)' },
   { keys: ['Enter'], does: 'open the task' },
-  { keys: ['Esc'], does: 'close what is open' },
-  { keys: ['1', '2', '3'], does: 'task, output, changes' },
+  { keys: ['Esc'], does: 'close the panel or dialog' },
+  { keys: ['1', '2', '3'], does: 'show the Task, Output or Changes tab' },
   { keys: ['a'], does: 'approve' },
   { keys: ['n'], does: 'answer' },
   { keys: ['r'], does: 'retry' },
   { keys: ['c'], does: 'cancel' },
-  { keys: ['+', '-'], does: 'raise and lower the priority' },
+  { keys: ['+', '-'], does: 'raise or lower the priority' },
   { keys: ['t'], does: 'add a task' },
-  { keys: ['p'], does: 'pause and resume' },
-  { keys: ['/'], does: 'filter' },
-  { keys: ['?'], does: 'these keys' },
+  { keys: ['p'], does: 'pause or resume scheduling' },
+  { keys: ['/'], does: 'filter tasks' },
+  { keys: ['?'], does: 'show keyboard shortcuts' },
 ];
 
 const ACTIONS: Readonly<Record<string, () => void>> = {

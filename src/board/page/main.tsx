@@ -33,9 +33,9 @@ function App(): JSX.Element {
 function NoLink(): JSX.Element {
   return (
     <main class="no-link">
-      <h1>This page opens with its own link</h1>
+      <h1>Access link required</h1>
       <p>
-        <code>raft-manager board</code> prints the link when it starts. Each start has a new one.
+        Open the link that <code>raft-manager board</code> prints when it starts. The link changes on every start.
       </p>
     </main>
   );
@@ -52,7 +52,7 @@ function Head(): JSX.Element {
         id="filter"
         type="search"
         placeholder="Filter"
-        aria-label="Filter the tasks"
+        aria-label="Filter tasks"
         aria-keyshortcuts="/"
         autocomplete="off"
         spellcheck={false}
@@ -73,7 +73,13 @@ function Head(): JSX.Element {
       >
         {typeof foot.value?.paused === 'string' ? 'Resume' : 'Pause'}
       </button>
-      <button type="button" class="help" aria-label="Keys" aria-keyshortcuts="?" onClick={() => ask('keys')}>
+      <button
+        type="button"
+        class="help"
+        aria-label="Keyboard shortcuts"
+        aria-keyshortcuts="?"
+        onClick={() => ask('keys')}
+      >
         ?
       </button>
     </header>
@@ -88,7 +94,7 @@ function ask(kind: 'add' | 'keys'): void {
 function Strip(): JSX.Element | null {
   const { ended, paused } = foot.value ?? { ended: null, paused: null };
   if (ended !== null) return <p class="strip">{visible(ended)}</p>;
-  return paused === null ? null : <p class="strip">Nothing new begins: {visible(paused)}</p>;
+  return paused === null ? null : <p class="strip">Scheduling is paused: {visible(paused)}</p>;
 }
 
 function Notice(): JSX.Element {
@@ -100,7 +106,7 @@ function Notice(): JSX.Element {
           <span dir="auto">{visible(said.text)}</span>
           <button
             type="button"
-            aria-label="Close this message"
+            aria-label="Dismiss message"
             onClick={() => {
               notice.value = undefined;
             }}
@@ -132,29 +138,29 @@ function FootLine(): JSX.Element {
 function Lost({ since }: { since: number }): JSX.Element {
   return (
     <span class="lost">
-      The board has not answered for {duration(now.value - since)}, and is asked again. What you see is from{' '}
-      {clock(since, now.value)}. If it was stopped: <code>raft-manager board</code>
+      Disconnected for {duration(now.value - since)}; reconnecting. Showing data from {clock(since, now.value)}. If the
+      server was stopped, run <code>raft-manager board</code>
     </span>
   );
 }
 
 function SwarmState({ line }: { line: Foot }): JSX.Element {
   const { coordinator, ended, holds, isConnected, members } = line;
-  if (ended !== null) return <span>Nothing can be changed any more.</span>;
-  if (!isConnected) return <span class="lost">No node of the swarm answers. These are the last known tasks.</span>;
+  if (ended !== null) return <span>The board is read-only.</span>;
+  if (!isConnected) return <span class="lost">All nodes are unreachable. Showing the last known state.</span>;
   const lag = Math.max(0, ...members.filter(({ state }) => state === 'up').map((member) => member.lag));
   const isWhole = members.every(({ state }) => state === 'up');
   return (
     <>
       <span class={coordinator === null ? 'lost' : ''}>
-        {coordinator === null ? 'A coordinator is being elected' : <bdi>{visible(coordinator)}</bdi>}
-        {coordinator !== null && ' coordinates'}
+        {coordinator === null ? 'Electing a coordinator' : 'Coordinator: '}
+        {coordinator !== null && <bdi>{visible(coordinator)}</bdi>}
       </span>
       <span class={isWhole ? '' : 'lost'}>{visible(membersText(members))}</span>
       <span>{lag === 0 ? 'no lag' : `lag of ${lag} ${lag === 1 ? 'entry' : 'entries'}`}</span>
       {holds.map(({ account, reason, until }) => (
         <span class="lost" key={account}>
-          {visible(`${account} waits until ${clock(until, now.peek())}: ${reason}`)}
+          {visible(`${account} is paused until ${clock(until, now.peek())}: ${reason}`)}
         </span>
       ))}
     </>
@@ -175,7 +181,7 @@ effect(() => {
   clearTimeout(calling);
   if (waiting > known) {
     calling = setTimeout(() => {
-      call.value = `${waiting} ${waiting === 1 ? 'task needs' : 'tasks need'} you`;
+      call.value = `${waiting} ${waiting === 1 ? 'task needs' : 'tasks need'} review`;
     }, CALL_AFTER_MS);
   }
   known = waiting;

@@ -64,10 +64,10 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
             })
           }
         >
-          Older lines
+          Load older lines
         </button>
       )}
-      {output.value !== undefined && blocks.length === 0 && <p class="empty">Nothing is written yet.</p>}
+      {output.value !== undefined && blocks.length === 0 && <p class="empty">No output yet.</p>}
       {/* Not announced: it would never be silent. */}
       <div role="log" aria-live="off" aria-label="Output">
         {blocks.map((lines) => (
@@ -76,7 +76,7 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
       </div>
       {!isFollowing.value && (
         <button type="button" class="latest" onClick={toEnd}>
-          Latest lines
+          Jump to latest
         </button>
       )}
     </div>

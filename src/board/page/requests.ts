@@ -49,7 +49,7 @@ export async function request<T>(
 /** Lines of JSON, all that have arrived together at once. Ends when the server ends it; throws when the connection is lost. */
 export async function* stream<T>(path: string, signal: AbortSignal): AsyncGenerator<readonly T[]> {
   const quiet = new AbortController();
-  const end = (): void => quiet.abort(new RequestError('UNREACHABLE', 'the board sends nothing'));
+  const end = (): void => quiet.abort(new RequestError('UNREACHABLE', 'timed out waiting for the board server'));
   let timer = setTimeout(end, MAX_QUIET_MS);
   try {
     const { body } = await answered(path, { signal: AbortSignal.any([signal, quiet.signal]) });
@@ -81,13 +81,13 @@ async function answered(path: string, init: RequestInit): Promise<Response> {
   const refused = (await response.json().catch(() => undefined)) as Refused | undefined;
   throw new RequestError(
     refused?.code ?? String(response.status),
-    refused?.error ?? `the board answers with status ${response.status}`,
+    refused?.error ?? `the board server returned HTTP ${response.status}`,
   );
 }
 
 function lost(error: unknown, signal: AbortSignal | null | undefined): never {
   if (signal?.aborted === true) throw error;
-  throw new RequestError('UNREACHABLE', 'the board does not answer');
+  throw new RequestError('UNREACHABLE', 'cannot connect to the board server');
 }
 
 export interface Answer<T> {

@@ -206,7 +206,7 @@ export function close(): void {
 const DECIDED: Readonly<Record<Choice, string>> = {
   approve: 'Approved',
   answer: 'Answered',
-  retry: 'Tried again',
+  retry: 'Queued for retry',
   cancel: 'Cancelled',
 };
 
@@ -226,7 +226,7 @@ export function raise(card: Card, by: 1 | -1): void {
 }
 
 export function revise(card: Card, priority: Priority): Promise<boolean> {
-  return change(card, '/revise', { priority } satisfies Revision, `Priority ${priority}`);
+  return change(card, '/revise', { priority } satisfies Revision, `Priority set to ${priority}`);
 }
 
 async function change(card: Card, part: string, body: object, done: string): Promise<boolean> {
@@ -252,7 +252,7 @@ function put(card: Card): void {
 }
 
 export async function setPaused(paused: boolean): Promise<void> {
-  const said = paused ? 'Paused: agents finish what they do, and begin nothing new' : 'Resumed';
+  const said = paused ? 'Paused: running tasks will finish, and no new tasks will start' : 'Resumed';
   const changed = await attempt(request<Foot>('/api/swarm', { body: { paused } }), said);
   if (changed !== undefined) foot.value = changed;
 }
@@ -265,7 +265,7 @@ async function attempt<T>(answer: Promise<T>, done: string): Promise<T | undefin
     return value;
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    notice.value = { text: `Not done: ${error.message}`, isError: true };
+    notice.value = { text: `Request failed: ${error.message}`, isError: true };
     return undefined;
   }
 }

@@ -134,7 +134,7 @@ function Reply({ card, takesComments }: { card: Card; takesComments: boolean }):
       }}
     >
       <label for="reply" data-key="n">
-        {isAnswer ? 'Your answer to the agent' : 'Tell the agent something'}
+        {isAnswer ? 'Your answer to the agent' : 'Message to the agent'}
       </label>
       <textarea
         id="reply"
@@ -155,7 +155,7 @@ function Reply({ card, takesComments }: { card: Card; takesComments: boolean }):
       >
         {isAnswer ? 'Send answer' : 'Send'}
       </button>
-      {!isPossible && <p>The agent no longer waits for this. Your text is kept.</p>}
+      {!isPossible && <p>This task no longer accepts messages. Your draft has been kept.</p>}
     </form>
   );
 }
@@ -166,7 +166,7 @@ function About({ answer, card }: { card: Card | undefined; answer: Answer<Opened
   return (
     <div class="about">
       <div class="texts">
-        {error !== undefined && <p class="error">Not up to date: {error}</p>}
+        {error !== undefined && <p class="error">Failed to refresh: {error}</p>}
         <Section name="Result" text={task.result} />
         <Section name="Prompt" text={task.prompt} />
         <Section name="Command" text={task.run} isCode />
@@ -201,7 +201,7 @@ function History({ entries }: { entries: OpenedTask['history'] }): JSX.Element {
       <ol class="history">
         {entries.map(({ at, index, text }) => (
           <li key={index}>
-            <time dateTime={iso(at)} title={`entry ${index} of the log`}>
+            <time dateTime={iso(at)} title={`log entry ${index}`}>
               {clock(at, now.peek())}
             </time>
             <span dir="auto">{visible(text)}</span>
@@ -231,7 +231,7 @@ function Section({ isCode, name, text }: { name: string; text: string | null; is
 function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
   return (
     <dl>
-      <Row name="Id">
+      <Row name="ID">
         <Copied text={card.id} />
       </Row>
       <Row name="Priority">
@@ -246,7 +246,7 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
         </select>
       </Row>
       {card.waitsFor.length > 0 && (
-        <Row name="Waits for">
+        <Row name="Waiting for">
           {card.waitsFor.map((one) => (
             <button type="button" class="link" key={one} onClick={() => open(one)}>
               {visible(cards.value.get(one)?.title ?? one)}
@@ -260,12 +260,12 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
         </Row>
       )}
       {task.folder !== null && (
-        <Row name="Folder">
+        <Row name="Worktree">
           <Copied text={task.folder} />
         </Row>
       )}
       {task.continueCommand !== null && (
-        <Row name="Continue it in a terminal">
+        <Row name="Resume in a terminal">
           <Copied text={task.continueCommand} />
         </Row>
       )}
@@ -290,7 +290,7 @@ function Copied({ text }: { text: string }): JSX.Element {
   const copy = async (): Promise<void> => {
     said.value = await navigator.clipboard.writeText(text).then(
       () => 'Copied',
-      () => 'Not allowed',
+      () => 'Copy failed',
     );
     setTimeout(() => {
       said.value = 'Copy';

@@ -27,12 +27,12 @@ export function whyOf(card: Card, now: number): string {
   const { activity, column, reason, state, waitsFor, waitsUntil } = card;
   if (activity !== null) return activity;
   if (column === 'needs-you' && reason === '')
-    return state === 'failed' ? 'It has failed.' : 'It waits for a decision.';
+    return state === 'failed' ? 'The task failed.' : 'The task needs review.';
   // Then the reason names what stops it.
   const isBlocked = state === 'blocked' && reason !== '';
   const parts = [
-    waitsFor.length > 0 && !isBlocked && `after ${waitsFor.join(', ')}`,
-    waitsUntil !== null && waitsUntil > now && `not before ${clock(waitsUntil, now)}`,
+    waitsFor.length > 0 && !isBlocked && `waiting for ${waitsFor.join(', ')}`,
+    waitsUntil !== null && waitsUntil > now && `delayed until ${clock(waitsUntil, now)}`,
     reason,
   ];
   return parts.filter((part) => part !== false && part !== '').join(' · ');

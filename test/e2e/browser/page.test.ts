@@ -110,7 +110,7 @@ describe('the link', () => {
   ])('is asked for by a page that has $why', async ({ hash }) => {
     const { url } = await serve([question]);
     const page = await open(url.replace(/#.*/, hash));
-    await page.getByRole('heading', { name: 'This page opens with its own link' }).waitFor();
+    await page.getByRole('heading', { name: 'Access link required' }).waitFor();
   });
 });
 
@@ -131,7 +131,7 @@ describe('the keyboard', () => {
     await page.locator('.panel').waitFor({ state: 'detached' });
     await cardOf(page, 'docs').locator('.face').focus();
     await page.keyboard.press('c');
-    await page.getByRole('button', { name: 'Cancel the task' }).waitFor();
+    await page.getByRole('button', { name: 'Cancel task' }).waitFor();
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
     await page.locator('[data-column="done"] [data-task="docs"]').waitFor();
@@ -146,7 +146,7 @@ describe('the keyboard', () => {
     const server = await serve([atWork], { login: { takesComments: true } });
     const page = await open(server.url);
     await cardOf(page, 'login').locator('.face').click();
-    await page.getByLabel('Tell the agent something').waitFor();
+    await page.getByLabel('Message to the agent').waitFor();
     await page.keyboard.press('n');
     await expect.poll(() => focused(page)).toBe('reply');
     await page.keyboard.type('Use the new one.');
@@ -170,7 +170,7 @@ describe('the keyboard', () => {
     await cardOf(page, 'login').getByRole('button', { name: 'Answer' }).click();
     await page.locator('#reply').pressSequentially('a');
     server.tell({ type: 'cards', changed: [{ ...question, column: 'at-work', choices: ['cancel'] }], removed: [] });
-    await page.getByText('Your text is kept').waitFor();
+    await page.getByText('Your draft has been kept').waitFor();
     await page.keyboard.type('rc');
     expect(await page.locator('#reply').inputValue()).toBe('arc');
     expect(server.asked).toEqual([]);
@@ -195,20 +195,20 @@ test('a lost connection is said, and what happened meanwhile is shown after it',
   const page = await open(server.url);
   await cardOf(page, 'login').waitFor();
   await server.stop();
-  await page.getByText('The board has not answered').waitFor();
+  await page.getByText('Disconnected for').waitFor();
   server.tell({ type: 'cards', changed: [{ ...question, column: 'done', state: 'completed' }], removed: [] });
   await server.restart();
   await page.locator('[data-column="done"] [data-task="login"]').waitFor();
-  await page.getByText('The board has not answered').waitFor({ state: 'detached' });
+  await page.getByText('Disconnected for').waitFor({ state: 'detached' });
 });
 
 test('the end of a run and a pause are shown', async () => {
   const server = await serve([question]);
   const page = await open(server.url);
   await page.getByRole('button', { name: 'Pause' }).click();
-  await page.getByText('Nothing new begins: paused by you').waitFor();
+  await page.getByText('Scheduling is paused: paused by you').waitFor();
   await page.getByRole('button', { name: 'Resume' }).click();
-  await page.getByText('Nothing new begins').waitFor({ state: 'detached' });
+  await page.getByText('Scheduling is paused').waitFor({ state: 'detached' });
   server.tell({ type: 'foot', foot: { ...FOOT, ended: 'The run has ended: 1 failed.' } });
   await page.getByText('The run has ended: 1 failed.').waitFor();
 });
@@ -219,7 +219,7 @@ test('a refusal is told in the words of the server', async () => {
   await cardOf(page, 'login').waitFor();
   server.forget('login');
   await cardOf(page, 'login').getByRole('button', { name: 'Approve' }).click();
-  await page.getByRole('alert').getByText('Not done: there is no task login').waitFor();
+  await page.getByRole('alert').getByText('Request failed: task login does not exist').waitFor();
 });
 
 test('a task is added, and its priority raised', async () => {
@@ -227,10 +227,10 @@ test('a task is added, and its priority raised', async () => {
   const page = await open(server.url);
   await page.getByRole('button', { name: 'Add task' }).click();
   await page.getByLabel('Title', { exact: true }).fill('Measure the start');
-  await page.getByLabel('After these tasks').fill('nobody');
+  await page.getByLabel('Depends on').fill('nobody');
   await page.getByRole('button', { name: 'Add', exact: true }).click();
-  await page.getByText('There is no task nobody.').waitFor();
-  await page.getByLabel('After these tasks').fill('login');
+  await page.getByText('Unknown task: nobody.').waitFor();
+  await page.getByLabel('Depends on').fill('login');
   await page.getByRole('button', { name: 'Add', exact: true }).click();
   await page.getByRole('button', { name: /^Measure the start/ }).click();
   await page.getByLabel('Priority', { exact: true }).selectOption('high');
@@ -277,10 +277,10 @@ test('output is followed at its end, and older lines come when they are asked fo
   await visible('line 899');
   await page.getByRole('tabpanel').focus();
   await page.keyboard.press('Home');
-  await page.getByRole('button', { name: 'Older lines' }).click();
+  await page.getByRole('button', { name: 'Load older lines' }).click();
   await visible('line 200');
   expect(await page.getByText('line 0', { exact: true }).count()).toBe(1);
-  await page.getByRole('button', { name: 'Latest lines' }).click();
+  await page.getByRole('button', { name: 'Jump to latest' }).click();
   await visible('line 899');
 });
 

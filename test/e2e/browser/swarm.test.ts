@@ -56,6 +56,6 @@ test('a task is added, worked on, answered and merged in the browser, although t
   expect(repository.git('ls-tree', '--name-only', result).split('\n')).toEqual(['a.test.js', 'first.txt', 'work.txt']);
   board.signal('SIGINT');
   await board.ended;
-  await page.getByText('The board has not answered').waitFor();
+  await page.getByText('Disconnected for').waitFor();
   await ok(project, ['down']);
 });

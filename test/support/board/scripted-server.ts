@@ -98,7 +98,7 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     }
     const [, , , id = '', part] = path.split('/').map(decodeURIComponent);
     const known = all.get(id);
-    if (known === undefined) return { error: `there is no task ${id}`, code: 'UNKNOWN_TASK' };
+    if (known === undefined) return { error: `task ${id} does not exist`, code: 'UNKNOWN_TASK' };
     if (part === 'revise') return put({ ...known, ...body });
     if (part === 'comment') return put({ ...known, changes: known.changes + 1 });
     return put({ ...known, ...AFTER[(body as Decision).choice], since: Date.now(), endedAt: Date.now() });
@@ -113,7 +113,7 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     }
     const known = all.get(id);
     const { changed, output = [], ...rest } = rests[id] ?? {};
-    if (known === undefined) return { error: `there is no task ${id}`, code: 'UNKNOWN_TASK' };
+    if (known === undefined) return { error: `task ${id} does not exist`, code: 'UNKNOWN_TASK' };
     if (part === 'changes') return changed ?? { base: null, files: [], isCut: false };
     if (part !== 'output') return { ...NOTHING, ...rest, ...known };
     const before = url.searchParams.get('before');

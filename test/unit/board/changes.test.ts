@@ -55,7 +55,7 @@ test('a generated file is named, with its numbers, and does not hide the others'
     `diff --git a/${name} b/${name}\n--- a/${name}\n+++ b/${name}\n@@ -1 +1,${lines} @@ start\n-x\n${'+y\n'.repeat(lines)}`;
   const { files } = changesIn('b', fileOf('lock.json', 5_000) + fileOf('a.ts', 1));
   expect(files).toMatchObject([
-    { path: 'lock.json', added: 5_000, removed: 1, hunks: [], omitted: 'too large to be shown here' },
+    { path: 'lock.json', added: 5_000, removed: 1, hunks: [], omitted: 'diff too large to display' },
     { path: 'a.ts', added: 1, removed: 1, omitted: null, hunks: [{ header: '@@ -1 +1,1 @@ start' }] },
   ]);
 });

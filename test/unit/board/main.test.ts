@@ -37,7 +37,7 @@ test.each([
   {
     why: 'without a certificate',
     host: '0.0.0.0',
-    told: /^0\.0\.0\.0 can be reached .* --tls-cert FILE --tls-key FILE/,
+    told: /^serving the board on 0\.0\.0\.0 requires TLS .* --tls-cert FILE --tls-key FILE/,
   },
   { why: 'by a name without a certificate', host: 'build.example', told: /needs a certificate/ },
   {

@@ -173,7 +173,7 @@ describe('people', () => {
     const decide = (choice: string, text?: string) => swarm.ask<Card>('/api/tasks/a/decide', { choice, text });
     expect(await decide('answer', 'yes')).toEqual({
       code: 'WRONG_STATE',
-      error: 'a cannot take "answer" now, but: cancel',
+      error: 'cannot answer a in its current state; available actions: cancel',
     });
     swarm.apply({
       kind: 'fail',

@@ -73,8 +73,8 @@ describe('below the title stands', () => {
   test.each([
     { why: 'what the agent does', changed: { activity: '→ Bash: ls', reason: 'x' }, text: '→ Bash: ls' },
     { why: 'what is asked', changed: { column: 'needs-you', reason: 'Which one?' }, text: 'Which one?' },
-    { why: 'that something is needed', changed: { column: 'needs-you' }, text: 'It waits for a decision.' },
-    { why: 'what it waits for', changed: { waitsFor: ['a', 'b'] }, text: 'after a, b' },
+    { why: 'that something is needed', changed: { column: 'needs-you' }, text: 'The task needs review.' },
+    { why: 'what it waits for', changed: { waitsFor: ['a', 'b'] }, text: 'waiting for a, b' },
     {
       why: 'what stops it',
       changed: { waitsFor: ['a'], state: 'blocked', reason: 'a has failed' },
@@ -83,7 +83,7 @@ describe('below the title stands', () => {
     {
       why: 'until when it waits',
       changed: { waitsUntil: NOW + 60_000, reason: 'exit 1' },
-      text: 'not before 16:06 · exit 1',
+      text: 'delayed until 16:06 · exit 1',
     },
     { why: 'nothing of a pause that is over', changed: { waitsUntil: NOW - 60_000 }, text: '' },
   ] as const)('$why', ({ changed, text }) => {
