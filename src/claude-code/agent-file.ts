@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { projectAgentFolders, userAgentFolder } from '../agents/places.ts';
 import type { Session } from './session.ts';
 
-/** Name of this package's plugin, whose agents are called `raft-manager:NAME`. */
+/** Name of this package's plugin, whose agents are named `raft-manager:NAME`. */
 const PLUGIN = 'raft-manager';
 
 /**
@@ -19,17 +19,17 @@ export function fileWithHooks(agentType: string, session: Session): string | und
   const folders = owner === PLUGIN ? [ownAgents(session)] : projectAgents(session);
   for (const path of folders.flatMap(markdownIn)) {
     const text = readFileSync(path, 'utf8');
-    if (!named(name).test(text)) continue;
-    // The first file with the name counts.
+    if (!namePattern(name).test(text)) continue;
+    // The first file that defines the name takes precedence.
     return HOOK_KEY.test(text) ? path : undefined;
   }
   return undefined;
 }
 
-/** Every spelling of the keys for hooks. */
+/** Matches every frontmatter key that can define a hook. */
 const HOOK_KEY = /^\s*["']?(hooks|pre|post|pre_task|post_task|pre_execution|post_execution)["']?\s*:/m;
 
-function named(name: string): RegExp {
+function namePattern(name: string): RegExp {
   const literal = name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`^\\s*["']?name["']?\\s*:\\s*["']?${literal}["']?\\s*(#.*)?$`, 'm');
 }

@@ -50,9 +50,9 @@ export async function runAgentHook(run: AgentRun, input: HookInput, session: Ses
   const output = printed.join('\n').slice(-MAX_OUTPUT_CHARS);
   const hook = `the ${run.phase} hook of ${isId(name) ? name : asData(name)}`;
   if (report.outcome === 'succeeded') {
-    return output === '' ? SILENT : { kind: 'done', output, reason: `${hook} says: ${asData(output)}` };
+    return output === '' ? SILENT : { kind: 'done', output, reason: `${hook} printed: ${asData(output)}` };
   }
-  const quoted = output === '' ? '' : `; it said: ${asData(output)}`;
+  const quoted = output === '' ? '' : `; output: ${asData(output)}`;
   return { kind: 'failed', reason: `${hook} ${report.reason ?? report.outcome}${quoted}` };
 }
 

@@ -2,18 +2,18 @@ import type { Brief, ReservationNotice } from '../swarm/worker/brief.ts';
 import { countsText } from '../tasks/task.ts';
 import { asData } from '../tasks/text.ts';
 
-// The brief as lines for the model. What others wrote is quoted as data.
+// Renders the swarm's state as context for the model. Text from other agents is quoted as data.
 
-/** For each text. The tools have the rest. */
+/** Maximum length of each quoted text. The MCP tools return the full text. */
 const SHORT = { maxChars: 200 };
 
 export function coordinatorLine(swarm: string, { coordinator, term, paused }: Brief): string {
-  const led =
+  const line =
     coordinator === null
-      ? `Swarm ${swarm} has no coordinator just now.`
+      ? `Swarm ${swarm} currently has no coordinator.`
       : `Swarm ${swarm}: coordinator ${coordinator}, term ${term}.`;
-  if (paused === null) return led;
-  return `${led} It is paused, and nothing new is given out. Why: ${asData(paused, SHORT)}`;
+  if (paused === null) return line;
+  return `${line} Scheduling is paused. Reason: ${asData(paused, SHORT)}`;
 }
 
 export function countsLine({ counts }: Brief): string {
@@ -22,19 +22,19 @@ export function countsLine({ counts }: Brief): string {
 }
 
 export function heldLine({ held }: Brief): string {
-  if (held.length === 0) return 'You hold no task.';
-  return `You hold: ${listed(held.map(({ id, title, fence }) => ({ id, title, fence })))}`;
+  if (held.length === 0) return 'You have no claimed tasks.';
+  return `Your claimed tasks: ${listed(held.map(({ id, title, fence }) => ({ id, title, fence })))}`;
 }
 
 export function readyLine({ ready }: Brief): string | undefined {
-  return ready === null ? undefined : `Ready to be claimed: ${asData(ready, SHORT)}`;
+  return ready === null ? undefined : `Next ready task: ${asData(ready, SHORT)}`;
 }
 
 export function reservedLine({ reservations }: Brief, own: readonly string[]): string | undefined {
   const others = reservations.filter(({ holder }) => !own.includes(holder));
   if (others.length === 0) return undefined;
   const list = others.map(({ holder, paths, until }) => ({ paths, by: holder, until: timeOf(until) }));
-  return `Do not edit what others have reserved: ${listed(list)}`;
+  return `Do not edit these paths, which other agents have reserved: ${listed(list)}`;
 }
 
 export function changesLine({ changes }: Brief): string | undefined {
@@ -45,24 +45,24 @@ export function changesLine({ changes }: Brief): string | undefined {
     ...(agent === null ? {} : { by: agent }),
     ...(reason === '' ? {} : { reason }),
   }));
-  return `While you were away: ${listed(list)}`;
+  return `Task changes since this session was last active: ${listed(list)}`;
 }
 
-/** Why an edit is refused. */
-export function refusal(path: string, { id, holder, mode, paths, until }: ReservationNotice): string {
+/** The message for an edit that conflicts with a reservation. */
+export function denialReason(path: string, { id, holder, mode, paths, until }: ReservationNotice): string {
   const reservation = { id, by: holder, mode, paths, until: timeOf(until) };
-  return `${asData(path)} is reserved: ${asData(reservation)}. Work on something else, or wait for its release; do not write it by other means.`;
+  return `${asData(path)} is reserved: ${asData(reservation)}. Work on something else or wait until it is released. Do not modify the file by other means.`;
 }
 
-/** End of the lease; null: it ends with its release or its task's lease. */
+/** When the lease expires; null if it lasts until it is released or its task's lease ends. */
 function timeOf(until: number | null): string | null {
   return until === null ? null : new Date(until).toISOString();
 }
 
-/** Maximum number of items in a list. The tools have the rest. */
-const MAX_NAMED = 8;
+/** Maximum number of items in a list. The MCP tools return the full list. */
+const MAX_LISTED = 8;
 
 function listed(items: readonly object[]): string {
-  const shown = asData(items.slice(0, MAX_NAMED), SHORT);
-  return items.length > MAX_NAMED ? `${shown} and ${items.length - MAX_NAMED} more` : shown;
+  const shown = asData(items.slice(0, MAX_LISTED), SHORT);
+  return items.length > MAX_LISTED ? `${shown} and ${items.length - MAX_LISTED} more` : shown;
 }

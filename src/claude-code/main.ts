@@ -9,10 +9,10 @@ import { type Session, sessionOf } from './session.ts';
 
 type Handler = (input: HookInput, session: Session) => Promise<Answer>;
 
-/** What to do without a swarm. `open`: allow, and warn the user. `closed`: block. `silent`: allow. */
+/** `onError`: what to do if the swarm is unavailable. `open`: allow and warn the user. `closed`: block. `silent`: allow. */
 interface Route {
   readonly handle: Handler;
-  readonly without: 'open' | 'closed' | 'silent';
+  readonly onError: 'open' | 'closed' | 'silent';
 }
 
 const AGENT_TOOLS = /^(Agent|Task)$/;
@@ -21,25 +21,25 @@ const EDIT_TOOLS = /^(Edit|MultiEdit|Write|NotebookEdit)$/;
 function routeOf({ event, toolName }: HookInput): Route | undefined {
   switch (event) {
     case 'PreToolUse':
-      if (EDIT_TOOLS.test(toolName)) return { handle: onFileEdit, without: 'open' };
-      return AGENT_TOOLS.test(toolName) ? { handle: beforeAgentCall, without: 'open' } : undefined;
+      if (EDIT_TOOLS.test(toolName)) return { handle: onFileEdit, onError: 'open' };
+      return AGENT_TOOLS.test(toolName) ? { handle: beforeAgentCall, onError: 'open' } : undefined;
     case 'PostToolUse':
     case 'PostToolUseFailure':
-      return AGENT_TOOLS.test(toolName) ? { handle: afterAgentCall, without: 'open' } : undefined;
+      return AGENT_TOOLS.test(toolName) ? { handle: afterAgentCall, onError: 'open' } : undefined;
     case 'SessionStart':
-      return { handle: onSessionStart, without: 'silent' };
+      return { handle: onSessionStart, onError: 'silent' };
     case 'SessionEnd':
-      return { handle: onSessionEnd, without: 'silent' };
+      return { handle: onSessionEnd, onError: 'silent' };
     case 'SubagentStart':
-      return { handle: onSubagentStart, without: 'open' };
+      return { handle: onSubagentStart, onError: 'open' };
     case 'SubagentStop':
-      return { handle: onSubagentStop, without: 'open' };
+      return { handle: onSubagentStop, onError: 'open' };
     case 'TaskCreated':
-      return { handle: onTaskCreated, without: 'open' };
+      return { handle: onTaskCreated, onError: 'open' };
     case 'TaskCompleted':
-      return { handle: onTaskCompleted, without: 'closed' };
+      return { handle: onTaskCompleted, onError: 'closed' };
     case 'TeammateIdle':
-      return { handle: onTeammateIdle, without: 'open' };
+      return { handle: onTeammateIdle, onError: 'open' };
     default:
       return undefined;
   }
@@ -49,14 +49,14 @@ function routeOf({ event, toolName }: HookInput): Route | undefined {
 export async function replyTo(json: string, environment: Readonly<Record<string, string | undefined>>): Promise<Reply> {
   const input = readInput(json);
   if (input === undefined) {
-    return { stdout: '', stderr: 'raft-manager: expected an event of Claude Code as JSON\n', exitCode: 1 };
+    return { stdout: '', stderr: 'raft-manager: expected a Claude Code hook event as JSON\n', exitCode: 1 };
   }
   const route = routeOf(input);
   return replyOf(route === undefined ? NOTHING : await perform(route, input, environment));
 }
 
 async function perform(
-  { handle, without }: Route,
+  { handle, onError }: Route,
   input: HookInput,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<Answer> {
@@ -65,17 +65,17 @@ async function perform(
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     const foreign = error.code === 'DATA_FOREIGN';
-    switch (without) {
+    switch (onError) {
       case 'silent':
-        // Unlike a swarm that is down, a state folder that came with the repository is worth a warning.
+        // Unlike a swarm that is down, a state directory that came with the repository is worth a warning.
         return foreign ? { kind: 'warn', text: `raft-manager: ${error.message}` } : NOTHING;
       case 'closed':
         return {
           kind: 'block',
-          reason: `raft-manager: ${input.event} cannot be decided: ${asData(error.message)}`,
+          reason: `raft-manager: blocked ${input.event} because it could not be recorded: ${asData(error.message)}`,
         };
       case 'open':
-        return { kind: 'warn', text: `raft-manager: ${input.event} is not guarded: ${error.message}` };
+        return { kind: 'warn', text: `raft-manager: skipped the ${input.event} hook: ${error.message}` };
     }
   }
 }
@@ -85,7 +85,7 @@ export async function answerHook(): Promise<never> {
   let json = '';
   for await (const piece of process.stdin.setEncoding('utf8')) json += piece;
   const { stdout, stderr, exitCode } = await replyTo(json, process.env);
-  // Open links would keep the process running. Writes to a pipe are synchronous here.
+  // Open connections would keep the process running. Writes to a pipe are synchronous here.
   process.stdout.write(stdout);
   process.stderr.write(stderr);
   process.exit(exitCode);

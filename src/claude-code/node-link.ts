@@ -53,7 +53,7 @@ export async function withNode<T>(
   } catch (error) {
     if (!hasCode(error, 'NOT_RUNNING') || folders.some(hasLiveProcess)) throw error;
     const place = folders[0]?.root ?? 'this project';
-    throw new SwarmError('NOT_RUNNING', `no swarm is up in ${place}; start one with "raft-manager up"`);
+    throw new SwarmError('NOT_RUNNING', `no swarm is running in ${place}; start one with "raft-manager up"`);
   }
 }
 
@@ -69,13 +69,13 @@ async function tryNodes<T>(places: readonly Place[], work: (node: NodeLink) => P
     }
   }
   if (last.code !== 'NOT_RUNNING') throw last;
-  throw new SwarmError('NOT_RUNNING', `no node of the swarm answers (${last.message})`);
+  throw new SwarmError('NOT_RUNNING', `no node of the swarm is reachable (${last.message})`);
 }
 
 function expiry(timeoutMs: Millis): Promise<never> {
   const late = new Promise<never>((_, reject) => {
     setTimeout(() => {
-      reject(new SwarmError('NO_QUORUM', `the swarm did not answer within ${timeoutMs} ms`));
+      reject(new SwarmError('NO_QUORUM', `timed out after ${timeoutMs} ms waiting for the swarm`));
     }, timeoutMs).unref();
   });
   // The race may be decided already.
@@ -131,7 +131,7 @@ function request(link: ClientLink, kind: number, body: Uint8Array): Promise<unkn
     link.request(kind, body, (status, answer) => {
       if (status === STATUS_OK) resolve(unpack(answer));
       else if (status === STATUS_ERROR) reject(unpackError(answer));
-      else reject(new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} closed the link before it answered`));
+      else reject(new SwarmError('OUTCOME_UNKNOWN', `${link.nodeId} closed the connection before responding`));
     });
   });
 }

@@ -67,7 +67,7 @@ export function namesOf(subagent: Subagent | undefined): readonly string[] {
   return memberId === undefined ? [name] : [name, memberId];
 }
 
-/** Queries all that hooks need in one request. */
+/** Queries everything that hooks need in one request. */
 export function briefFor(node: NodeLink, holders: readonly string[], since: number | null = null): Promise<Brief> {
   return node.ask({ kind: 'brief', holders, capabilities: [], since });
 }

@@ -3,21 +3,21 @@ import { hasCode } from '../../protocol/errors.ts';
 import { type OtherProject, pathFrom, realPathOf, surroundingsOf } from '../../swarm/data-dir/discovery.ts';
 import { swarmsOf } from '../../swarm/data-dir/state-folder.ts';
 import { mayMean } from '../../tasks/glob.ts';
-import { refusal } from '../context-text.ts';
+import { denialReason } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import { withNode } from '../node-link.ts';
 import { briefFor, namesIn, READ_TIMEOUT, type Session } from '../session.ts';
 
-/** Before an edit: refuses it if another agent reserved the file, in any repository around it. */
+/** Denies an edit if another agent has reserved the file in any enclosing repository. */
 export async function onFileEdit(input: HookInput, session: Session): Promise<Answer> {
-  const named = textOf(input.toolInput, 'file_path') ?? textOf(input.toolInput, 'notebook_path');
-  if (named === undefined) return NOTHING;
-  const file = realPathOf(resolve(input.cwd, named));
+  const target = textOf(input.toolInput, 'file_path') ?? textOf(input.toolInput, 'notebook_path');
+  if (target === undefined) return NOTHING;
+  const file = realPathOf(resolve(input.cwd, target));
   const { ownTops: tops, others } = surroundingsOf(dirname(file), session.project);
   const answers = await Promise.allSettled([
-    refusalIn({ project: session.project, tops }, file, namesIn(session, input)),
+    denialIn({ project: session.project, tops }, file, namesIn(session, input)),
     // Member ids are valid in their own swarm only; the session's name is the same in all.
-    ...others.map((other) => refusalIn(other, file, [session.holder]).catch(ifDown)),
+    ...others.map((other) => denialIn(other, file, [session.holder]).catch(ifNotRunning)),
   ]);
   for (const answer of answers) {
     if (answer.status === 'fulfilled' && answer.value !== undefined) return { kind: 'deny', reason: answer.value };
@@ -26,8 +26,8 @@ export async function onFileEdit(input: HookInput, session: Session): Promise<An
   return NOTHING;
 }
 
-/** The reason why the file may not be written; undefined if it may. */
-async function refusalIn(
+/** The reason to deny the edit; undefined if the edit is allowed. */
+async function denialIn(
   { project, tops }: OtherProject,
   file: string,
   names: readonly string[],
@@ -36,15 +36,15 @@ async function refusalIn(
   const { reservations } = await withNode(swarmsOf(project), READ_TIMEOUT, (node) => briefFor(node, []));
   for (const top of tops) {
     const path = pathFrom(top, file);
-    const inTheWay = reservations.find(
+    const conflict = reservations.find(
       ({ holder, paths }) => !names.includes(holder) && paths.some((pattern) => mayMean(pattern, path)),
     );
-    if (inTheWay !== undefined) return refusal(`${path} in ${top}`, inTheWay);
+    if (conflict !== undefined) return denialReason(`${path} in ${top}`, conflict);
   }
   return undefined;
 }
 
-/** A swarm that is down has no reservations to respect. */
-function ifDown(error: unknown): undefined {
+/** A swarm that is not running has no reservations. */
+function ifNotRunning(error: unknown): undefined {
   if (!hasCode(error, 'NOT_RUNNING')) throw error;
 }

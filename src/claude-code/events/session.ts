@@ -27,7 +27,7 @@ export async function onSessionStart(input: HookInput, session: Session): Promis
   noteSeen(session.folder, brief.appliedIndex);
   const lines = [
     coordinatorLine(swarm, brief),
-    `You work as ${session.holder}.`,
+    `Your name in the swarm is ${session.holder}.`,
     DATA_NOTICE,
     heldLine(brief),
     countsLine(brief),

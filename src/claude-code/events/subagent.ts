@@ -40,13 +40,13 @@ export async function beforeAgentCall(input: HookInput, session: Session): Promi
   const outcome = await runAgentHook({ phase: 'pre', agentType, file, task }, input, session);
   if (outcome.kind !== 'failed') {
     if (outcome.kind === 'done') noteOutput(session.folder, { ...call, output: outcome.output });
-    return tell(outcome.reason);
+    return notify(outcome.reason);
   }
   forgetCall(session.folder, input.toolUseId);
   return { kind: 'block', reason: `raft-manager: ${outcome.reason}` };
 }
 
-function tell(reason: string): Answer {
+function notify(reason: string): Answer {
   return reason === '' ? NOTHING : { kind: 'warn', text: `raft-manager: ${reason}` };
 }
 
@@ -85,7 +85,7 @@ function callOf({ toolInput }: HookInput): { readonly agentType: string; readonl
   };
 }
 
-/** When a subagent starts: adds it to the members, and tells it its name and the state of the swarm. */
+/** When a subagent starts: adds it to the members, and gives it its name and the state of the swarm. */
 export async function onSubagentStart(input: HookInput, session: Session): Promise<Answer> {
   const { agentId, agentType } = input;
   if (agentId === undefined || agentType === undefined || !session.hasState) return NOTHING;
@@ -96,7 +96,7 @@ export async function onSubagentStart(input: HookInput, session: Session): Promi
   const call = takeCall(session.folder, agentType);
   const known: Subagent = { agentId, agentType, name, ...(call === undefined ? {} : { call }) };
   noteSubagent(session.folder, known);
-  const output = call?.output ? `Your pre hook says: ${asData(call.output)}` : undefined;
+  const output = call?.output ? `Output of your pre hook: ${asData(call.output)}` : undefined;
   try {
     return await welcome(session, known, output);
   } catch (error) {
@@ -114,14 +114,14 @@ function welcome(session: Session, known: Subagent, output: string | undefined):
     noteSubagent(session.folder, subagent);
     const own = [...ownNames(session), ...namesOf(subagent)];
     const lines = [
-      `You are ${memberId}, an agent of this swarm with a node of its own, which learns and does not vote.`,
+      `You are ${memberId}, an agent in this swarm with its own learner (non-voting) node.`,
       coordinatorLine(node.swarm, brief),
       DATA_NOTICE,
       output,
       heldLine(brief),
       readyLine(brief),
       reservedLine(brief, own),
-      `With the command line, claim and reserve with --as ${memberId}: it is renewed while you work, and given back when you stop.`,
+      `On the command line, pass --as ${memberId} to claim tasks and reserve files. Those leases are renewed while you run and released when you stop.`,
     ];
     return {
       kind: 'context',
@@ -160,9 +160,9 @@ export async function onSubagentStop(input: HookInput, session: Session): Promis
   return post.value;
 }
 
-/** Claude Code takes half a second to take a teammate that was shut down out of the team's file. */
+/** Claude Code takes half a second to remove a teammate from the team's file after shutting it down. */
 const LEAVING_MS = 2_000;
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /**
  * False at the end of a teammate that was shut down. Its last turn ends with a call of a tool, so without a last message
@@ -173,7 +173,7 @@ async function staysInTeam(name: string, input: HookInput, session: Session): Pr
   const deadline = performance.now() + waitMs;
   while (isInTeam(name, input, session)) {
     if (performance.now() >= deadline) return true;
-    await delay(LOOK_MS);
+    await delay(POLL_INTERVAL_MS);
   }
   return false;
 }
@@ -192,7 +192,7 @@ function isInTeam(name: string, input: HookInput, { environment }: Session): boo
   return !Array.isArray(members) || members.some((member) => member?.name === name);
 }
 
-/** Releases what teammates hold that were ended without an event of their own. */
+/** Releases the leases of teammates that exited without a `SubagentStop` event. */
 export async function releaseLost(input: HookInput, session: Session): Promise<void> {
   for (const { agentId, agentType } of listSubagents(session.folder)) {
     if (!isTeammate(session.folder, agentId) || isInTeam(agentType, input, session)) continue;
@@ -221,5 +221,5 @@ async function runPost(input: HookInput, session: Session, { agentType, task, su
   if (file === undefined) return NOTHING;
   const { runAgentHook } = await import('../agent-hooks.ts');
   const outcome = await runAgentHook({ phase: 'post', agentType, file, task, success }, input, session);
-  return tell(outcome.reason);
+  return notify(outcome.reason);
 }

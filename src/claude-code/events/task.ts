@@ -66,18 +66,18 @@ async function completeAsItIs(
     case 'completed':
       return isOurs
         ? NOTHING
-        : block(`${id} was completed by ${agent} already: drop what you have, and delete it from your list`);
+        : block(`${id} was already completed by ${agent}; discard your work on it and delete it from your task list`);
     case 'assigned':
     case 'running':
       if (!isOurs || fence === null)
-        return block(`${id} is ${agent}'s to complete: it works on it under fence ${fence}`);
+        return block(`cannot complete ${id}: it is claimed by ${agent} with fence ${fence}`);
       await finish(node, task, fence);
       return NOTHING;
     case 'queued':
       await finish(node, task, await claim(node, task, { names, requestId: randomUUID() }));
       return NOTHING;
     default:
-      return block(`${id} is ${state}${reason === '' ? '' : ` (${asData(reason)})`}, and cannot be completed as it is`);
+      return block(`cannot complete ${id}: it is ${state}${reason === '' ? '' : ` (${asData(reason)})`}`);
   }
 }
 
@@ -153,10 +153,11 @@ export async function onTeammateIdle(input: HookInput, session: Session): Promis
   await releaseLost(input, session);
   const { ready } = await session.withNode(READ_TIMEOUT, (node) => briefFor(node, namesIn(session, input)));
   if (ready === null || !offerOnce(session.folder, teammate, ready.id)) return NOTHING;
-  const offer = `Task ${ready.id} is ready and not claimed. Its title, as it was submitted: ${asData(ready.title)}.`;
-  const how = 'Claim it with the tool task_next, do it, and report with task_update and the fence you were given.';
+  const offer = `Task ${ready.id} is ready and unclaimed. Submitted title: ${asData(ready.title)}.`;
+  const how =
+    'Claim it with the task_next tool, do the work, then call task_update with the fence that task_next returned.';
   return {
     kind: 'block',
-    reason: `${offer} ${how} If it is not for you, stop: it will not be offered to you again.`,
+    reason: `${offer} ${how} To decline it, stop; it will not be offered to you again.`,
   };
 }

@@ -113,7 +113,7 @@ test('a person and an agent read what the hook of its file prints', async () => 
     return says('elected');
   });
   await eventually('the subagent', () => heard !== '');
-  expect(heard).toMatch(/Your pre hook says: .*Counting the ballots/);
+  expect(heard).toMatch(/Output of your pre hook: .*Counting the ballots/);
   await eventually('the message for the person', () => screen().includes('Countingtheballots'));
 });
 

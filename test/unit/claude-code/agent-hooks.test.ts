@@ -130,17 +130,17 @@ describe('the hooks of an agent’s definition', () => {
     const before = await play.hook(ofAgent(CALL));
     expect(before).toMatchObject({
       exitCode: 0,
-      said: { systemMessage: 'raft-manager: the pre hook of builder says: "Preparing \\u003cb>start an election"' },
+      said: { systemMessage: 'raft-manager: the pre hook of builder printed: "Preparing \\u003cb>start an election"' },
     });
     const { said } = await play.hook(startOf('SubagentStart'));
     expect(said).toMatchObject({
       hookSpecificOutput: {
         hookEventName: 'SubagentStart',
-        additionalContext: expect.stringContaining('Your pre hook says: "Preparing \\u003cb>start an election"'),
+        additionalContext: expect.stringContaining('Output of your pre hook: "Preparing \\u003cb>start an election"'),
       },
     });
     expect(await play.hook(startOf('SubagentStop'))).toMatchObject({
-      said: { systemMessage: 'raft-manager: the post hook of builder says: "all done"' },
+      said: { systemMessage: 'raft-manager: the post hook of builder printed: "all done"' },
     });
   });
 

@@ -145,6 +145,6 @@ test('without a swarm every file can be edited, and the user is warned', async (
   const { exitCode, said } = await play.hook(edit(join(play.folder, 'src/a.ts')));
   expect(exitCode).toBe(0);
   expect(said).toEqual({
-    systemMessage: expect.stringMatching(/PreToolUse is not guarded: no swarm is up in .*; start one with/),
+    systemMessage: expect.stringMatching(/skipped the PreToolUse hook: no swarm is running in .*; start one with/),
   });
 });

@@ -56,12 +56,14 @@ describe('a session that starts', () => {
     expect(exitCode).toBe(0);
     const text = contextOf(said);
     expect(text).toMatch(/^Swarm swarm: coordinator raft-manager-1, term \d+\.$/m);
-    expect(text).toContain(`You work as ${OWN}.`);
-    expect(text).toContain(`You hold: [{"id":"mine","title":"Do mine","fence":${fence}}]`);
-    expect(text).toContain('Ready to be claimed: {"id":"free","title":"Do free"}');
-    expect(text).toContain('Do not edit what others have reserved: [{"paths":["src/**"],"by":"alice"');
+    expect(text).toContain(`Your name in the swarm is ${OWN}.`);
+    expect(text).toContain(`Your claimed tasks: [{"id":"mine","title":"Do mine","fence":${fence}}]`);
+    expect(text).toContain('Next ready task: {"id":"free","title":"Do free"}');
+    expect(text).toContain(
+      'Do not edit these paths, which other agents have reserved: [{"paths":["src/**"],"by":"alice"',
+    );
     expect(text).not.toContain('docs/**');
-    expect(text).not.toContain('While you were away');
+    expect(text).not.toContain('Task changes since this session was last active');
   });
 
   test('passes its name to its shells', async () => {
@@ -82,8 +84,10 @@ describe('a session that starts', () => {
     const fence = await claim(swarm, 'bob', 'mine');
     await swarm.client.execute({ kind: 'complete', taskId: 'mine', fence, output: '', hooks: [] });
     const resumed = await play.hook({ ...START, source: 'resume' });
-    expect(contextOf(resumed.said)).toContain('While you were away: [{"id":"mine","state":"completed","by":"bob"}]');
-    expect(contextOf((await play.hook(START)).said)).not.toContain('While you were away');
+    expect(contextOf(resumed.said)).toContain(
+      'Task changes since this session was last active: [{"id":"mine","state":"completed","by":"bob"}]',
+    );
+    expect(contextOf((await play.hook(START)).said)).not.toContain('Task changes since this session was last active');
   });
 
   test('before its swarm receives nothing', async () => {
@@ -131,7 +135,7 @@ describe('a subagent', () => {
     expect(exitCode).toBe(0);
     const [, name = ''] = /^You are (raft-manager-a520786ce790\.\d+), /.exec(contextOf(said)) ?? [];
     expect(contextOf(said)).toContain('coordinator raft-manager-1');
-    expect(contextOf(said)).toContain('Ready to be claimed: {"id":"one"');
+    expect(contextOf(said)).toContain('Next ready task: {"id":"one"');
     await claim(swarm, name, 'one');
     expect(await play.hook(recorded('SubagentStop'))).toMatchObject({ exitCode: 0 });
     expect(await swarm.client.query({ kind: 'task', id: 'one' })).toMatchObject({
@@ -203,7 +207,7 @@ describe('an idle teammate', () => {
     expect(await play.hook(IDLE)).toEqual({
       exitCode: 2,
       said: undefined,
-      stderr: expect.stringContaining('Task one is ready and not claimed. Its title, as it was submitted: "Do one".'),
+      stderr: expect.stringContaining('Task one is ready and unclaimed. Submitted title: "Do one".'),
     });
     expect(await play.hook(IDLE)).toEqual({ exitCode: 0, stderr: '', said: undefined });
     expect(await play.hook({ ...IDLE, teammate_name: 'ben' })).toMatchObject({ exitCode: 2 });

@@ -144,7 +144,7 @@ describe('a completion is blocked', () => {
     await swarm.client.execute({ kind: 'complete', taskId: id, fence, output: '', hooks: [] });
     const answered = await play.hook(COMPLETED);
     expect(answered).toMatchObject({ exitCode: 2, said: undefined });
-    expect(answered.stderr).toContain(`${id} was completed by bob already`);
+    expect(answered.stderr).toContain(`${id} was already completed by bob`);
     expect(await onlyTask(swarm)).toMatchObject({ agent: 'bob', attempts: 1 });
   });
 
@@ -154,7 +154,7 @@ describe('a completion is blocked', () => {
     const { exitCode, stderr } = await play.hook(COMPLETED);
     expect({ exitCode, stderr }).toEqual({
       exitCode: 2,
-      stderr: expect.stringContaining(`bob's to complete`),
+      stderr: expect.stringContaining('it is claimed by bob'),
     });
     expect(stderr).toContain(`fence ${fence}`);
     expect(await onlyTask(swarm)).toMatchObject({ state: 'running' });
@@ -183,7 +183,7 @@ describe('a completion is blocked', () => {
     const play = openPlayground();
     expect(await play.hook(COMPLETED)).toMatchObject({
       exitCode: 2,
-      stderr: expect.stringContaining('no swarm is up in'),
+      stderr: expect.stringContaining('no swarm is running in'),
     });
   });
 });
@@ -192,6 +192,6 @@ test('an entry can be created without a swarm, and the user is warned', async ()
   const play = openPlayground();
   expect(await play.hook(CREATED)).toMatchObject({
     exitCode: 0,
-    said: { systemMessage: expect.stringContaining('TaskCreated is not guarded') },
+    said: { systemMessage: expect.stringContaining('skipped the TaskCreated hook') },
   });
 });
