@@ -11,24 +11,24 @@ export async function logLines(
   session: Session,
   { from, limit }: { readonly from?: number | undefined; readonly limit: number },
 ) {
-  const first = from ?? (await firstOfLast(session, limit));
+  const first = from ?? (await tailStart(session, limit));
   const { lines } = await session.query({ kind: 'log', from: first, limit });
-  return { lines: lines.map(readable), nextIndex: (lines.at(-1)?.index ?? first - 1) + 1 };
+  return { lines: lines.map(formatLine), nextIndex: (lines.at(-1)?.index ?? first - 1) + 1 };
 }
 
-async function firstOfLast(session: Session, limit: number): Promise<number> {
+async function tailStart(session: Session, limit: number): Promise<number> {
   const { commitIndex } = await session.query({ kind: 'log', from: 1, limit: 0 });
   return Math.max(1, commitIndex - limit + 1);
 }
 
-function readable({ index, term, kind, at, command }: LogLine): string {
+function formatLine({ index, term, kind, at, command }: LogLine): string {
   const time = at === null ? '-' : new Date(at).toISOString();
   if (kind !== 'command') return `${index} term ${term} ${time} ${kind}`;
   const { kind: name = 'unreadable', ...rest } = (command ?? {}) as { readonly kind?: string };
   return `${index} term ${term} ${time} ${name} ${detailsOf(rest)}`;
 }
 
-/** Stays valid JSON if shortened: then it is one string. */
+/** Truncated details are returned as one JSON string, so that they remain valid JSON. */
 function detailsOf(command: object): string {
   const whole = asData(command, { maxChars: MAX_TEXT_CHARS });
   return whole.length <= MAX_COMMAND_CHARS ? whole : asData(`${clip(whole, MAX_COMMAND_CHARS)}…`);

@@ -1,60 +1,60 @@
 import type { GetPromptResult, McpServer } from '@modelcontextprotocol/server';
 import * as z from 'zod';
 
-/** Prompts, which clients offer to people as commands. */
+/** Registers the prompts, which clients offer to users as commands. */
 export function registerPrompts(server: McpServer): void {
   server.registerPrompt(
     'coordinate',
     {
       title: 'Coordinate',
-      description: 'Split a goal into tasks, hand them to the swarm, and answer with what came of them.',
-      argsSchema: z.object({ goal: z.string().describe('what is to be reached') }),
+      description: 'Split a goal into tasks, submit them to the swarm, and report the results.',
+      argsSchema: z.object({ goal: z.string().describe('the goal to accomplish') }),
     },
-    ({ goal }) => said(coordination(goal)),
+    ({ goal }) => userMessage(coordination(goal)),
   );
   server.registerPrompt(
     'recover',
     {
       title: 'Recover',
-      description: 'Find out what is stuck in the swarm and get it going again.',
+      description: 'Diagnose a stalled swarm and restore progress.',
     },
-    () => said(RECOVERY),
+    () => userMessage(RECOVERY),
   );
 }
 
-function said(text: string): GetPromptResult {
+function userMessage(text: string): GetPromptResult {
   return { messages: [{ role: 'user', content: { type: 'text', text } }] };
 }
 
 function coordination(goal: string): string {
-  return `Reach this goal with the swarm:
+  return `Use the swarm to accomplish this goal:
 
 ${goal}
 
-1. Call swarm_status. Without a quorum, stop and say so.
-2. Split the goal into tasks that can be done apart from each other, each with a prompt that needs no knowledge of this
-   conversation. Say with dependsOn what must come first, and with requires which capabilities it needs.
-3. Submit all of them in one task_submit, under a key of your choice: repeated under that key, nothing is submitted twice.
-4. Do what no other worker takes: task_next, then the work, then task_update with the fence. Before you edit files that others
-   may edit, call files_reserve, and files_release afterwards.
-5. Follow the rest with task_list until every task has ended. One that is parked or blocked waits for a person: say for
-   what.
-6. Answer with the results of all tasks, by their ids, and with what failed and why.
+1. Call swarm_status. If there is no quorum, stop and report that.
+2. Split the goal into independent tasks. Give each a self-contained prompt that does not rely on this conversation. Use
+   dependsOn for tasks that must complete first, and requires for required capabilities.
+3. Submit all tasks in one task_submit call. Set key to an idempotency key, so that a retry does not create duplicates.
+4. Work on the tasks that no other worker claims: call task_next, do the work, then call task_update with the fence. Call
+   files_reserve before editing files that other agents might edit, and files_release afterwards.
+5. Monitor the remaining tasks with task_list until all have finished. A parked or blocked task needs the user's attention:
+   report why.
+6. Report the result of every task by id, including which tasks failed and why.
 
-A claim or a completion counts only when the call succeeded. After STALE_FENCE stop working on that task at once.`;
+A claim or completion takes effect only if the call succeeds. On STALE_FENCE, stop working on that task immediately.`;
 }
 
-const RECOVERY = `Something in the swarm is stuck. Find out what, and get it going again:
+const RECOVERY = `The swarm is not making progress. Find the cause and fix it:
 
-1. swarm_status: is there a coordinator and a quorum? Without them nothing can be decided; members says which nodes are
-   down. "raft-manager up" starts what is down on this machine. Wait for the quorum before anything else.
-2. Is the swarm paused, or its budget used up? Both are a person's decision: report them.
-3. task_list with the states failed, parked and blocked: read each reason, with its taskId also notes and output. A blocked
-   task waits for the one that is named; "raft-manager task retry ID" gives another round to what failed or was parked,
-   once the cause is gone.
-4. task_list with the state running: a task whose agent is no member any more returns to the queue when its lease has run
-   out. Cancel only what a person wants to be cancelled.
-5. What you hold yourself (swarm_status says it) and do not work on: task_update with action release.
-6. verify: do all nodes hold the same? A node that differs must be replaced by a person.
+1. Call swarm_status and check for a coordinator and a quorum. Without them no change can be committed. The members tool
+   shows which nodes are down, and "raft-manager up" restarts those on this machine. Wait for a quorum before you continue.
+2. Check whether the swarm is paused or its budget is exhausted. Report either condition; only the user may change it.
+3. Call task_list with the states failed, parked and blocked, and read each reason. Pass a taskId to see a task's notes and
+   output. A blocked task is waiting for the dependency named in its reason. Once the cause is fixed, run
+   "raft-manager task retry ID" to retry a failed or parked task.
+4. Call task_list with the state running. A task whose agent is no longer a member returns to the queue when its lease
+   expires. Cancel a task only if the user asks you to.
+5. If swarm_status lists tasks that you have claimed but are not working on, call task_update with action release.
+6. Call verify to check that all nodes have the same state. The user must replace any node that differs.
 
-Answer with what was wrong, what you did, and what is left for a person to decide.`;
+Report what was wrong, what you did, and what the user still has to decide.`;

@@ -34,13 +34,13 @@ export function registerResources(server: McpServer, session: Session): void {
   server.registerResource(
     'status',
     STATUS_URI,
-    { title: 'Swarm status', description: 'Coordinator, nodes, tasks, reservations.', ...JSON_TYPE },
+    { title: 'Swarm status', description: 'The coordinator, nodes, task counts and reservations.', ...JSON_TYPE },
     async ({ href }) => json(href, () => statusOf(session)),
   );
   server.registerResource(
     'log',
     LOG_URI,
-    { title: 'Log', description: `The last ${LOG_LINES} decisions, in order.`, mimeType: 'text/plain' },
+    { title: 'Log', description: `The last ${LOG_LINES} committed log entries, in order.`, mimeType: 'text/plain' },
     async ({ href }) => {
       const { lines } = await orFail(() => logLines(session, { limit: LOG_LINES }));
       return { contents: [{ uri: href, mimeType: 'text/plain', text: lines.join('\n') }] };
@@ -55,7 +55,7 @@ export function registerResources(server: McpServer, session: Session): void {
   server.registerResource(
     'task',
     tasks,
-    { title: 'Task', description: 'One task with its work, notes and output.', ...JSON_TYPE },
+    { title: 'Task', description: 'One task with its prompt or command, notes and output.', ...JSON_TYPE },
     async ({ href }, { id }) => {
       const task = await orFail(() => session.query({ kind: 'task', id: String(id) }));
       if (task === null) throw new ResourceNotFoundError(href);

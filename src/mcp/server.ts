@@ -17,13 +17,13 @@ export interface ServerOptions {
   readonly session: Session;
   readonly version: string;
   readonly tools?: ToolSet;
-  /** The family of protocol revisions that the client speaks. */
+  /** The family of protocol revisions that the client uses. */
   readonly era: 'legacy' | 'modern';
   onTrouble(error: unknown): void;
 }
 
 const INSTRUCTIONS =
-  'A task list that is shared with other agents and survives them. Take work with task_next, end it with task_update and its fence; reserve files that others may edit. An error says what to do next.';
+  'A durable task queue shared with other agents. Claim a task with task_next, and report the result with task_update and the fence that task_next returned. Reserve files before editing them if other agents might edit them too. Every error includes a next step.';
 
 /** The server of one connection. A client that probes revisions opens several for one session. */
 export function createServer(options: ServerOptions): McpServer {
@@ -45,9 +45,11 @@ function registerTool(server: McpServer, tool: Tool, { onTrouble, session }: Ser
   server.registerTool(name, config, async (given, context): Promise<CallToolResult> => {
     try {
       const { signal } = context.mcpReq;
-      return resultOf(await tool.call(given, { session, signal, tell: teller(context, onTrouble) }));
+      return resultOf(
+        await tool.call(given, { session, signal, reportProgress: progressReporter(context, onTrouble) }),
+      );
     } catch (error) {
-      // A refusal by the swarm is for the model. Anything else is a bug, and is logged with its stack.
+      // A `SwarmError` is only returned to the model. Anything else is a bug, and is logged with its stack.
       if (!(error instanceof SwarmError) && !context.mcpReq.signal.aborted) onTrouble(error);
       return errorResult(error);
     }
@@ -55,15 +57,15 @@ function registerTool(server: McpServer, tool: Tool, { onTrouble, session }: Ser
 }
 
 /** Progress is the number of seconds elapsed. */
-function teller(
+function progressReporter(
   { mcpReq }: ServerContext,
   onTrouble: (error: unknown) => void,
 ): (message: string, outOfSeconds: number) => void {
   const progressToken = mcpReq._meta?.progressToken;
-  const begun = performance.now();
+  const startedAt = performance.now();
   return (message, total) => {
     if (progressToken === undefined || mcpReq.signal.aborted) return;
-    const progress = Math.min(total, (performance.now() - begun) / 1_000);
+    const progress = Math.min(total, (performance.now() - startedAt) / 1_000);
     const params = { progressToken, progress, total, message };
     mcpReq.notify({ method: 'notifications/progress', params }).catch(onTrouble);
   };

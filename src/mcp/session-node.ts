@@ -63,7 +63,7 @@ export function lockSessionFolder({ project, sessionId, version, onTrouble }: Se
       },
     };
   }
-  throw new SwarmError('DATA_LOCKED', `the new folder of session ${own} is locked by another process`);
+  throw new SwarmError('DATA_LOCKED', `the directory of session ${own} is locked by another process`);
 }
 
 /**

@@ -5,7 +5,7 @@ import { countsText } from '../tasks/task.ts';
 import { asData } from '../tasks/text.ts';
 import type { Session } from './session.ts';
 
-/** Limits the answer to what a model can use. */
+/** Keeps the result small enough for a model's context. */
 const MAX_RESERVATIONS_SHOWN = 30;
 
 interface Status {
@@ -14,7 +14,7 @@ interface Status {
   readonly coordinator: string | null;
   readonly quorum: boolean;
   readonly tasks?: Record<string, number>;
-  /** The same as one line of text. */
+  /** A one-line summary. */
   readonly text: string;
 }
 
@@ -26,7 +26,8 @@ export async function statusOf(session: Session): Promise<Status> {
   const quorum = brief !== undefined;
   const state = nodes.map(({ id, role }) => ({ id, role }));
   const head = { swarm, me: session.name ?? null, coordinator, term, quorum, nodes: state };
-  if (brief === undefined) return { ...head, text: `no quorum: ${nodesText(clusterStatus)}; nothing can be decided` };
+  if (brief === undefined)
+    return { ...head, text: `no quorum: ${nodesText(clusterStatus)}; no changes can be committed` };
   const { counts, held, paused, ready, reservations } = brief;
   return {
     ...head,
@@ -58,8 +59,8 @@ function textOf(clusterStatus: ClusterStatus, { counts, held, paused, ready, res
     ...(clusterStatus.etcd?.warnings ?? []).map(({ code }) => `etcd: ${code} (see "raft-manager status")`),
     ...(paused === null ? [] : [`PAUSED${paused === '' ? '' : ` (${asData(paused)})`}`]),
     `tasks: ${countsText(counts) || 'none'}`,
-    `you hold ${held.map(({ id, fence }) => `${id} (fence ${fence})`).join(', ') || 'nothing'}`,
-    ...(ready === null ? [] : [`ready to be taken: ${ready.id}`]),
+    `your tasks: ${held.map(({ id, fence }) => `${id} (fence ${fence})`).join(', ') || 'none'}`,
+    ...(ready === null ? [] : [`next ready task: ${ready.id}`]),
     ...(reservations.length === 0 ? [] : [`${reservations.length} reservations`]),
   ];
   return parts.join('; ');

@@ -9,7 +9,7 @@ export interface Call {
   /** Aborted when the client cancels the call. */
   readonly signal: AbortSignal;
   /** Sends a progress notification, if the client asked for them. */
-  tell(message: string, outOfSeconds: number): void;
+  reportProgress(message: string, outOfSeconds: number): void;
 }
 
 interface ToolHead {
@@ -107,30 +107,29 @@ export interface Answer<Data> {
 /** What the model should do next, for errors whose message is not enough. */
 const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   NOT_RUNNING:
-    'Run "raft-manager up" in the project, or ask the person to. Then call again: this server finds the swarm by itself. Do not act as if the call had worked.',
+    'Run "raft-manager up" in the project, or ask the user to run it, then retry; this server reconnects automatically. Do not proceed as if the call had succeeded.',
   NO_QUORUM:
-    'No majority of the voters answers. Wait some seconds and call again; swarm_status says which nodes are down. Do not act as if the call had worked.',
-  OUTCOME_UNKNOWN: 'It may have been carried out or not. Look with task_list and the taskId before you repeat it.',
-  BUSY: 'Wait a second and call again.',
+    'A majority of the voters is unreachable. Wait a few seconds and retry; swarm_status shows which nodes are down. Do not proceed as if the call had succeeded.',
+  OUTCOME_UNKNOWN: 'The call may or may not have taken effect. Call task_list with the taskId before retrying.',
+  BUSY: 'Wait a second and retry.',
   STALE_FENCE:
-    'Stop working on it and write none of its files: it has ended, or another worker has it. Call task_next for other work.',
-  NOT_CLAIMABLE: 'Look at it with task_list, or take the best ready task: task_next without taskId.',
-  UNKNOWN_DOCUMENT: 'Look up the names with crdt and action "list".',
-  UNKNOWN_TASK: 'Look up the ids with task_list.',
-  DUPLICATE_TASK: 'Choose other ids, or leave them out. A submission that is repeated needs its first key.',
-  UNKNOWN_DEPENDENCY: 'Submit what it depends on before it or with it.',
-  CYCLIC_DEPENDENCY: 'Leave out one of the dependencies that are named.',
-  WRONG_STATE: 'Look at it with task_list and the taskId.',
-  RESERVED:
-    'Do not write these files. Take other ones or another task, or wait until the holder that is named releases them.',
-  UNKNOWN_RESERVATION: 'It was released or ran out already; there is nothing left to do.',
-  PAUSED: 'A person has paused the swarm. Wait, or ask the person to run "raft-manager swarm resume".',
-  BUDGET_EXHAUSTED: 'Tell the person: the budget is used up, and only they can raise it.',
-  LIMIT_EXCEEDED: 'Do less at once, or wait until others are done.',
-  BAD_INPUT: 'Correct the arguments and call again; nothing was changed.',
+    'Stop working on the task and do not modify its files: it has finished or was reassigned. Call task_next for another task.',
+  NOT_CLAIMABLE: 'Inspect the task with task_list, or call task_next without taskId to claim the next ready task.',
+  UNKNOWN_DOCUMENT: 'Call crdt with action "list" to list the documents.',
+  UNKNOWN_TASK: 'Call task_list to list the task ids.',
+  DUPLICATE_TASK: 'Use different ids, or omit them. To retry a submission, reuse its original key.',
+  UNKNOWN_DEPENDENCY: 'Submit the dependencies first, or in the same call.',
+  CYCLIC_DEPENDENCY: 'Remove one of the listed dependencies to break the cycle.',
+  WRONG_STATE: 'Call task_list with the taskId to check the state of the task.',
+  RESERVED: 'Do not modify these files. Work on other files or another task, or wait until the holder releases them.',
+  UNKNOWN_RESERVATION: 'The reservation was already released or has expired; no action is needed.',
+  PAUSED: 'The swarm is paused. Wait, or ask the user to run "raft-manager swarm resume".',
+  BUDGET_EXHAUSTED: 'Tell the user that the budget is exhausted; only the user can raise it.',
+  LIMIT_EXCEEDED: 'Send a smaller request, or wait for other work to finish.',
+  BAD_INPUT: 'Fix the arguments and retry; nothing was changed.',
 };
 
-const OTHERWISE = 'Read the message; do not repeat the call unchanged.';
+const OTHERWISE = 'Read the error message; do not retry the call unchanged.';
 
 export function resultOf({ data, text }: Answer<Readonly<Record<string, unknown>>>): CallToolResult {
   return { content: [{ type: 'text', text }], structuredContent: data };

@@ -16,7 +16,7 @@ export const documentTools: readonly Tool[] = [
     name: 'crdt',
     title: 'Shared documents',
     description:
-      'Documents shared by all instances, also without a quorum: set a register, inc a counter, add/remove of a set, insert into a list; note, blackboard: what all should know.',
+      'Read and update documents shared by all instances; works without a quorum. set writes a register, inc increments a counter, add and remove change a set, insert adds to a list. note posts a message for all agents; blackboard reads them.',
     annotations: { readOnlyHint: false, destructiveHint: false, openWorldHint: false },
     input,
     output: z.object({ value: z.unknown(), more: z.string().optional() }),
@@ -25,7 +25,7 @@ export const documentTools: readonly Tool[] = [
       const found = await perform(new CrdtClient(swarm), asked, by);
       const data = excerptOf(found, READS.has(asked.action) ? READ_CHARS : WRITE_CHARS);
       const text = asData(data.value);
-      return { data, text: data.more === undefined ? text : `${text}\nShown: ${asData(data.more)}` };
+      return { data, text: data.more === undefined ? text : `${text}\nTruncated to: ${asData(data.more)}` };
     },
   }),
 ];
@@ -45,11 +45,11 @@ async function perform(
   if (action === 'list') return documents.list();
   if (action === 'blackboard') return summaryOf(await documents.blackboard());
   if (action === 'note') {
-    if (typeof value !== 'string') throw new SwarmError('BAD_INPUT', 'a note is a text: give it as value');
+    if (typeof value !== 'string') throw new SwarmError('BAD_INPUT', 'the note action requires a string value');
     await documents.note(value, name);
     return 'noted';
   }
-  if (path === undefined) throw new SwarmError('BAD_INPUT', `say which document: "${action}" needs a path`);
+  if (path === undefined) throw new SwarmError('BAD_INPUT', `the ${action} action requires a path`);
   if (action !== 'get') await documents.mutate([operationOf(action, path, value)]);
   return (await documents.get(path)).value;
 }
@@ -100,7 +100,7 @@ export function excerptOf(value: unknown, chars: number): Excerpt {
   const names = fitting(left, chars).join(', ');
   return {
     value: Object.fromEntries(shown),
-    more: `${shown.length} of ${entries.length} fields; get by path: ${names}`,
+    more: `${shown.length} of ${entries.length} fields; get the others by path: ${names}`,
   };
 }
 

@@ -11,19 +11,19 @@ export const fileTools: readonly Tool[] = [
     name: 'files_reserve',
     title: 'Reserve files',
     description:
-      'Keeps others from editing paths while you do, all or none. Globs relative to the repository; "merge" is the right to merge. Yours until files_release, the end of the session or of the task.',
+      'Atomically reserve paths so that other agents do not edit them. Paths are globs relative to the repository root; "merge" is the merge lock. Held until files_release, or until the session or task ends.',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     input: z.strictObject({
       paths: pathsSchema,
       mode: z.enum(['exclusive', 'shared']).default('exclusive'),
-      taskId: taskIdSchema.optional().describe('reserve for a task you hold; with its fence'),
+      taskId: taskIdSchema.optional().describe('tie the reservation to a task you claimed; requires its fence'),
       fence: fenceSchema.optional(),
-      reservationId: z.string().optional().describe('of your choice: repeating the call is safe then'),
+      reservationId: z.string().optional().describe('set an id to make the call idempotent'),
     }),
     output: z.object({ reservationId: z.string(), fence: z.int() }),
-    async run({ fence: given, mode, paths: wanted, reservationId, taskId: id }, { session }) {
-      if ((id === undefined) !== (given === undefined)) {
-        throw new SwarmError('BAD_INPUT', 'taskId and fence go together: the fence is the one of the task');
+    async run({ fence: taskFence, mode, paths: wanted, reservationId, taskId: id }, { session }) {
+      if ((id === undefined) !== (taskFence === undefined)) {
+        throw new SwarmError('BAD_INPUT', 'taskId and fence must be specified together; use the fence of that task');
       }
       const granted = await session.execute({
         kind: 'reserve',
@@ -32,23 +32,23 @@ export const fileTools: readonly Tool[] = [
         paths: wanted,
         mode,
         leaseMs: LEASE_MS,
-        ...(id === undefined || given === undefined ? {} : { task: { taskId: id, fence: given } }),
+        ...(id === undefined || taskFence === undefined ? {} : { task: { taskId: id, fence: taskFence } }),
       });
       const { reservationId: name, fence } = granted;
-      const text = `${name} is yours with fence ${fence}: ${asData(wanted)} (${mode})`;
+      const text = `created reservation ${name} with fence ${fence}: ${asData(wanted)} (${mode})`;
       return { data: { reservationId: name, fence }, text };
     },
   }),
   defineTool({
     name: 'files_release',
     title: 'Release files',
-    description: 'Gives a reservation back.',
+    description: 'Release a reservation.',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
     input: z.strictObject({ reservationId: z.string(), fence: fenceSchema.describe('from files_reserve') }),
     output: z.object({ reservationId: z.string() }),
-    async run({ fence: given, reservationId }, { session }) {
-      await session.execute({ kind: 'release-reservation', reservationId, fence: given });
-      return { data: { reservationId }, text: `${reservationId} is released` };
+    async run({ fence, reservationId }, { session }) {
+      await session.execute({ kind: 'release-reservation', reservationId, fence });
+      return { data: { reservationId }, text: `released reservation ${reservationId}` };
     },
   }),
 ];

@@ -11,9 +11,9 @@ const BENCH_ROUNDS = 3;
 export const performanceTools: readonly Tool[] = [
   defineTool({
     name: 'performance',
-    title: 'Why work takes long',
+    title: 'Diagnose performance',
     description:
-      'What tasks wait for, and which agent, node, disk or hook is slow (why-slow); how fast writes and reads are, measured gently (bench).',
+      'Show what tasks are waiting for and which agent, node, disk or hook is slow (why-slow), or measure read and write latency under light load (bench).',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
     input: z.strictObject({ action: z.enum(['why-slow', 'bench']) }),
     output: z.object({ findings: z.array(z.string()) }),
@@ -34,14 +34,14 @@ export const performanceTools: readonly Tool[] = [
   }),
 ];
 
-/** Findings of each kind in the text. The data has all. */
+/** Maximum number of findings of each kind in the text. The structured result contains all of them. */
 const MAX_FINDINGS = 10;
 
 function findingsOf({ slow, waiting, working }: WhySlow): string[] {
   return [
-    `${working} tasks are worked on`,
+    `${working} tasks running`,
     ...waiting.slice(0, MAX_FINDINGS).map(({ advice, longestMs, tasks, what }) => {
-      return `${tasks} wait for ${asData(what)}, the longest ${durationText(longestMs)}: ${asData(advice)}`;
+      return `${tasks} waiting for ${asData(what)}, longest wait ${durationText(longestMs)}: ${asData(advice)}`;
     }),
     ...slow
       .slice(0, MAX_FINDINGS)

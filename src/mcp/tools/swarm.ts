@@ -14,7 +14,7 @@ export const swarmTools: readonly Tool[] = [
     name: 'swarm_status',
     title: 'Swarm status',
     description:
-      'Who coordinates, whether anything can be decided (quorum), how many tasks are where, what you hold, what is reserved.',
+      'Show the coordinator, whether there is a quorum, task counts by state, your claimed tasks, and reservations.',
     annotations: { readOnlyHint: true, openWorldHint: false },
     input: z.strictObject({}),
     output: z.object({
@@ -31,7 +31,7 @@ export const swarmTools: readonly Tool[] = [
   defineTool({
     name: 'members',
     title: 'List members',
-    description: 'Every node of the swarm: role, vote, entries it lags behind.',
+    description: 'List every node with its role, voting status and replication lag in entries.',
     annotations: { readOnlyHint: true, openWorldHint: false },
     input: z.strictObject({}),
     output: z.object({
@@ -52,25 +52,25 @@ export const swarmTools: readonly Tool[] = [
   defineTool({
     name: 'log_tail',
     title: 'Tail the log',
-    description: 'What was decided last, in order. With from: what came since.',
+    description: 'Show the latest committed log entries in order, or the entries starting at index from.',
     annotations: { readOnlyHint: true, openWorldHint: false },
     input: z.strictObject({
       limit: z.int().min(1).max(200).default(20),
-      from: z.int().min(1).optional().describe('first index'),
+      from: z.int().min(1).optional().describe('index of the first entry'),
     }),
     output: z.object({ lines: z.array(z.string()), nextIndex: z.int() }),
     async run(wanted, { session }) {
       const data = await logLines(session, wanted);
-      return { data, text: data.lines.join('\n') || `nothing from index ${data.nextIndex} on` };
+      return { data, text: data.lines.join('\n') || `no entries at or after index ${data.nextIndex}` };
     },
   }),
   defineTool({
     name: 'verify',
     title: 'Verify the nodes',
-    description: 'Proves that all nodes hold the same state, at one index of the log.',
+    description: 'Verify that all nodes have the same state at the same log index.',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
     input: z.strictObject({
-      full: z.boolean().default(false).describe('look through all of the state, too'),
+      full: z.boolean().default(false).describe('also scan the full state of each node'),
     }),
     output: z.object({
       index: z.int(),
@@ -80,10 +80,10 @@ export const swarmTools: readonly Tool[] = [
     async run({ full }, { session }) {
       const { index, verdicts } = await session.verify({ full });
       const wrong = verdicts.filter(({ verdict }) => verdict === 'differs' || verdict === 'damaged');
-      const silent = verdicts.filter(({ verdict }) => verdict === 'unreachable');
-      const failures = [...wrong, ...silent].map(({ id, verdict, why }) => `${id} ${verdict}: ${asData(why)}`);
-      const equal = verdicts.length - wrong.length - silent.length;
-      const head = `${equal} of ${verdicts.length} nodes are equal at index ${index}`;
+      const unreachable = verdicts.filter(({ verdict }) => verdict === 'unreachable');
+      const failures = [...wrong, ...unreachable].map(({ id, verdict, why }) => `${id} ${verdict}: ${asData(why)}`);
+      const equal = verdicts.length - wrong.length - unreachable.length;
+      const head = `${equal} of ${verdicts.length} nodes match at index ${index}`;
       return {
         data: { index, equal: wrong.length === 0, nodes: verdicts.map((one) => ({ ...one })) },
         text: [head, ...failures].join('; '),
@@ -92,8 +92,9 @@ export const swarmTools: readonly Tool[] = [
   }),
   defineTool({
     name: 'quorum',
-    title: 'Plan who votes',
-    description: 'What the voters can bear; who should vote and why (plan); carry that out (apply).',
+    title: 'Manage voters',
+    description:
+      'Show fault tolerance (status), recommend a set of voters with reasons (plan), or apply the recommendation (apply).',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: true, openWorldHint: false },
     input: z.strictObject({
       action: z.enum(['status', 'plan', 'apply']),
@@ -103,55 +104,57 @@ export const swarmTools: readonly Tool[] = [
     async run({ action, strategy }, { session }) {
       const manager = quorumManager((await session.siblings()).swarm);
       if (action === 'status') {
-        if (strategy !== undefined) throw new SwarmError('BAD_INPUT', 'strategy: only a plan has one');
+        if (strategy !== undefined)
+          throw new SwarmError('BAD_INPUT', 'strategy: only valid with the plan and apply actions');
         const status = await manager.status();
         const { quorum: needed, survives, survivesDomains, voters } = status;
-        const silent = status.members.filter(({ reachable }) => !reachable).map(({ id }) => id);
-        const head = `${needed} of ${voters.length} votes decide; ${survives} more losses and ${survivesDomains} failure domains can be borne`;
+        const unreachable = status.members.filter(({ reachable }) => !reachable).map(({ id }) => id);
+        const head = `quorum is ${needed} of ${voters.length} voters; tolerates the loss of ${survives} more voters or ${survivesDomains} failure domains`;
         return {
           data: { ...status, ...listed(status) },
-          text: [head, ...silent.map((id) => `${id} is silent`)].join('; '),
+          text: [head, ...unreachable.map((id) => `${id} is unreachable`)].join('; '),
         };
       }
       const plan = await manager.plan(strategy === undefined ? {} : { strategy });
       if (action === 'apply') {
         const applied = await manager.apply(plan);
-        const text = `${applied.steps} steps carried out; voters ${applied.voters.join(', ')}`;
+        const text = `${applied.steps} steps applied; voters ${applied.voters.join(', ')}`;
         return { data: { ...applied, ...listed(applied) }, text };
       }
       const { learners, reasoning, recommendedVoters: voters, steps } = plan;
       return {
         data: { ...plan, ...listed({ voters, learners }) },
-        text: `${steps.length} steps. Why: ${asData(reasoning)}`,
+        text: `${steps.length} steps. Reasoning: ${asData(reasoning)}`,
       };
     },
   }),
   defineTool({
     name: 'security',
-    title: 'Who may get in',
-    description: 'Certificates, clients, warnings (status); a token for one newcomer (token); shut one out (revoke).',
+    title: 'Manage access',
+    description:
+      'Show certificates, clients and warnings (status), create a single-use join token (token), or revoke a member or client (revoke).',
     annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: false, openWorldHint: false },
     input: z.strictObject({
       action: z.enum(['status', 'token', 'revoke']),
-      who: z.string().optional().describe('revoke: member id or client/NAME'),
+      who: z.string().optional().describe('for revoke: member id or client/NAME'),
     }),
     output: z.object({ token: z.string().optional(), warnings: z.array(z.string()) }),
     async run({ action, who }, { session }) {
       const context = await session.siblings();
       if ((action === 'revoke') !== (who !== undefined)) {
-        throw new SwarmError('BAD_INPUT', 'who: revoke takes one, and nothing else does');
+        throw new SwarmError('BAD_INPUT', 'who: required with the revoke action, and not valid with other actions');
       }
       if (who !== undefined) {
         await revoke(context, who, 'revoked by a model');
-        return { data: { warnings: [] }, text: `${who} is let in nowhere any more` };
+        return { data: { warnings: [] }, text: `revoked ${who}` };
       }
       if (action === 'token') {
-        const { token } = await createJoinToken(context, JOIN_TOKEN_LIFE_MS);
-        return { data: { token, warnings: [] }, text: `good once, for an hour: ${token}` };
+        const { token } = await createJoinToken(context, JOIN_TOKEN_TTL_MS);
+        return { data: { token, warnings: [] }, text: `single-use join token, valid for one hour: ${token}` };
       }
       const state = await securityState(context);
       const { certificates, clients, revoked, secured, warnings } = state;
-      const head = secured ? `TLS; ${certificates.length} certificates` : 'no TLS: this machine alone';
+      const head = secured ? `TLS; ${certificates.length} certificates` : 'no TLS (local connections only)';
       const text = [
         `${head}, ${clients.length} clients, ${revoked.length} revoked`,
         ...warnings.map((one) => asData(one)),
@@ -165,4 +168,4 @@ function listed({ learners, voters }: { readonly voters: readonly string[]; read
   return { voters: [...voters], learners: [...learners] };
 }
 
-const JOIN_TOKEN_LIFE_MS = 3_600_000;
+const JOIN_TOKEN_TTL_MS = 3_600_000;

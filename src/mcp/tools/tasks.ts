@@ -9,28 +9,28 @@ import { asData } from '../../tasks/text.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { LEASE_MS, type Session } from '../session.ts';
 import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
-import { attempt, claimWhenReady, NOT_ASKED } from './waiting.ts';
+import { claimWhenReady, NOT_ASKED, tryClaim } from './waiting.ts';
 
 const taskInput = z.strictObject({
   id: taskIdSchema.optional(),
   title: z.string().optional(),
-  prompt: z.string().optional().describe('work for a model'),
-  run: z.string().optional().describe('work for a shell'),
+  prompt: z.string().optional().describe('prompt for a model'),
+  run: z.string().optional().describe('shell command'),
   requires: z.array(z.string()).optional().describe('capabilities the worker must have'),
-  dependsOn: z.array(z.string()).optional().describe('task ids to be completed before'),
+  dependsOn: z.array(z.string()).optional().describe('ids of tasks that must complete first'),
   priority: z.enum(['critical', 'high', 'normal', 'low']).optional(),
   retries: z.int().min(0).optional(),
   timeoutMs: z.int().positive().optional(),
-  envFrom: z.array(z.string()).optional().describe('variables that the worker takes from its machine'),
+  envFrom: z.array(z.string()).optional().describe('variables to pass from the worker environment'),
   model: z.string().optional(),
   maxCostUsd: z.number().positive().optional(),
 });
 
 const nextInput = z.strictObject({
-  taskId: taskIdSchema.optional().describe('this one; else the best ready one'),
+  taskId: taskIdSchema.optional().describe('task to claim; default: the next ready task'),
   waitSeconds: z.int().min(0).max(3_600).default(20),
-  capabilities: z.array(z.string()).optional().describe('besides your own'),
-  requestId: z.string().optional().describe('a repeated call with it gets the same task'),
+  capabilities: z.array(z.string()).optional().describe('in addition to those of the session'),
+  requestId: z.string().optional().describe('idempotency key: a retry returns the same task'),
 });
 
 const nextOutput = z.object({
@@ -40,9 +40,12 @@ const nextOutput = z.object({
 const updateInput = z.strictObject({
   taskId: taskIdSchema,
   action: z.enum(['note', 'renew', 'complete', 'fail', 'release', 'cancel']),
-  fence: fenceSchema.optional().describe('from task_next; only cancel goes without'),
+  fence: fenceSchema.optional().describe('from task_next; required except for cancel'),
   text: z.string().default('').describe('the note, the result, or the reason'),
-  next: z.enum(['retry', 'final', 'park']).default('retry').describe('after fail; park: a person must look'),
+  next: z
+    .enum(['retry', 'final', 'park'])
+    .default('retry')
+    .describe('what happens after fail; park holds the task for review'),
 });
 
 export const taskTools: readonly Tool[] = [
@@ -50,11 +53,11 @@ export const taskTools: readonly Tool[] = [
     name: 'task_submit',
     title: 'Submit tasks',
     description:
-      'Adds tasks to the swarm, all or none; each needs a prompt or a run. Any worker with the capabilities takes them. Follow them with task_list.',
+      'Submit tasks to the swarm atomically. Each requires prompt or run, and can be claimed by any worker with the required capabilities. Monitor them with task_list.',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     input: z.strictObject({
       tasks: z.array(taskInput).min(1),
-      key: z.string().optional().describe('repeating a call under one key submits once'),
+      key: z.string().optional().describe('idempotency key: a retry creates no duplicates'),
     }),
     output: z.object({ taskIds: z.array(z.string()), repeated: z.boolean() }),
     async run({ key = randomUUID(), tasks }, { session }) {
@@ -65,15 +68,15 @@ export const taskTools: readonly Tool[] = [
       const warning = secretWarning(specs);
       return {
         data: { taskIds: [...submitted.taskIds], repeated: submitted.repeated },
-        text: `${submitted.repeated ? 'submitted before under this key' : 'submitted'}: ${ids}${warning === undefined ? '' : `\nWarning: ${warning}`}`,
+        text: `${submitted.repeated ? 'already submitted with this key' : 'submitted'}: ${ids}${warning === undefined ? '' : `\nWarning: ${warning}`}`,
       };
     },
   }),
   defineTool({
     name: 'task_next',
-    title: 'Take the next task',
+    title: 'Claim the next task',
     description:
-      'Claims a task for you, or waits for one (task is null after that). It stays yours while this session lives; keep its fence for task_update.',
+      'Claim a task, waiting up to waitSeconds for one (task is null on timeout). The claim is renewed while this session runs. Pass the returned fence to task_update.',
     annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     input: nextInput,
     output: nextOutput,
@@ -85,13 +88,13 @@ export const taskTools: readonly Tool[] = [
       const { taskId: named } = wanted;
       const asked = { claimant: { id, capabilities }, requestId, leaseMs: LEASE_MS, ...present({ taskId: named }) };
       const claim = (): Promise<TaskFence> => session.execute({ kind: 'claim', ...asked });
-      if (named !== undefined) return answerFor(await claim(), call);
+      if (named !== undefined) return claimResult(await claim(), call);
       // A repeated call may have claimed its task already, even if nothing is ready now.
-      const first = wanted.requestId === undefined ? NOT_ASKED : await attempt(claim);
+      const first = wanted.requestId === undefined ? NOT_ASKED : await tryClaim(claim);
       const waiting = { claim, capabilities, waitMs: wanted.waitSeconds * 1_000 };
       const claimed = first.kind === 'claimed' ? first.claim : await claimWhenReady(waiting, call);
-      if (claimed !== undefined) return answerFor(claimed, call);
-      const text = `nothing is ready for you after ${wanted.waitSeconds} s: call task_next again to go on waiting, or look with task_list`;
+      if (claimed !== undefined) return claimResult(claimed, call);
+      const text = `no task became ready within ${wanted.waitSeconds} s; call task_next again to keep waiting, or check task_list`;
       return { data: { task: null }, text };
     },
   }),
@@ -99,7 +102,7 @@ export const taskTools: readonly Tool[] = [
     name: 'task_update',
     title: 'Update a task',
     description:
-      'Says how a task goes or ended: note, renew, complete, fail, release (give it back unfinished), cancel (any task). Repeating complete or fail with the same fence is safe.',
+      'Report progress or the result of a task: note, renew, complete, fail, release (requeue it unfinished) or cancel (any task). Retrying complete or fail with the same fence is safe.',
     annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: false, openWorldHint: false },
     input: updateInput,
     output: z.object({ taskId: z.string(), state: z.string() }),
@@ -111,7 +114,8 @@ export const taskTools: readonly Tool[] = [
   defineTool({
     name: 'task_list',
     title: 'List tasks',
-    description: 'The latest tasks and their states; with a taskId that one with its work, notes and output.',
+    description:
+      'List the most recent tasks and their states. With taskId, show that task with its prompt or command, notes and output.',
     annotations: { readOnlyHint: true, openWorldHint: false },
     input: z.strictObject({
       taskId: taskIdSchema.optional(),
@@ -125,14 +129,14 @@ export const taskTools: readonly Tool[] = [
     async run({ limit, state, taskId: id }, { session }) {
       if (id !== undefined) {
         const task = await session.query({ kind: 'task', id });
-        if (task === null) throw new SwarmError('UNKNOWN_TASK', `there is no task ${id}`);
+        if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist`);
         return { data: { tasks: [detailOf(task)], total: 1 }, text: detailText(task) };
       }
       const all = await session.query({ kind: 'tasks' });
       const wanted = state === undefined ? all : all.filter((task) => state.includes(task.state));
       const shown = wanted.slice(-limit);
       const lines = shown.map(lineOf).join('; ') || 'no tasks';
-      const more = wanted.length > shown.length ? `; and ${wanted.length - shown.length} before these` : '';
+      const more = wanted.length > shown.length ? `; and ${wanted.length - shown.length} earlier tasks` : '';
       return { data: { tasks: shown.map(rowOf), total: wanted.length }, text: lines + more };
     },
   }),
@@ -140,13 +144,13 @@ export const taskTools: readonly Tool[] = [
 
 function specOf({ id, maxCostUsd, ...rest }: z.output<typeof taskInput>): Partial<TaskSpec> {
   if (rest.prompt === undefined && rest.run === undefined) {
-    throw new SwarmError('BAD_INPUT', `task ${id ?? rest.title ?? ''} needs work: a prompt or a run`);
+    throw new SwarmError('BAD_INPUT', `task ${id ?? rest.title ?? ''} requires a prompt or a run command`);
   }
   const maxCostMicros = maxCostUsd === undefined ? undefined : microsOf(maxCostUsd);
   return { id: id ?? `task-${randomBytes(4).toString('hex')}`, ...present({ ...rest, maxCostMicros }) };
 }
 
-/** The end of an output says most; the resource swarm://tasks/ID has all of it. */
+/** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */
 const MAX_OUTPUT_SHOWN = 8_000;
 
 function rowOf({ id, title, state, agent, fence, attempts, reason }: TaskJson) {
@@ -179,16 +183,16 @@ function outputOf({ output: text }: TaskDetail): string {
 }
 
 /** @throws SwarmError STALE_FENCE if a repeated request claimed a task that ended since */
-async function answerFor({ taskId: id, fence }: TaskFence, { session, signal }: Call) {
+async function claimResult({ taskId: id, fence }: TaskFence, { session, signal }: Call) {
   if (signal.aborted) {
-    // The client never receives the answer, so the task would stay claimed.
+    // The client never receives the response, so the task would stay claimed.
     await session.execute({ kind: 'release', taskId: id, fence, reason: 'the client cancelled its request' });
     signal.throwIfAborted();
   }
   const task = await session.query({ kind: 'task', id });
   if (task?.fence !== fence || task.state !== 'running') {
-    const state = task === null ? 'not known any more' : `${task.state} now`;
-    throw new SwarmError('STALE_FENCE', `what this requestId claimed, ${id} with fence ${fence}, is ${state}`);
+    const state = task === null ? 'no longer exists' : `is now ${task.state}`;
+    throw new SwarmError('STALE_FENCE', `task ${id}, which this requestId claimed with fence ${fence}, ${state}`);
   }
   return { data: { task: workOf(task, fence) }, text: textOf(task, fence) };
 }
@@ -212,10 +216,10 @@ function workOf(task: TaskDetail, fence: number) {
 
 /** The task was written by others, so it is marked as data. */
 function textOf({ id, title, prompt, run, notes, attempts }: TaskDetail, fence: number): string {
-  const said = notes.map(({ agent, text }) => ({ by: agent, text }));
-  const shown = said.length === 0 ? undefined : said;
+  const authored = notes.map(({ agent, text }) => ({ by: agent, text }));
+  const shown = authored.length === 0 ? undefined : authored;
   const work = present({ title, prompt: prompt ?? undefined, run: run ?? undefined, notes: shown });
-  return `${id} is yours with fence ${fence}, attempt ${attempts}. When it is done: task_update with action complete. The task: ${asData(work)}`;
+  return `claimed ${id} with fence ${fence}, attempt ${attempts}. When you finish, call task_update with action complete. Task: ${asData(work)}`;
 }
 
 type Update = z.output<typeof updateInput>;
@@ -257,11 +261,11 @@ async function renew(held: TaskFence, session: Session): Promise<string> {
 /** @throws SwarmError BAD_INPUT */
 function fenceOf({ action, fence: given, taskId: id }: Update): TaskFence {
   if (given !== undefined) return { taskId: id, fence: given };
-  throw new SwarmError('BAD_INPUT', `${action} needs the fence that task_next gave with ${id}`);
+  throw new SwarmError('BAD_INPUT', `the ${action} action requires the fence that task_next returned for ${id}`);
 }
 
 /** The reason is the first line; the output has the whole text. */
 function firstLine(text: string): string {
   const [first = ''] = text.trim().split('\n');
-  return first === '' ? 'given up' : first.slice(0, 300);
+  return first === '' ? 'no reason given' : first.slice(0, 300);
 }

@@ -7,19 +7,19 @@ import type { Session } from '../session.ts';
 import type { SwarmEvent } from '../swarm-link.ts';
 import type { Call } from '../tool.ts';
 
-/** Maximum wait without an event: a task may become ready by time alone, and events can be lost. */
-const LOOK_AGAIN_MS: Millis = 1_000;
+/** Maximum wait without an event: a task's delay can expire without one, and events can be lost. */
+const POLL_INTERVAL_MS: Millis = 1_000;
 /** Wait after a refusal, which costs a log entry. */
 const REFUSED_PAUSE_MS: Millis = 5_000;
 /** Minimum wait: a busy swarm has events all the time. */
-const LEAST_PAUSE_MS: Millis = 25;
+const MIN_PAUSE_MS: Millis = 25;
 
 /** `refused`: the swarm assigns no tasks at the moment. */
-type Attempt =
+type ClaimAttempt =
   | { readonly kind: 'claimed'; readonly claim: TaskFence }
   | { readonly kind: 'refused' | 'too-late' | 'not-asked'; readonly why: string };
 
-export const NOT_ASKED: Attempt = { kind: 'not-asked', why: 'nothing is ready' };
+export const NOT_ASKED: ClaimAttempt = { kind: 'not-asked', why: 'no task is ready' };
 
 interface Waiting {
   readonly capabilities: readonly string[];
@@ -29,20 +29,20 @@ interface Waiting {
 
 /** Undefined if no task became ready in time. @throws the abort reason of the call */
 export async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call): Promise<TaskFence | undefined> {
-  const { session, signal, tell } = call;
+  const { session, signal, reportProgress } = call;
   const events = new EventSignal(session, signal);
   const deadline = performance.now() + waitMs;
   try {
     for (;;) {
       signal.throwIfAborted();
       events.reset();
-      const { attempted, counts } = await look(waiting, session);
+      const { attempted, counts } = await claimIfReady(waiting, session);
       if (attempted.kind === 'claimed') return attempted.claim;
       const left = deadline - performance.now();
       if (left <= 0) return undefined;
-      tell(`${attempted.why}; ${counts.running} running, ${counts.queued} queued`, waitMs / 1_000);
-      const pause = attempted.kind === 'refused' ? REFUSED_PAUSE_MS : LEAST_PAUSE_MS;
-      await events.wait({ atLeast: Math.min(left, pause), atMost: Math.min(left, pause + LOOK_AGAIN_MS) });
+      reportProgress(`${attempted.why}; ${counts.running} running, ${counts.queued} queued`, waitMs / 1_000);
+      const pause = attempted.kind === 'refused' ? REFUSED_PAUSE_MS : MIN_PAUSE_MS;
+      await events.wait({ atLeast: Math.min(left, pause), atMost: Math.min(left, pause + POLL_INTERVAL_MS) });
     }
   } finally {
     events.close();
@@ -50,17 +50,17 @@ export async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call
 }
 
 /** Queries before it claims: a query costs nothing, a refused claim costs a log entry. */
-async function look(
+async function claimIfReady(
   { capabilities, claim }: Pick<Waiting, 'capabilities' | 'claim'>,
   session: Session,
-): Promise<{ readonly attempted: Attempt; readonly counts: StateCounts }> {
+): Promise<{ readonly attempted: ClaimAttempt; readonly counts: StateCounts }> {
   const query = { kind: 'brief', holders: [], capabilities, since: null } as const;
   const { counts, paused, ready } = await session.query(query);
   if (paused !== null) return { attempted: { kind: 'not-asked', why: `paused ${asData(paused)}` }, counts };
-  return { attempted: ready === null ? NOT_ASKED : await attempt(claim), counts };
+  return { attempted: ready === null ? NOT_ASKED : await tryClaim(claim), counts };
 }
 
-export async function attempt(claim: () => Promise<TaskFence>): Promise<Attempt> {
+export async function tryClaim(claim: () => Promise<TaskFence>): Promise<ClaimAttempt> {
   try {
     return { kind: 'claimed', claim: await claim() };
   } catch (error) {
@@ -107,12 +107,12 @@ class EventSignal {
     if (ms <= 0 || this.#signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const done = (): void => {
-        clearTimeout(late);
+        clearTimeout(timer);
         this.#signal.removeEventListener('abort', done);
         this.#wake = () => undefined;
         resolve();
       };
-      const late = setTimeout(done, ms);
+      const timer = setTimeout(done, ms);
       this.#signal.addEventListener('abort', done);
       if (how === 'until an event') this.#wake = done;
     });

@@ -116,7 +116,7 @@ test.each([
     why: 'fields by name',
     value: { a: 1, b: 'long long long', c: 2 },
     chars: 12,
-    excerpt: { value: { a: 1 }, more: '1 of 3 fields; get by path: b, c' },
+    excerpt: { value: { a: 1 }, more: '1 of 3 fields; get the others by path: b, c' },
   },
   {
     why: 'one that is too large alone',

@@ -9,6 +9,6 @@ test('a model learns what a task waits for', async () => {
   await mcp.call('task_submit', { tasks: [{ id: 'one', run: 'true', requires: ['gpu'] }] });
   const { content, structuredContent } = await mcp.ask('performance', { action: 'why-slow' });
   expect(structuredContent).toMatchObject({ waiting: [{ cause: 'capability', examples: ['one'] }] });
-  expect(JSON.stringify(content)).toMatch(/1 wait for .*gpu/);
+  expect(JSON.stringify(content)).toMatch(/1 waiting for .*gpu/);
   expect(mcp.troubles).toEqual([]);
 });

@@ -38,7 +38,7 @@ describe('a task', () => {
     const { task } = structuredContent as unknown as Taken;
     expect(task).toMatchObject({ taskId: 'one', prompt: 'do one', fence: expect.any(Number), notes: [] });
     // The text alone tells a model what to do.
-    expect(content).toEqual([{ type: 'text', text: expect.stringMatching(/one is yours with fence \d+.*do one/) }]);
+    expect(content).toEqual([{ type: 'text', text: expect.stringMatching(/claimed one with fence \d+.*do one/) }]);
     const held = { taskId: 'one', fence: task?.fence };
     await mcp.call('task_update', { ...held, action: 'note', text: 'half of it' });
     expect(await mcp.call('task_update', { ...held, action: 'renew' })).toEqual({
@@ -222,7 +222,12 @@ describe('wrong input', () => {
       says: 'Unrecognized key: ',
     },
     { why: 'a wrong type', tool: 'task_list', input: { limit: '3' }, says: 'limit: ' },
-    { why: 'no work', tool: 'task_submit', input: { tasks: [{ id: 'x' }] }, says: 'a prompt or a run' },
+    {
+      why: 'no work',
+      tool: 'task_submit',
+      input: { tasks: [{ id: 'x' }] },
+      says: 'requires a prompt or a run command',
+    },
     { why: 'no tasks', tool: 'task_submit', input: { tasks: [] }, says: 'tasks: ' },
     {
       why: 'no id',
@@ -234,7 +239,7 @@ describe('wrong input', () => {
       why: 'no fence',
       tool: 'task_update',
       input: { taskId: 'one', action: 'complete' },
-      says: 'needs the fence',
+      says: 'requires the fence',
     },
     {
       why: 'no note',
@@ -252,7 +257,7 @@ describe('wrong input', () => {
       why: 'a fence without task',
       tool: 'files_reserve',
       input: { paths: ['a'], fence: 1 },
-      says: 'go together',
+      says: 'must be specified together',
     },
     { why: 'too long a wait', tool: 'task_next', input: { waitSeconds: 1e9 }, says: 'waitSeconds: ' },
   ])('is refused, and nothing changes: $why', async ({ tool, input, says }) => {
@@ -262,7 +267,7 @@ describe('wrong input', () => {
     const { content, isError } = await setup.mcp.ask(tool, input);
     expect({ content, isError }).toMatchObject({
       isError: true,
-      content: [{ text: expect.stringMatching(/^BAD_INPUT: .*\nNext: Correct the arguments/) }],
+      content: [{ text: expect.stringMatching(/^BAD_INPUT: .*\nNext: Fix the arguments/) }],
     });
     expect(content).toMatchObject([{ text: expect.stringContaining(says) }]);
     expect(await setup.mcp.call('swarm_status')).toMatchObject({ tasks: { queued: 1 }, reservations: [] });

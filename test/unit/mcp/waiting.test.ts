@@ -60,7 +60,7 @@ async function logged({ client }: SmallSwarm, kind: TaskCommand['kind']): Promis
 describe('a client that waits for a task', () => {
   test('receives progress, then the first task that is submitted', async () => {
     const { swarm, taken, told } = await wait();
-    expect(told[0]).toMatch(/^\d+\/60 nothing is ready; 0 running, 0 queued$/);
+    expect(told[0]).toMatch(/^\d+\/60 no task is ready; 0 running, 0 queued$/);
     await submit(swarm, 'one');
     expect(await taken).toMatchObject({ taskId: 'one' });
   });
