@@ -1,6 +1,6 @@
 /**
- * The public surface: read agent files, start a swarm in a program, join one that runs, talk to it.
- * Everything else is reached through the command line.
+ * The public API: load agent files, start a swarm in this process, join a running swarm, or connect to one as a client.
+ * Everything else is available through the command line.
  */
 
 export type { AgentDefinition } from './agents/definition.ts';

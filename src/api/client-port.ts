@@ -5,34 +5,34 @@ import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/co
 import type { TaskDetail } from '../tasks/task.ts';
 import type { Usage } from '../tasks/usage.ts';
 
-/** A task to be submitted. It needs a `prompt` or a `run`; the id defaults to a new one. */
+/** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */
 export type NewTask = Partial<TaskSpec>;
 
-/** The right to work on one task, for as long as it is renewed. */
+/** A lease on one task. It expires after `leaseMs` unless it is renewed. */
 export interface Claim extends TaskFence {
   readonly leaseMs: Millis;
   readonly task: TaskDetail;
 }
 
-/** What working on a claimed task takes of the claim, so that programs may also put one together. */
+/** The fields of a claim that `SwarmClient.work` requires. Programs may construct one themselves. */
 export interface ClaimedTask extends TaskFence {
   readonly leaseMs: Millis;
   readonly task: Partial<TaskDetail> &
     Pick<TaskDetail, 'attempts' | 'notes' | 'prompt' | 'run' | 'timeoutMs' | 'title'>;
 }
 
-/** The right to write to some paths, kept until it is released or the client is closed. */
+/** A lease on a set of paths, held until it is released or the client is closed. */
 export interface Reservation {
   readonly reservationId: string;
   readonly fence: number;
   readonly paths: readonly string[];
-  /** Given when it is lost all the same; its reason is a `SwarmError` STALE_FENCE. */
+  /** Aborted if the reservation is lost. The abort reason is a `SwarmError` with code STALE_FENCE. */
   readonly lost: AbortSignal;
 }
 
 /**
- * What became of a claimed task. `failed` with `state: 'queued'`: it will be tried again. `lost`: the task was cancelled, or
- * another worker has it, and nothing was recorded.
+ * The outcome of a claimed task. `failed` with `state: 'queued'` means that it will be retried. `lost` means that the task was
+ * cancelled or reassigned, and no result was recorded.
  */
 export type WorkOutcome =
   | { readonly outcome: 'completed'; readonly output: string }
@@ -43,41 +43,41 @@ export type WorkOutcome =
     }
   | { readonly outcome: 'lost'; readonly reason: string };
 
-/** Every node and which one leads. `overview` is null without a quorum. */
+/** The status of every node, and the current leader. `overview` is null without a quorum. */
 export interface SwarmStatus extends ClusterStatus {
   readonly overview: Overview | null;
 }
 
 export interface ClientOptions {
-  /** State folder; default: `RAFT_MANAGER_DIR`, or `.raft-manager` of the current folder's project. */
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */
   readonly dir?: string;
   /**
-   * The name under which this client claims tasks and reserves paths. 1 to 64 letters, digits, dots, underscores, dashes. Default: one
-   * of this process.
+   * The name under which this client claims tasks and reserves paths. 1 to 64 letters, digits, dots, underscores or
+   * dashes. Default: `program-PID`.
    */
   readonly name?: string;
-  /** Capabilities of this client: it gets no task that requires others. Default: none. */
+  /** Capabilities of this client. It only receives tasks whose requirements they cover. Default: none. */
   readonly capabilities?: readonly string[];
 }
 
-/** What a worker reports at the end of a task. */
+/** The result that a worker reports when an attempt ends. */
 export interface Ending {
-  /** Kept up to 64 KiB. */
+  /** Truncated to 64 KiB. */
   readonly output?: string;
   readonly exitCode?: number;
-  /** Tokens and cost of the work. They count against the budgets of task and swarm. */
+  /** Tokens and cost of the attempt. They count against the task's and the swarm's budgets. */
   readonly usage?: Usage;
 }
 
 export interface Failure extends Ending {
-  /** What happens to the task: `retry` (default) while attempts are left. */
+  /** What happens to the task next. Default: `retry`, which requeues it if attempts remain. */
   readonly next?: FailCommand['next'];
 }
 
 export interface ReserveOptions {
   /** Default: `exclusive`. */
   readonly mode?: 'exclusive' | 'shared';
-  /** The task that the reservation is for. It ends with the claim, and conflicts with reservations for other tasks of this client. */
+  /** The task that the reservation is for. The reservation ends with the claim, and conflicts with this client's reservations for other tasks. */
   readonly task?: TaskFence;
   readonly leaseMs?: Millis;
 }

@@ -6,21 +6,21 @@ import type { Notice, Swarm } from '../swarm/port.ts';
 import { parseCommand } from '../tasks/schema.ts';
 
 export interface ConnectOptions {
-  /** State folder; default: `.raft-manager` of the current folder's project, or `RAFT_MANAGER_DIR`. */
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */
   readonly dir?: string;
-  /** Shows in the logs of the nodes. Letters, digits, dots, underscores, dashes. */
+  /** Client name, shown in node logs. Letters, digits, dots, underscores and dashes. */
   readonly name?: string;
-  /** Called with everything that is applied from now on, in log order. */
+  /** Called for every entry that is applied after connecting, in log order. */
   onNotice?(notice: Notice): void;
-  /** With `onNotice`: notices may be missing, after a change of link or a snapshot. Query again. */
+  /** Used with `onNotice`. Called after a reconnection or a snapshot, when notices may have been missed: query the state again. */
   onRelinked?(): void;
 }
 
 /**
- * Connects a program to the swarm of a project. Commands are checked before they are sent. Each is applied exactly once,
- * even if nodes fail meanwhile.
+ * Connects to a project's swarm. Commands are validated before they are sent, and each is applied exactly once, even if
+ * nodes fail.
  *
- * @throws SwarmError NOT_RUNNING when no swarm is up there.
+ * @throws SwarmError NOT_RUNNING if the swarm is not running.
  */
 export async function connectSwarm(options: ConnectOptions = {}): Promise<Swarm> {
   const { dir, name = `program-${process.pid}`, onNotice, onRelinked } = options;

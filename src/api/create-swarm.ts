@@ -13,48 +13,48 @@ import { isLeftDown } from '../swarm/data-dir/identity.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { createSwarm as layOutSwarm, loadRoster } from '../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
-import { chosen, kept, type WorkOptions } from './executor.ts';
-import { type StartedInstance, type StartOptions, type SwarmInstance, startNamed } from './instance.ts';
+import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
+import { type StartedInstance, type StartOptions, type SwarmInstance, startNamedInstance } from './instance.ts';
 import { SwarmClient } from './swarm-client.ts';
 
 export interface CreateSwarmOptions extends WorkOptions {
-  /** How many instances, 1 to 64. Default 3, of which one may die. Three or five vote, all others learn and work. */
+  /** Number of instances, 1 to 64. Default: 3, which tolerates one failure. Three or five are voters; the rest are learners. */
   readonly instances?: number;
-  /** Agent files, for the instances in turn. Default: the raft-manager of this package. */
+  /** Agent files, assigned to the instances round-robin. Default: the bundled raft-manager agent. */
   readonly agents?: readonly string[];
   /**
-   * State folder. Default: a temporary one, which is removed with `stop`. A folder that holds a swarm already starts that
-   * one again, with its log; what was said when it was made counts then, but for `executor`.
+   * State directory. Default: a temporary directory, which `stop` removes. If the directory already contains a swarm, that
+   * swarm is restarted with its log and its original options; only `executor` overrides them.
    */
   readonly dir?: string;
-  /** Working folder of tasks and hooks; default: the current one. */
+  /** Working directory of tasks and hooks. Default: the current directory. */
   readonly workspace?: string;
-  /** How long a silent worker keeps its task, 100 ms to 7 days. Default: five minutes. */
+  /** How long an unresponsive worker keeps its task, 100 ms to 7 days. Default: five minutes. */
   readonly leaseMs?: Millis;
-  /** Called for errors that the instances recover from, such as a broken link or a late renewal. */
+  /** Called for errors that the instances recover from, such as a dropped connection or a late renewal. */
   onTrouble?(trouble: unknown): void;
 }
 
-/** A swarm whose instances live in this process. */
+/** A swarm whose instances run in this process. */
 export interface InProcessSwarm {
-  /** Its state folder, for `SwarmClient.connect` and `joinSwarm` elsewhere, and for `raft-manager status --dir`. */
+  /** The state directory. Pass it to `SwarmClient.connect`, `joinSwarm` or `raft-manager status --dir`. */
   readonly dir: string;
   readonly client: SwarmClient;
   readonly instances: readonly SwarmInstance[];
-  /** Closes the client; all instances hand back what they work on, and stop. */
+  /** Closes the client, returns running tasks to the queue, and stops all instances. */
   stop(): Promise<void>;
 }
 
-/** Long, as an election on a busy machine can take a while. */
+/** Generous, because elections are slow on a busy machine. */
 const ELECTION_TIMEOUT_MS = 60_000;
 const DEFAULT_INSTANCES = 3;
 
 /**
- * Starts a swarm in this process: each instance a real node with its own log on disk, talking to the others over
+ * Starts a swarm in this process. Each instance is a full node with its own log on disk, and connects to the others over
  * loopback. Resolves when a coordinator is elected and ready.
  *
- * @throws SwarmError BAD_INPUT for options and agent files that cannot be; ALREADY_RUNNING when the swarm in `dir` is up;
- *   NO_QUORUM when no leader was elected in time.
+ * @throws SwarmError BAD_INPUT for invalid options or agent files; ALREADY_RUNNING if the swarm in `dir` is running;
+ *   NO_QUORUM if no leader is elected within 60 seconds.
  */
 export async function createSwarm(options: CreateSwarmOptions = {}): Promise<InProcessSwarm> {
   const { dir = await makeTemporaryFolder() } = options;
@@ -78,7 +78,7 @@ export async function createSwarm(options: CreateSwarmOptions = {}): Promise<InP
 }
 
 async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProcessSwarm> {
-  const executor = await chosen(options);
+  const executor = await resolveExecutor(options);
   const folder = standingSwarm(await takeOverProject({ dir }));
   if (!existsSync(folder.roster)) await bootstrap(folder, dir, options);
   const unlock = takeSupervision(folder);
@@ -87,7 +87,7 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
   const stop = async (): Promise<void> => {
     await client?.close();
     await Promise.all(instances.map((instance) => instance.withdraw()));
-    // All drain before the first one stops: handing work back takes a quorum.
+    // All instances drain before the first one stops, because releasing a task requires a quorum.
     await Promise.all(instances.map((instance) => instance.drain()));
     await Promise.all(instances.map((instance) => instance.end()));
     unlock();
@@ -114,22 +114,22 @@ async function bootstrap(folder: SwarmFolder, dir: string, options: CreateSwarmO
     workspace: resolve(options.workspace ?? '.'),
     requireHooks: false,
     leaseMs: options.leaseMs ?? DEFAULT_LEASE_MS,
-    work: { executor: 'command', ...kept(options) },
+    work: { executor: 'command', ...storedWorkOptions(options) },
   });
   prepareStateFolder(dir);
   layOutSwarm(folder.root, roster);
 }
 
-/** All or none: those that came up while another could not are stopped again. */
+/** Starts every instance. If one fails to start, the others are stopped. */
 async function startAll(
   folder: SwarmFolder,
-  how: Pick<StartOptions, 'executor' | 'onTrouble'>,
+  options: Pick<StartOptions, 'executor' | 'onTrouble'>,
 ): Promise<readonly StartedInstance[]> {
   const names = loadRoster(folder)
     .nodes.map(({ id }) => id as NodeId)
     .filter((name) => !isLeftDown(folder, name));
   const starts = names.map((name) => {
-    return startNamed({ folder, name, ...how });
+    return startNamedInstance({ folder, name, ...options });
   });
   const outcomes = await Promise.allSettled(starts);
   const failed = outcomes.find((outcome) => outcome.status === 'rejected');

@@ -2,28 +2,28 @@ import type { Execution, ExecutionResult, Executor, ExecutorName } from '../exec
 import { checkExecutor, createExecutor } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { type Assignment, carryOut, type Work, type WorkEnd } from './work.ts';
+import { type Assignment, runWork, type Work, type WorkEnd } from './work.ts';
 
 /**
- * Who does the work that instances are given: a function, which does what it likes with scripts and prompts; or one of
- * ours. `command` (default) runs the `run` of tasks as a shell script and leaves prompts to others; `claude` has prompts
- * done by the Messages API, `claude-code`, `codex`, `gemini` and `opencode` by those programs, and `exec: COMMAND` by any
- * other one.
+ * What executes the tasks assigned to an instance: a function, which receives both scripts and prompts, or the name of a
+ * built-in executor. `command` (default) runs a task's `run` as a shell script and does not take prompts. `claude` sends
+ * prompts to the Messages API; `claude-code`, `codex`, `gemini` and `opencode` run them with those programs, and
+ * `exec: COMMAND` with any other program.
  */
 export type ExecutorChoice = ExecutorName | Work;
 
-/** Who does the work, and for executors of prompts the model of tasks that ask for none: an alias or a full id. */
+/** The executor, and the default model (an alias or a full id) for prompt tasks that do not specify one. */
 export interface WorkOptions {
   readonly executor?: ExecutorChoice;
   readonly model?: string;
 }
 
 /**
- * The chosen executor; undefined: the one that the swarm's folder names.
+ * Creates the executor that the options specify. Undefined if they specify none, so that the stored one applies.
  *
- * @throws SwarmError BAD_INPUT when it cannot work here, naming what is missing.
+ * @throws SwarmError BAD_INPUT if a prerequisite of the executor is missing on this machine.
  */
-export async function chosen({ executor: choice }: WorkOptions): Promise<Executor | undefined> {
+export async function resolveExecutor({ executor: choice }: WorkOptions): Promise<Executor | undefined> {
   if (choice === undefined) return undefined;
   if (typeof choice === 'function') return executorOf(choice);
   const executor = await createExecutor(choice);
@@ -31,26 +31,26 @@ export async function chosen({ executor: choice }: WorkOptions): Promise<Executo
   return executor;
 }
 
-/** As much of the choice as a folder can keep. */
-export function kept({ executor, model }: WorkOptions): { executor?: ExecutorName; model?: string } {
+/** The options that can be stored in the state directory, which excludes a function. */
+export function storedWorkOptions({ executor, model }: WorkOptions): { executor?: ExecutorName; model?: string } {
   return present({ executor: typeof executor === 'function' ? undefined : executor, model });
 }
 
-/** Lets a function of the program do the work that instances are given. */
+/** Adapts a work function to the executor port. */
 function executorOf(work: Work): Executor {
   return {
     name: 'program',
     refuse: () => undefined,
     async execute(execution) {
-      const begun = performance.now();
+      const startedAt = performance.now();
       const lost = new AbortController();
-      const lose = (): void => lost.abort(whyAborted(execution));
+      const lose = (): void => lost.abort(abortReason(execution));
       execution.signal.addEventListener('abort', lose, { once: true });
       if (execution.signal.aborted) lose();
       const bounds = { signal: lost.signal, timeoutMs: execution.timeoutMs };
-      const end = await carryOut(work, assignmentOf(execution), bounds);
+      const end = await runWork(work, assignmentOf(execution), bounds);
       execution.signal.removeEventListener('abort', lose);
-      return { ...resultOf(end), durationMs: Math.round(performance.now() - begun) };
+      return { ...resultOf(end), durationMs: Math.round(performance.now() - startedAt) };
     },
   };
 }
@@ -61,14 +61,14 @@ function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   return { taskId, title, prompt, run, worker: instanceId, fence, attempt, notes, note };
 }
 
-function whyAborted({ signal, taskId }: Execution): SwarmError {
-  if (signal.reason === 'stopping') return new SwarmError('STOPPED', 'the instance is about to stop');
-  return new SwarmError('STALE_FENCE', `task ${taskId} was cancelled, or another worker has it`);
+function abortReason({ signal, taskId }: Execution): SwarmError {
+  if (signal.reason === 'stopping') return new SwarmError('STOPPED', 'the instance is stopping');
+  return new SwarmError('STALE_FENCE', `task ${taskId} was cancelled or reassigned to another worker`);
 }
 
 function resultOf(end: WorkEnd): Omit<ExecutionResult, 'durationMs'> {
-  const nothing = { exitCode: undefined, reason: undefined, output: '' };
-  if (end.kind === 'abandoned') return { ...nothing, outcome: 'cancelled' };
+  const defaults = { exitCode: undefined, reason: undefined, output: '' };
+  if (end.kind === 'abandoned') return { ...defaults, outcome: 'cancelled' };
   const { kind: outcome, usage, ...rest } = end;
-  return { ...nothing, outcome, ...rest, ...present({ usage }) };
+  return { ...defaults, outcome, ...rest, ...present({ usage }) };
 }

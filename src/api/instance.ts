@@ -5,15 +5,15 @@ import { SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 
-/** One agent instance of a swarm in this process: a Raft node, and a worker that does what is assigned to it. */
+/** An agent instance in this process: a Raft node, and a worker that executes the tasks assigned to it. */
 export interface SwarmInstance {
-  /** Its member id, as tasks and the log name it. */
+  /** The member id, as it appears in tasks and in the log. */
   readonly id: string;
-  /** `ws://host:port` at which the other members reach it. */
+  /** The `ws://host:port` URL that other members connect to. */
   readonly url: string;
   /** This node's view of itself and of the swarm. */
   status(): NodeStatus;
-  /** Hands its tasks back, transfers leadership if it leads, and stops. It stays a member that is down. */
+  /** Releases its tasks, transfers leadership if it is the leader, and stops. It remains a member of the swarm. */
   stop(): Promise<void>;
 }
 
@@ -24,23 +24,23 @@ export interface StartOptions {
   readonly onTrouble: ((trouble: unknown) => void) | undefined;
 }
 
-/** Reports what stops an instance. Errors that it recovers from are in the answers to requests. */
+/** Reports an error that stops an instance. Recoverable errors are returned in the responses to requests. */
 function warn(error: unknown): void {
   process.emitWarning(error instanceof Error ? error : String(error));
 }
 
 export interface StartedInstance extends SwarmInstance {
-  /** Takes no new tasks, such as those that other instances hand back. */
+  /** Stops accepting tasks, including those that other instances release. */
   withdraw(): Promise<void>;
-  /** Hands its tasks back and takes no new ones. */
+  /** Releases its tasks and stops accepting new ones. */
   drain(): Promise<void>;
-  /** Stops without a transfer of leadership, because the other instances stop as well. */
+  /** Stops without transferring leadership. For use when all instances are stopping. */
   end(): Promise<void>;
 }
 
-export async function startNamed(options: StartOptions): Promise<StartedInstance> {
+export async function startNamedInstance(options: StartOptions): Promise<StartedInstance> {
   const { executor, folder, name, onTrouble } = options;
-  const tell = onTrouble ?? warn;
+  const report = onTrouble ?? warn;
   const running = await startInstance({
     folder,
     id: name,
@@ -48,8 +48,8 @@ export async function startNamed(options: StartOptions): Promise<StartedInstance
     ...(executor === undefined ? {} : { executor }),
     onTrouble: (error) => onTrouble?.(error),
     onRoleChanged: () => undefined,
-    onRemoved: () => tell(new SwarmError('REMOVED', `${name} was removed from the swarm`)),
-    onStopped: tell,
+    onRemoved: () => report(new SwarmError('REMOVED', `${name} was removed from the swarm`)),
+    onStopped: report,
   });
   return started(running);
 }

@@ -7,49 +7,50 @@ import { present } from '../protocol/present.ts';
 import { prepareToJoin } from '../siblings/security-manager/join.ts';
 import { idStem } from '../swarm/cluster/plan-swarm.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
-import { chosen, kept, type WorkOptions } from './executor.ts';
-import { type SwarmInstance, startNamed } from './instance.ts';
+import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
+import { type SwarmInstance, startNamedInstance } from './instance.ts';
 import { SwarmClient } from './swarm-client.ts';
 
 export interface JoinSwarmOptions extends WorkOptions {
-  /** Agent file whose capabilities and hooks it works with. Default: the raft-manager of this package. */
+  /** Agent file that defines the instance's capabilities and hooks. Default: the bundled raft-manager agent. */
   readonly agent?: string;
-  /** What to call it: 1 to 48 letters, digits, dots, underscores, dashes. Default: as its agent file does. */
+  /** Instance name: 1 to 48 letters, digits, dots, underscores or dashes. Default: the name in the agent file. */
   readonly name?: string;
-  /** Nodes of the swarm, as `wss://host:port` or on this machine `ws:`; one that answers is enough. Default: the swarm of the state folder. */
+  /** Node URLs: `wss://host:port`, or `ws://` on this machine. One reachable node is enough. Default: the swarm in the state directory. */
   readonly nodes?: readonly string[];
-  /** A token of `security token`, or the secret of a swarm without TLS. Default: `RAFT_MANAGER_TOKEN`, or that of the state folder's swarm. */
+  /** A join token from `security token`, or the secret of a swarm without TLS. Default: `RAFT_MANAGER_TOKEN`, or the token in the state directory. */
   readonly token?: string;
-  /** Where the other members reach it; port 0 for any free one. Default: as before, at first loopback and any port. */
+  /** Address to listen on; port 0 selects a free port. Default: the previous address, or loopback and a free port on the first start. */
   readonly listen?: { readonly host: string; readonly port: number };
-  /** What the others are told instead, as `host` or `host:port`: behind NAT or in a container. Default: as before. */
+  /** Address to advertise to other members, as `host` or `host:port`, for use behind NAT or in a container. Default: the previous value. */
   readonly advertise?: string;
   /**
-   * State folder, in which it keeps its data under its name, and by that comes back as the same member. Default:
-   * `RAFT_MANAGER_DIR`, or `.raft-manager` of the current folder's project.
+   * State directory. The instance stores its data there under its name, so it rejoins as the same member after a restart.
+   * Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project.
    */
   readonly dir?: string;
-  /** Called for errors that the instance recovers from, such as a broken link or a late renewal. */
+  /** Called for errors that the instance recovers from, such as a dropped connection or a late renewal. */
   onTrouble?(trouble: unknown): void;
 }
 
-/** An instance in this process that belongs to a swarm elsewhere. */
+/** An instance in this process that has joined an existing swarm. */
 export interface JoinedInstance extends SwarmInstance {
-  /** Talks to the swarm under the instance's name. */
+  /** A client that uses the instance's name. */
   readonly client: SwarmClient;
 }
 
-/** Long, as a busy swarm can take a while to admit a member. */
+/** Generous, because a busy swarm is slow to admit a member. */
 const REGISTRATION_TIMEOUT_MS = 60_000;
 
 const NAME_PATTERN = /^[A-Za-z0-9._-]{1,48}$/;
 
 /**
- * Brings an instance in this process into a swarm that is up, as a learner: it follows the log and works, and does not
- * vote. Resolves when it is at work.
+ * Starts an instance in this process and adds it to a running swarm as a learner: it replicates the log and executes tasks,
+ * but does not vote. Resolves when the instance is registered.
  *
- * @throws SwarmError NOT_RUNNING when no node answers; TIMEOUT when the swarm does not admit it; UNAUTHORIZED without the right token; DATA_FOREIGN when the state
- *   folder holds an instance of that name which belongs to another swarm; BAD_INPUT
+ * @throws SwarmError NOT_RUNNING if no node responds; TIMEOUT if the instance is not admitted within 60 seconds; UNAUTHORIZED if
+ *   the token is missing or invalid; DATA_FOREIGN if the state directory contains an instance of that name from another
+ *   swarm; BAD_INPUT for invalid options.
  */
 export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedInstance> {
   const { agent = resolve(PACKAGE_AGENTS, 'raft-manager.md'), nodes = [], onTrouble } = options;
@@ -57,28 +58,28 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
   const definition = await loadAgentFile(resolve(agent));
   const name = options.name ?? idStem(definition.name).slice(0, 48);
   if (!NAME_PATTERN.test(name)) {
-    throw new SwarmError('BAD_INPUT', `"${name}" cannot be a name: expected 1 to 48 of A-Z a-z 0-9 . _ -`);
+    throw new SwarmError('BAD_INPUT', `invalid name "${name}": expected 1 to 48 characters from A-Z a-z 0-9 . _ -`);
   }
-  const executor = await chosen(options);
+  const executor = await resolveExecutor(options);
   const token = options.token ?? process.env.RAFT_MANAGER_TOKEN;
   const folder = await prepareToJoin({
     name: name as NodeId,
     seeds: nodes,
     voter: false,
     requireHooks: false,
-    work: kept(options),
+    work: storedWorkOptions(options),
     definition,
     project: await takeOverProject({ dir: options.dir }),
     ...present({ token, listen, advertised: advertise }),
   });
-  const instance = await startNamed({ folder, name: name as NodeId, executor, onTrouble });
+  const instance = await startNamedInstance({ folder, name: name as NodeId, executor, onTrouble });
   const client = await SwarmClient.connect({ dir: folder.root, name: instance.id });
   const stop = async (): Promise<void> => {
     await client.close();
     await instance.stop();
   };
   try {
-    await registration(client, instance.id);
+    await waitForRegistration(client, instance.id);
     return { ...instance, client, stop };
   } catch (error) {
     await stop();
@@ -86,13 +87,16 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
   }
 }
 
-/** Waits until the log knows that this instance is at work. */
-async function registration(client: SwarmClient, id: string): Promise<void> {
+/** Waits until the instance's registration is in the log. */
+async function waitForRegistration(client: SwarmClient, id: string): Promise<void> {
   for await (const event of client.watch({ signal: AbortSignal.timeout(REGISTRATION_TIMEOUT_MS) })) {
     if (event.type === 'role') continue;
     if (event.type === 'applied' && !event.events.some(({ type }) => type === 'instance')) continue;
     const { instances } = await client.query({ kind: 'overview' });
     if (instances.some((instance) => instance.id === id)) return;
   }
-  throw new SwarmError('TIMEOUT', `${id} was not admitted by the swarm in time. Is a majority of its voters up?`);
+  throw new SwarmError(
+    'TIMEOUT',
+    `timed out waiting for the swarm to admit ${id}; check that a majority of the voters is running`,
+  );
 }

@@ -10,7 +10,7 @@ interface KeptLease extends HeldLease {
   readonly lost: AbortController;
 }
 
-/** Renews what this client holds, and learns from the log when a lease ends early. */
+/** Renews a client's leases, and watches the log for leases that end early. */
 export class LeaseKeeper {
   readonly #notices: Notices;
   readonly #renewer: LeaseRenewer;
@@ -31,10 +31,10 @@ export class LeaseKeeper {
   }
 
   /**
-   * `lost` is aborted when the lease is lost; the reason is a `SwarmError` STALE_FENCE that says why. `end` ends the
-   * renewals: the lease was given back, or its end is recorded.
+   * Starts renewing a lease. `lost` is aborted with a `SwarmError` STALE_FENCE if the lease is lost. Call `end` to stop
+   * renewing once the lease is released or the result is recorded.
    *
-   * @throws SwarmError NOT_RUNNING when no node answers that could report the end of the lease.
+   * @throws SwarmError NOT_RUNNING if no node is available to watch the lease.
    */
   async keep(lease: HeldLease): Promise<{ readonly lost: AbortSignal; readonly end: () => void }> {
     const kept: KeptLease = { ...lease, lost: new AbortController() };
@@ -54,7 +54,7 @@ export class LeaseKeeper {
 
   /** Stops renewing. Leases that are still held expire. */
   stop(): void {
-    this.#loseWhere(() => 'this client was closed');
+    this.#loseWhere(() => 'the client was closed');
   }
 
   #drop(kept: KeptLease): void {
@@ -63,7 +63,7 @@ export class LeaseKeeper {
   }
 
   #onEvent(event: SwarmEvent): void {
-    // The end of a lease may have been missed. The answer to a renewal tells.
+    // The end of a lease may have been missed. The response to a renewal reveals that.
     if (event.type === 'resync') void this.#renewer.renew();
     if (event.type !== 'applied') return;
     for (const change of event.events) this.#loseWhere((lease) => whyEnded(lease, change));
@@ -74,7 +74,7 @@ export class LeaseKeeper {
       const why = whyLost(kept);
       if (why === undefined) continue;
       this.#drop(kept);
-      const message = `${kept.kind} ${kept.id} is not yours any more: ${why}`;
+      const message = `lost the lease on ${kept.kind} ${kept.id}: ${why}`;
       kept.lost.abort(new SwarmError('STALE_FENCE', message));
     }
   }
@@ -84,7 +84,7 @@ export class LeaseKeeper {
 function whyEnded({ kind, id, fence }: HeldLease, change: TaskEvent): string | undefined {
   if (kind === 'task' && change.type === 'task' && change.taskId === id && change.fence === fence) {
     if (change.to === 'running' || change.to === 'assigned') return undefined;
-    return change.reason === '' ? `it is ${change.to} now` : change.reason;
+    return change.reason === '' ? `it is now ${change.to}` : change.reason;
   }
   if (kind === 'reservation' && change.type === 'reservation' && change.reservationId === id) {
     return change.change === 'granted' ? undefined : `it was ${change.change}`;

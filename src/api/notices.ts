@@ -3,36 +3,36 @@ import type { Notice, Swarm } from '../swarm/port.ts';
 import type { ConnectOptions } from './connect.ts';
 
 /**
- * What a watcher is told: what was applied, in log order, and who leads.
+ * An event that a watcher receives: an applied entry, in log order, or a change of leader.
  *
- * `resync`: changes before this event may be missing, because the watch has just begun, its link changed, a snapshot
- * replaced the state, or the watcher was slow. Query again what you follow; the events after it are complete.
+ * `resync`: changes before this event may have been missed, because the watch just started, the client reconnected, a
+ * snapshot replaced the state, or the watcher fell behind. Query the state again; no later events are missing.
  */
 export type SwarmEvent = Exclude<Notice, { readonly type: 'restored' }> | { readonly type: 'resync' };
 
 type Listener = (event: SwarmEvent) => void;
 
-/** Opens a link that is told of everything. */
+/** Opens a connection that receives all notices. */
 type OpenWatch = (handlers: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>) => Promise<Swarm>;
 
-/** One watching link for all listeners in a program, opened for the first of them. */
+/** Shares one watch connection among all listeners of a client. The first listener opens it. */
 export class Notices {
   readonly #open: OpenWatch;
   readonly #listeners = new Set<Listener>();
   readonly #queues = new Set<EventQueue>();
-  #link: Promise<Swarm> | undefined;
+  #connection: Promise<Swarm> | undefined;
 
   constructor(open: OpenWatch) {
     this.#open = open;
   }
 
-  /** Calls `listener` for every event from now on, first with a `resync`. Returns a function that ends it. */
+  /** Calls `listener` for every event, starting with a `resync`. Returns a function that unsubscribes it. */
   async listen(listener: Listener): Promise<() => void> {
-    this.#link ??= this.#begin();
+    this.#connection ??= this.#connect();
     try {
-      await this.#link;
+      await this.#connection;
     } catch (error) {
-      this.#link = undefined;
+      this.#connection = undefined;
       throw error;
     }
     this.#listeners.add(listener);
@@ -43,26 +43,26 @@ export class Notices {
   }
 
   /** Resolves when the node has confirmed the watch, so that no event is missed. */
-  async #begin(): Promise<Swarm> {
+  async #connect(): Promise<Swarm> {
     let watched: () => void = () => undefined;
     const isWatched = new Promise<void>((resolve) => {
       watched = resolve;
     });
-    const link = await this.#open({
+    const connection = await this.#open({
       onNotice: (notice) => {
-        // A `restored` is followed by a call to look again, which says the same.
-        if (notice.type !== 'restored') this.#tell(notice);
+        // A `restored` notice is followed by `onRelinked`, which emits the `resync`.
+        if (notice.type !== 'restored') this.#emit(notice);
       },
       onRelinked: () => {
         watched();
-        this.#tell({ type: 'resync' });
+        this.#emit({ type: 'resync' });
       },
     });
     await isWatched;
-    return link;
+    return connection;
   }
 
-  /** The same for a loop that takes events one by one, until `signal` is given or this is closed. */
+  /** Like `listen`, but queues the events for a loop, until `signal` is aborted or this is closed. */
   async follow(signal: AbortSignal | undefined) {
     const queue = new EventQueue();
     const end = (): void => queue.end();
@@ -82,28 +82,28 @@ export class Notices {
 
   async close(): Promise<void> {
     for (const queue of this.#queues) queue.end();
-    // The listeners were told that the link did not open.
-    const link = await this.#link?.catch(() => undefined);
-    await link?.close();
+    // A failure to connect was already reported to the listeners.
+    const connection = await this.#connection?.catch(() => undefined);
+    await connection?.close();
   }
 
-  #tell(event: SwarmEvent): void {
+  #emit(event: SwarmEvent): void {
     for (const listener of this.#listeners) listener(event);
   }
 }
 
-/** Waiting events of one watcher. A slower one gets a `resync` instead. */
-const MAX_WAITING = 10_000;
+/** Maximum number of queued events per watcher. On overflow they are replaced by a `resync`. */
+const MAX_QUEUED = 10_000;
 
-/** Events that a loop has not taken yet. */
+/** Events that a watcher has not consumed yet. */
 export class EventQueue {
   #events: SwarmEvent[] = [];
   #ended = false;
   #wake: () => void = () => undefined;
 
   readonly push = (event: SwarmEvent): void => {
-    // After a resync the watcher reads everything anew, so earlier events are obsolete.
-    const isFull = this.#events.length === MAX_WAITING;
+    // After a resync the watcher reads the whole state again, so earlier events are obsolete.
+    const isFull = this.#events.length === MAX_QUEUED;
     if (event.type === 'resync' || isFull) this.#events = [{ type: 'resync' }];
     else this.#events.push(event);
     this.#wake();
@@ -114,7 +114,7 @@ export class EventQueue {
     this.#wake();
   }
 
-  /** The next event; undefined at the end, or when none came within the timeout. */
+  /** The next event; undefined if the queue has ended or the timeout expires. */
   async take(timeoutMs?: Millis): Promise<SwarmEvent | undefined> {
     if (this.#events.length === 0 && !this.#ended) await this.#woken(timeoutMs);
     return this.#ended ? undefined : this.#events.shift();
@@ -127,9 +127,9 @@ export class EventQueue {
 
   #woken(timeoutMs: Millis | undefined): Promise<void> {
     return new Promise((resolve) => {
-      const late = timeoutMs === undefined ? undefined : setTimeout(resolve, timeoutMs);
+      const timer = timeoutMs === undefined ? undefined : setTimeout(resolve, timeoutMs);
       this.#wake = () => {
-        clearTimeout(late);
+        clearTimeout(timer);
         resolve();
       };
     });

@@ -28,14 +28,14 @@ import { Notices, type SwarmEvent } from './notices.ts';
 import { type Work, workOn } from './work.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
-/** Between two queries for work without an event: a task may become ready by time alone. */
-const LOOK_AGAIN_MS = 1_000;
+/** Polling interval of `next`. A task whose delay expires becomes ready without an event. */
+const POLL_INTERVAL_MS = 1_000;
 
 /**
- * One program's view of a swarm: submits tasks, takes and does them, follows what happens.
+ * A client of a swarm: submits, claims and executes tasks, and watches events.
  *
- * Every command is applied exactly once, whichever node dies on the way. A call that cannot be settled within ten
- * seconds fails with `NO_QUORUM`, `NOT_RUNNING` or `OUTCOME_UNKNOWN`; input that is no command with `BAD_INPUT`.
+ * Every command is applied exactly once, even if a node fails. A call that does not complete within ten seconds fails
+ * with `NO_QUORUM`, `NOT_RUNNING` or `OUTCOME_UNKNOWN`. An invalid command fails with `BAD_INPUT`.
  */
 export class SwarmClient implements Swarm {
   /** The name under which this client claims tasks and reserves paths. */
@@ -58,19 +58,19 @@ export class SwarmClient implements Swarm {
     this.#keeper = new LeaseKeeper(swarm, this.#notices);
   }
 
-  /** @throws SwarmError NOT_RUNNING when no swarm is up there; BAD_INPUT when the name cannot be one. */
+  /** @throws SwarmError NOT_RUNNING if the swarm is not running; BAD_INPUT if the name is invalid. */
   static async connect(options: ClientOptions = {}): Promise<SwarmClient> {
     const { capabilities = [], dir, name = `program-${process.pid}` } = options;
     if (!isId(name)) {
-      throw new SwarmError('BAD_INPUT', `"${name}" cannot be a name: expected 1 to 64 of A-Z a-z 0-9 . _ -`);
+      throw new SwarmError('BAD_INPUT', `invalid name "${name}": expected 1 to 64 characters from A-Z a-z 0-9 . _ -`);
     }
     const folder = findSwarmOrJoined(openProject({ dir }));
     return new SwarmClient(name, folder, await connectSwarm({ dir: folder.root, name }), capabilities);
   }
 
   /**
-   * Submits tasks, all or none, and returns their ids in the same order. Submitting again under the same `key` changes
-   * nothing and returns the first submission's ids.
+   * Submits tasks atomically and returns their ids in the same order. `key` is an idempotency key: repeating a submission
+   * with it has no effect and returns the original ids.
    *
    * @throws SwarmError DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED
    */
@@ -80,7 +80,7 @@ export class SwarmClient implements Swarm {
   ): Promise<{ readonly [K in keyof T]: string }> {
     const specs = tasks.map((task) => {
       if (task.run !== undefined || task.prompt !== undefined) return { id: newId('task'), ...task };
-      throw new SwarmError('BAD_INPUT', `task ${task.id ?? task.title ?? ''} needs work: a prompt or a run`);
+      throw new SwarmError('BAD_INPUT', `task ${task.id ?? task.title ?? ''} requires a prompt or a run command`);
     });
     // Checked, and its defaults filled in, on the way out.
     const { taskIds } = await this.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] });
@@ -88,11 +88,11 @@ export class SwarmClient implements Swarm {
   }
 
   /**
-   * Takes a task: the one named, or the best that is ready and within our capabilities; undefined when there is none. Of
-   * several clients one gets it. The claim lasts for `leaseMs` (default: the swarm's, five minutes) unless it is renewed, as
-   * `work` does.
+   * Claims the task `taskId`, or the highest-priority ready task that matches this client's capabilities. Returns undefined if
+   * no task is ready. Only one client can hold a claim. It expires after `leaseMs` (default: the swarm's setting, five
+   * minutes) unless it is renewed; `work` renews it automatically.
    *
-   * @throws SwarmError NOT_CLAIMABLE, UNKNOWN_TASK of the one named; PAUSED, LIMIT_EXCEEDED
+   * @throws SwarmError NOT_CLAIMABLE or UNKNOWN_TASK if `taskId` is given; PAUSED, LIMIT_EXCEEDED
    */
   async claim(options: { readonly taskId?: string; readonly leaseMs?: Millis } = {}): Promise<Claim | undefined> {
     const claimant = { id: this.name, capabilities: this.#capabilities };
@@ -102,9 +102,9 @@ export class SwarmClient implements Swarm {
   }
 
   /**
-   * Waits for a task to take, as `claim` does without an id; also while the swarm is paused or its budget is used up.
+   * Waits until a task is ready and claims it. Keeps waiting while the swarm is paused or its budget is exhausted.
    *
-   * @throws the reason of `signal`, once that is given; SwarmError NO_QUORUM, NOT_RUNNING when the swarm cannot be reached.
+   * @throws the abort reason of `signal`; SwarmError NO_QUORUM or NOT_RUNNING if the swarm is unavailable.
    */
   async next(options: { readonly leaseMs?: Millis; readonly signal?: AbortSignal } = {}): Promise<Claim> {
     const { signal, ...wanted } = options;
@@ -115,7 +115,7 @@ export class SwarmClient implements Swarm {
         queue.clear();
         const claim = await this.#claimIfReady(wanted);
         if (claim !== undefined) return claim;
-        await queue.take(LOOK_AGAIN_MS);
+        await queue.take(POLL_INTERVAL_MS);
       }
     } finally {
       leave();
@@ -130,10 +130,10 @@ export class SwarmClient implements Swarm {
   }
 
   /**
-   * Does the work of a claimed task: renews its lease for as long as `work` goes on, tells it through its signal when the
-   * lease is lost, and records how it ended. A failure of the work is an outcome, not an error.
+   * Runs `work` for a claimed task and records the result. Renews the lease while `work` runs, and aborts its signal if the
+   * lease is lost. If `work` fails, the failure is returned as an outcome and not thrown.
    *
-   * @throws SwarmError NO_QUORUM, OUTCOME_UNKNOWN when the end could not be recorded.
+   * @throws SwarmError NO_QUORUM or OUTCOME_UNKNOWN if the result could not be recorded.
    */
   async work(claim: ClaimedTask, work: Work): Promise<WorkOutcome> {
     const { fence, leaseMs, taskId } = claim;
@@ -141,12 +141,12 @@ export class SwarmClient implements Swarm {
     return workOn(this, { claim, lost, work }).finally(end);
   }
 
-  /** @throws SwarmError STALE_FENCE when the task is not ours any more. */
+  /** Completes a claimed task. @throws SwarmError STALE_FENCE if the claim is no longer valid. */
   async complete(claim: TaskFence, ending: Ending = {}): Promise<void> {
     await this.execute({ kind: 'complete', ...fenceOf(claim), output: '', hooks: [], ...ending });
   }
 
-  /** Says why an attempt failed, in one line; returns what became of the task. @throws SwarmError STALE_FENCE */
+  /** Fails the attempt with a one-line reason, and returns the task's new state. @throws SwarmError STALE_FENCE */
   async fail(claim: TaskFence, reason: string, failure: Failure = {}): Promise<ResultValues['fail']['state']> {
     const failed = { output: '', hooks: [], next: 'retry', ...failure } as const;
     const { state } = await this.execute({ kind: 'fail', ...fenceOf(claim), reason, ...failed });
@@ -158,27 +158,27 @@ export class SwarmClient implements Swarm {
     await this.execute({ kind: 'release', ...fenceOf(claim), reason });
   }
 
-  /** Keeps a claim for another lease. `work` does so by itself. @throws SwarmError STALE_FENCE */
+  /** Extends a claim by one lease period. `work` does this automatically. @throws SwarmError STALE_FENCE */
   async renew(claim: TaskFence): Promise<void> {
     const { stale } = await this.execute({ kind: 'renew', tasks: [fenceOf(claim)], reservations: [] });
     for (const { why } of stale) throw new SwarmError('STALE_FENCE', why);
   }
 
-  /** Leaves a note with a task, up to 4 KiB, which keeps the claim as `renew` does. @throws SwarmError STALE_FENCE */
+  /** Adds a note of up to 4 KiB to a task, and renews the claim. @throws SwarmError STALE_FENCE */
   async note(claim: TaskFence, text: string): Promise<void> {
     await this.execute({ kind: 'note', ...fenceOf(claim), text });
   }
 
-  /** Ends a task. A worker that has it is told to stop. @throws SwarmError UNKNOWN_TASK, WRONG_STATE */
+  /** Cancels a task, and stops the worker that is running it. @throws SwarmError UNKNOWN_TASK, WRONG_STATE */
   async cancel(taskId: string, reason = ''): Promise<void> {
     await this.execute({ kind: 'cancel', taskId, reason });
   }
 
   /**
-   * Reserves paths or globs relative to the repository, all or none, and keeps them until `release`. The path `merge` is the
-   * one right to merge.
+   * Atomically reserves paths or globs, relative to the repository root, until `release` is called. The special path `merge`
+   * is the merge lock.
    *
-   * @throws SwarmError RESERVED, naming who has them; STALE_FENCE of `task`; LIMIT_EXCEEDED
+   * @throws SwarmError RESERVED, which names the holder; STALE_FENCE if the claim on `task` is no longer valid; LIMIT_EXCEEDED
    */
   async reserve(paths: readonly string[], options: ReserveOptions = {}): Promise<Reservation> {
     const { mode = 'exclusive', leaseMs: asked, task } = options;
@@ -195,30 +195,30 @@ export class SwarmClient implements Swarm {
     return { reservationId, fence, paths, lost };
   }
 
-  /** @throws SwarmError STALE_FENCE, UNKNOWN_RESERVATION when it was lost before. */
+  /** Releases a reservation. @throws SwarmError STALE_FENCE or UNKNOWN_RESERVATION if it was already lost. */
   async release({ fence, reservationId }: Pick<Reservation, 'reservationId' | 'fence'>): Promise<void> {
     this.#reserved.get(reservationId)?.();
     this.#reserved.delete(reservationId);
     await this.execute({ kind: 'release-reservation', reservationId, fence });
   }
 
-  /** @throws SwarmError UNKNOWN_TASK */
+  /** Returns one task with its details. @throws SwarmError UNKNOWN_TASK */
   async task(taskId: string): Promise<TaskDetail> {
     const task = await this.query({ kind: 'task', id: taskId });
-    if (task === null) throw new SwarmError('UNKNOWN_TASK', `there is no task ${taskId}`);
+    if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${taskId} does not exist`);
     return task;
   }
 
-  /** All tasks that the log holds, in the order of their submission. */
+  /** Returns all tasks in submission order. */
   tasks(): Promise<readonly TaskJson[]> {
     return this.query({ kind: 'tasks' });
   }
 
   /**
-   * Waits until each of these tasks has come to an end, good or bad: completed, failed or cancelled; or cannot go on by
-   * itself: blocked or parked. Returns them in the same order.
+   * Waits until each task has finished (completed, failed or cancelled) or cannot continue without intervention (blocked or
+   * parked). Returns the tasks in the order of `taskIds`.
    *
-   * @throws SwarmError UNKNOWN_TASK; the reason of `signal`, once that is given.
+   * @throws SwarmError UNKNOWN_TASK; the abort reason of `signal`.
    */
   async settled(taskIds: readonly string[], options: WatchOptions = {}): Promise<readonly TaskDetail[]> {
     const waiting = new Set(taskIds);
@@ -229,7 +229,7 @@ export class SwarmClient implements Swarm {
       if (waiting.size === 0) return this.#lookAt(taskIds);
     }
     this.#throwIfOver(options.signal);
-    throw new SwarmError('STOPPED', 'the watch has ended');
+    throw new SwarmError('STOPPED', 'the watch was closed');
   }
 
   #lookAt(taskIds: Iterable<string>): Promise<readonly TaskDetail[]> {
@@ -237,8 +237,8 @@ export class SwarmClient implements Swarm {
   }
 
   /**
-   * Everything that happens from now on, in log order, until the loop is left, `signal` is given, or the client is closed.
-   * It begins with a `resync`.
+   * Yields events in log order until the loop exits, `signal` is aborted, or the client is closed. The first event is a
+   * `resync`.
    */
   async *watch({ signal }: WatchOptions = {}): AsyncGenerator<SwarmEvent, void, undefined> {
     this.#throwIfOver(undefined);
@@ -250,13 +250,13 @@ export class SwarmClient implements Swarm {
     }
   }
 
-  /** Every node, the leader, and the state of the log, as `raft-manager status --json` prints them. Needs no quorum. */
+  /** Returns the nodes, the leader and the log state, like `raft-manager status --json`. Does not require a quorum. */
   async status(): Promise<SwarmStatus> {
     const status = await fetchClusterStatus(this.#folder, 'library', STATUS_TIMEOUT_MS);
     return { ...status, overview: status.quorum ? await this.query({ kind: 'overview' }) : null };
   }
 
-  /** Executes any command of the task log, for those that have no method of their own. */
+  /** Executes any task log command. Use it for commands that have no dedicated method. */
   execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]> {
     return this.#swarm.execute(command, options);
   }
@@ -266,12 +266,12 @@ export class SwarmClient implements Swarm {
     return this.#swarm.query(query, options);
   }
 
-  /** Sends a request to a plugin of the instances, by kind; `quorumManager(client)` uses it. */
+  /** Sends a request to the instance plugin that handles `kind`. Used by `quorumManager(client)`. */
   ask(kind: number, body: Uint8Array, timeoutMs?: number): Promise<Uint8Array> {
     return this.#swarm.ask(kind, body, timeoutMs);
   }
 
-  /** Ends all watches and aborts the signals of running work. Leases that were not given back expire. */
+  /** Ends all watches and aborts the signals of running work. Leases that were not released expire. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#keeper.stop();
@@ -281,7 +281,7 @@ export class SwarmClient implements Swarm {
 
   #throwIfOver(signal: AbortSignal | undefined): void {
     signal?.throwIfAborted();
-    if (this.#isClosed) throw new SwarmError('STOPPED', 'this client is closed');
+    if (this.#isClosed) throw new SwarmError('STOPPED', 'the client is closed');
   }
 }
 

@@ -9,41 +9,41 @@ import { clip } from '../tasks/text.ts';
 import type { Usage } from '../tasks/usage.ts';
 import type { ClaimedTask, Ending, Failure, WorkOutcome } from './client-port.ts';
 
-/** One attempt at a task, as the function sees it that does the work. */
+/** One attempt at a task, as passed to a `Work` function. */
 export interface Assignment {
   readonly taskId: string;
   readonly title: string;
-  /** Work for a model; undefined when the task has a script only. */
+  /** Prompt for a model; undefined if the task has only a script. */
   readonly prompt: string | undefined;
-  /** Work for a shell; undefined when the task has a prompt only. */
+  /** Shell script; undefined if the task has only a prompt. */
   readonly run: string | undefined;
   /** Name of the instance or client that works on the task. */
   readonly worker: string;
-  /** Rises with each lease. Pass it to the systems that you change, so that they can refuse a late attempt. */
+  /** Fencing token, which increases with each lease. Pass it to external systems so that they can reject stale attempts. */
   readonly fence: number;
-  /** 1 for the first. */
+  /** Attempt number, starting at 1. */
   readonly attempt: number;
   /** Notes of earlier attempts, oldest first. */
   readonly notes: TaskJson['notes'];
   /**
-   * Aborted when the work must end at once: the task was cancelled, its lease is lost, its time is up, or the worker is
-   * about to stop. Its reason is a `SwarmError` (`STALE_FENCE`, `TIMEOUT`, `STOPPED`). What is returned afterwards is
-   * not recorded.
+   * Aborted when the work must stop immediately: the task was cancelled, lost its lease or timed out, or the worker is
+   * stopping. The abort reason is a `SwarmError` (`STALE_FENCE`, `TIMEOUT`, `STOPPED`). A result returned after that is
+   * discarded.
    */
   readonly signal: AbortSignal;
   /**
-   * Leaves a note with the task, for people who look and for the next attempt; up to 4 KiB.
+   * Adds a note of up to 4 KiB to the task. Users and later attempts can read it.
    *
-   * @throws SwarmError STALE_FENCE when the lease is lost.
+   * @throws SwarmError STALE_FENCE if the lease was lost.
    */
   note(text: string): Promise<void>;
 }
 
 /**
- * How the work went. A text is the output of work that is done. `failed` says why it is not, in one line, and `next`
- * what is to become of the task: `retry` (default) as long as attempts are left, `final` when another attempt cannot
- * help, `park` when a person must look first. Output is kept up to 64 KiB; `usage` counts against the budgets of task and
- * swarm.
+ * The result of a `Work` function. A string is the output of a successful attempt. `failed` gives a one-line failure reason,
+ * and `next` selects what happens to the task: `retry` (default) requeues it if attempts remain, `final` fails it
+ * permanently, and `park` holds it for review. Output is truncated to 64 KiB. `usage` counts against the task's and the
+ * swarm's budgets.
  */
 export type WorkResult =
   | string
@@ -55,7 +55,7 @@ export type WorkResult =
       readonly usage?: Usage;
     };
 
-/** Does the work of one task. An error that it throws fails the attempt, and the task is tried again. */
+/** Executes one attempt at a task. If it throws, the attempt fails and the task is retried if attempts remain. */
 export type Work = (assignment: Assignment) => WorkResult | Promise<WorkResult>;
 
 /** How the work of an attempt ended. `abandoned`: there is nothing to record. */
@@ -73,27 +73,28 @@ export type WorkEnd =
 export interface Bounds {
   /** Aborted with a `SwarmError` as its reason. */
   readonly signal: AbortSignal;
-  /** null: none. */
+  /** Null for no timeout. */
   readonly timeoutMs: Millis | null;
 }
 
 /** Work that ignores its signal is abandoned after this time. */
-const HEED_SIGNAL_MS = 5_000;
+const ABORT_GRACE_MS = 5_000;
 
-/** Does the work within its bounds. Never throws. */
-export async function carryOut(
+/** Runs `work` until it returns, is aborted or times out. Never throws. */
+export async function runWork(
   work: Work,
-  about: Omit<Assignment, 'signal'>,
+  assignment: Omit<Assignment, 'signal'>,
   { signal, timeoutMs }: Bounds,
 ): Promise<WorkEnd> {
   const ended = new AbortController();
-  const late = new AbortController();
-  const stop = AbortSignal.any([signal, late.signal]);
-  const cancelTimeout = timeoutMs === null ? undefined : afterAwake(timeoutMs, () => late.abort(tooLong(timeoutMs)));
+  const timeout = new AbortController();
+  const stop = AbortSignal.any([signal, timeout.signal]);
+  const cancelTimeout =
+    timeoutMs === null ? undefined : afterAwake(timeoutMs, () => timeout.abort(timeoutError(timeoutMs)));
   try {
-    const end = settle(work, { ...about, signal: stop });
-    const given = await Promise.race([end, unheeded(stop, ended.signal)]);
-    if (!stop.aborted) return given;
+    const end = settle(work, { ...assignment, signal: stop });
+    const result = await Promise.race([end, abandonAfterGrace(stop, ended.signal)]);
+    if (!stop.aborted) return result;
     return signal.aborted ? { kind: 'abandoned' } : endOf({ failed: messageOf(stop.reason) });
   } finally {
     cancelTimeout?.();
@@ -118,12 +119,12 @@ function endOf(result: WorkResult): WorkEnd {
   return { kind: 'failed', reason: clip(failed, MAX_LINE_CHARS), next, output, usage };
 }
 
-/** Resolves `HEED_SIGNAL_MS` after `stop`, unless the work ends before. */
-async function unheeded(stop: AbortSignal, ended: AbortSignal): Promise<WorkEnd> {
+/** Resolves `ABORT_GRACE_MS` after `stop`, unless the work ends before. */
+async function abandonAfterGrace(stop: AbortSignal, ended: AbortSignal): Promise<WorkEnd> {
   await new Promise<void>((resolve) => {
     const wait = (): void => {
-      const late = setTimeout(resolve, HEED_SIGNAL_MS);
-      ended.addEventListener('abort', () => clearTimeout(late));
+      const timer = setTimeout(resolve, ABORT_GRACE_MS);
+      ended.addEventListener('abort', () => clearTimeout(timer));
     };
     if (stop.aborted) wait();
     else stop.addEventListener('abort', wait, { signal: ended });
@@ -131,11 +132,11 @@ async function unheeded(stop: AbortSignal, ended: AbortSignal): Promise<WorkEnd>
   return { kind: 'abandoned' };
 }
 
-function tooLong(timeoutMs: Millis): SwarmError {
-  return new SwarmError('TIMEOUT', `it took longer than the ${timeoutMs} ms that the task allows`);
+function timeoutError(timeoutMs: Millis): SwarmError {
+  return new SwarmError('TIMEOUT', `the task timed out after ${timeoutMs} ms`);
 }
 
-/** Reports progress and end of the work under a claim. */
+/** Reports the progress and the result of a claimed task. */
 interface Worker {
   readonly name: string;
   note(claim: TaskFence, text: string): Promise<void>;
@@ -150,10 +151,10 @@ interface ClaimedWork {
   readonly work: Work;
 }
 
-/** Does the work of a claimed task and records how it ended. */
+/** Runs `work` for a claimed task and records the result. */
 export async function workOn(worker: Worker, { claim, lost, work }: ClaimedWork): Promise<WorkOutcome> {
-  const about = assignmentOf(claim, worker);
-  const end = await carryOut(work, about, { signal: lost, timeoutMs: claim.task.timeoutMs });
+  const assignment = assignmentOf(claim, worker);
+  const end = await runWork(work, assignment, { signal: lost, timeoutMs: claim.task.timeoutMs });
   try {
     return await record(worker, claim, end, lost);
   } catch (error) {

@@ -90,7 +90,7 @@ describe('what is kept', () => {
     relink();
     expect(await loss).toMatchObject({
       code: 'STALE_FENCE',
-      message: 'task dig is not yours any more: it is cancelled',
+      message: 'lost the lease on task dig: it is cancelled',
     });
     expect(reservation.lost.aborted).toBe(false);
   });

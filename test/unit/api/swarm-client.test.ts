@@ -130,7 +130,7 @@ describe('work', () => {
     });
     expect(outcome).toEqual({
       outcome: 'lost',
-      reason: `task ${id} is not yours any more: it rains`,
+      reason: `lost the lease on task ${id}: it rains`,
     });
     expect(await owner.task(id)).toMatchObject({ state: 'cancelled', output: '' });
   });
@@ -177,7 +177,7 @@ describe('submissions', () => {
   });
 
   test.each([
-    { why: 'no work', task: { id: 'idle' }, message: 'task idle needs work' },
+    { why: 'no work', task: { id: 'idle' }, message: 'task idle requires a prompt or a run command' },
     { why: 'an id that is none', task: { id: 'a b', prompt: 'dig' }, message: 'tasks[0].id' },
   ])('$why is refused before it leaves', async ({ task, message }) => {
     const { owner } = await openGarden();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { carryOut, type Work } from '../../../src/api/work.ts';
+import { runWork, type Work } from '../../../src/api/work.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
@@ -59,7 +59,7 @@ describe('the end of work', () => {
       end: { reason: 'x'.repeat(MAX_LINE_CHARS), output: 'y'.repeat(MAX_OUTPUT_CHARS) },
     },
   ])('$why', async ({ work, end }) => {
-    expect(await carryOut(work, ABOUT, FREE)).toMatchObject(end);
+    expect(await runWork(work, ABOUT, FREE)).toMatchObject(end);
   });
 
   test('nothing is recorded of work whose signal was given, even if it claims to be done', async () => {
@@ -68,7 +68,7 @@ describe('the end of work', () => {
       lost.abort(new SwarmError('STALE_FENCE', 'cancelled'));
       return 'done';
     };
-    expect(await carryOut(work, ABOUT, { ...FREE, signal: lost.signal })).toEqual({ kind: 'abandoned' });
+    expect(await runWork(work, ABOUT, { ...FREE, signal: lost.signal })).toEqual({ kind: 'abandoned' });
   });
 
   test('the signal carries the reason of the abort, also when it was aborted before the start', async () => {
@@ -78,16 +78,16 @@ describe('the end of work', () => {
       return '';
     };
     const reason = new SwarmError('STALE_FENCE', 'cancelled');
-    expect(await carryOut(work, ABOUT, { ...FREE, signal: AbortSignal.abort(reason) })).toEqual({
+    expect(await runWork(work, ABOUT, { ...FREE, signal: AbortSignal.abort(reason) })).toEqual({
       kind: 'abandoned',
     });
     expect(reasons).toEqual([reason]);
   });
 
   test('work that takes longer than its task allows is told so, and has failed', async () => {
-    expect(await carryOut(obedient, ABOUT, { ...FREE, timeoutMs: 1 })).toMatchObject({
+    expect(await runWork(obedient, ABOUT, { ...FREE, timeoutMs: 1 })).toMatchObject({
       kind: 'failed',
-      reason: 'it took longer than the 1 ms that the task allows',
+      reason: 'the task timed out after 1 ms',
       next: 'retry',
     });
   });
