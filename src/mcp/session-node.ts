@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
 import { startInstance } from '../compose.ts';
-import { SwarmError } from '../protocol/errors.ts';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { mkdirSync, rmSync, writeFileSync } from '../shell/files.ts';
 import { joinedFolder } from '../swarm/cluster/joined-folder.ts';
@@ -81,7 +81,11 @@ export async function startSessionNode(
   removeOtherSwarm(session, name, clusterId);
   const definition = await loadAgentFile(writeDefinition(session, name, capabilities));
   const folder = await prepareLearner({ project, session }, name, definition);
-  const running = await startInstance(startOptions(folder, name, options));
+  const onTrouble = (error: unknown): void => {
+    // A session that ends before its node has registered has nothing to unregister.
+    if (!hasCode(error, 'UNKNOWN_INSTANCE')) options.onTrouble(error);
+  };
+  const running = await startInstance(startOptions(folder, name, { version, onTrouble }));
   const holder = memberIdOf(folder, name);
   // The session may edit files that its node reserved.
   publishHost(session, { pid: process.pid, holders: [holder] });

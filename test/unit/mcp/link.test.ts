@@ -135,6 +135,16 @@ describe('a session', () => {
     expect((await client.query({ kind: 'overview' })).instances.map(({ id }) => id)).not.toContain(me);
   });
 
+  test('reports no error when it ends before its node has registered', async () => {
+    const play = openPlayground();
+    const { client } = await startSwarm(play);
+    const mcp = await connectClient(play);
+    await mcp.session.holder();
+    await mcp.leave();
+    expect(mcp.troubles).toEqual([]);
+    expect((await client.query({ kind: 'members' })).map(({ id }) => id)).toEqual(['raft-manager-1']);
+  });
+
   test('renews its leases as long as it lives', async () => {
     const play = openPlayground();
     const { client } = await startSwarm(play);
