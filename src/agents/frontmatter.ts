@@ -7,7 +7,8 @@ import {
   MAX_INDENTED_LINES,
 } from '../protocol/limits.ts';
 import { fenceInside } from './client-view.ts';
-import { type Edit, editText, type Finding, type MappedText, mapText, sliceText } from './diagnostic.ts';
+import type { Finding } from './diagnostic.ts';
+import { type Edit, editText, type MappedText, mapText, sliceText } from './mapped-text.ts';
 import { NUL } from './yaml.ts';
 
 /** An agent file split into frontmatter and body. Without `frontmatter`, the findings have the reason. */

@@ -7,10 +7,11 @@ import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { MAX_AGENT_FILE_BYTES } from '../protocol/limits.ts';
 import { open } from '../shell/files.ts';
 import { type AgentDefinition, type AgentOrigin, defineAgent } from './definition.ts';
-import { type Diagnostic, type Finding, isRefusedFor, type MappedText, toDiagnostics } from './diagnostic.ts';
+import { type Diagnostic, type Finding, isRefusedFor, toDiagnostics } from './diagnostic.ts';
 import { splitFrontmatter, TOO_LARGE } from './frontmatter.ts';
+import type { MappedText } from './mapped-text.ts';
 import { type ReadFrontmatter, readFrontmatter } from './repair.ts';
-import { oddSpace } from './yaml.ts';
+import { oddSpace } from './yaml-causes.ts';
 import { toFields } from './yaml-fields.ts';
 
 /**

@@ -5,8 +5,10 @@ import {
   MAX_FRONTMATTER_TOKENS,
   MAX_FRONTMATTER_TOKENS_READ,
 } from '../protocol/limits.ts';
-import { type DiagnosticCode, type Edit, editText, type Finding, type MappedText } from './diagnostic.ts';
-import { explain, readYaml, type YamlDocument, type YamlFault } from './yaml.ts';
+import type { DiagnosticCode, Finding } from './diagnostic.ts';
+import { type Edit, editText, type MappedText } from './mapped-text.ts';
+import { readYaml, type YamlDocument, type YamlFault } from './yaml.ts';
+import { explain } from './yaml-causes.ts';
 
 /** The parsed frontmatter, and its text with all repairs. */
 export interface ReadFrontmatter {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ifMissing, isCode, orElse, SwarmError } from '../protocol/errors.ts';
+import { isCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { absolutePath, type ProgramEnd, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
@@ -206,44 +206,6 @@ function failureOf(
 
 function notFound(): SwarmError {
   return new SwarmError('BAD_INPUT', 'git was not found; install it or add it to PATH');
-}
-
-/**
- * Paths of the files that the next commit changes, relative to the top of the repository. A renamed file has both names.
- * For the commit that ends a merge, only files that differ from the automatic merge: the others carry what both sides
- * had committed.
- *
- * @throws SwarmError BAD_INPUT outside of a repository, or when git is missing.
- */
-export function stagedPaths(): readonly string[] {
-  const changed = changedSince();
-  const merged = mergeHeads();
-  if (merged.length === 0) return changed;
-  const carried = merged.length === 1 ? automaticMerge(merged[0] ?? '') : undefined;
-  const edited = new Set(carried === undefined ? changed : changedSince(carried));
-  const differing = merged.map((head) => new Set(changedSince(head)));
-  return changed.filter((path) => edited.has(path) && differing.every((paths) => paths.has(path)));
-}
-
-/** Staged files that differ from a commit or tree; without one, from HEAD, which may not exist yet. */
-function changedSince(tree?: string): readonly string[] {
-  const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])]);
-  return output.split('\0').filter((path) => path !== '');
-}
-
-function mergeHeads(): readonly string[] {
-  const path = resolve(git(['rev-parse', '--git-path', 'MERGE_HEAD']).trimEnd());
-  return orElse(() => readFileSync(path, 'utf8').trim().split('\n'), ifMissing) ?? [];
-}
-
-/** The tree of a merge with HEAD, conflict markers included. Undefined before git 2.38. */
-function automaticMerge(head: string): string | undefined {
-  try {
-    // Exit code 1: there are conflicts.
-    return git(['merge-tree', '--write-tree', '--name-only', 'HEAD', head], { exitCodes: [1] }).split('\n')[0];
-  } catch {
-    return undefined;
-  }
 }
 
 // Reads git's files as gitrepository-layout(5) describes them, because Claude Code's hooks have no time to start git.

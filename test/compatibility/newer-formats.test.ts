@@ -14,7 +14,7 @@ import { basename, dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
-import { parseManifest } from '../../src/integrations/init/plan.ts';
+import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
 import { openUpdateStore } from '../../src/siblings/crdt-synchronizer/update-store.ts';
 import { holderOf } from '../../src/storage/folder-lock.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
-import { parseManifest } from '../../src/integrations/init/plan.ts';
+import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
 import { abandonedBy } from '../../src/storage/folder-lock.ts';
 import { openWal } from '../../src/storage/wal.ts';

@@ -1,8 +1,8 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { topOf } from '../../integrations/init/repository.ts';
+import { stagedPaths } from '../../integrations/init/staged-paths.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
-import { stagedPaths } from '../../shell/git.ts';
 import { listSubagents, readHost, sessionFolder, sessionHolder } from '../../swarm/data-dir/claude-session.ts';
 import { pathFrom, realPathOf, type Surroundings, surroundingsOf } from '../../swarm/data-dir/discovery.ts';
 import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';

@@ -13,14 +13,16 @@ import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
 import { isFinished, PROMPT_WORK } from '../../tasks/task.ts';
-import { applyImport, type Ended, endGone, intoTaskFile, planAgainst } from './apply.ts';
+import { applyImport, type Ended, endGone, planAgainst } from './apply.ts';
 import { itemsOfBeads } from './beads.ts';
 import { itemsOfChecklist } from './checklist-items.ts';
+import { type Followed, followAndWrite } from './follow.ts';
 import { readGithub, type Selection } from './github.ts';
 import { type ImportPlan, ownTasks, planImport } from './plan.ts';
 import { type Reading, readSource, refuseProblems, sourceOf } from './source.ts';
+import { intoTaskFile } from './task-file.ts';
 import { toolNamed } from './tool.ts';
-import { beadCloser, type Followed, followAndWrite, issueCloser, ticker, type WriteBack } from './write-back.ts';
+import { beadCloser, issueCloser, ticker, type WriteBack } from './write-back.ts';
 
 export interface ImportOptions extends ReachOptions {
   readonly to?: string;

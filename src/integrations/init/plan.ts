@@ -1,18 +1,17 @@
-import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { parseJson } from '../../protocol/stored-format.ts';
+import { EDITED, type Entry, type Merge, mergeEntries, takeOutEntries, YOURS } from './entries.ts';
+import { JsonDocument } from './json-document.ts';
 import {
-  EDITED,
-  type Entry,
-  type Json,
-  JsonDocument,
-  type Merge,
-  mergeEntries,
-  takeOutEntries,
-  YOURS,
-} from './entries.ts';
+  ABOUT,
+  fingerprintOf,
+  MANIFEST_PATH,
+  type Manifest,
+  type MergedWriting,
+  parseManifest,
+  printManifest,
+  type Writing,
+} from './manifest.ts';
 
 /**
  * What is to be in a repository; paths are relative to its top. Nothing else is ever written or taken out: the manifest
@@ -234,11 +233,6 @@ function withoutEntries(path: string, text: string, writing: MergedWriting): Tak
   return { after: isOurs && Object.keys(rest).length === 0 ? undefined : document.text };
 }
 
-/** What stands in the note while the files are being written: the next `init` completes them. */
-export function draftOf(note: string): string {
-  return printManifest({ ...parseManifest(note), complete: false });
-}
-
 function manifestIn(texts: Texts): Manifest | undefined {
   const text = texts(MANIFEST_PATH);
   return text === undefined ? undefined : parseManifest(text);
@@ -246,64 +240,4 @@ function manifestIn(texts: Texts): Manifest | undefined {
 
 function fingerprintIn(text: string | undefined): string | undefined {
   return text === undefined ? undefined : fingerprintOf(text);
-}
-
-/** Where `init` keeps what it has written, from the top of the repository. It belongs under version control with the rest. */
-export const MANIFEST_PATH = '.claude/raft-manager.json';
-
-const jsonSchema: z.ZodType<Json> = z.json();
-const pathSchema = z.array(z.string()).min(1).readonly();
-const entrySchema = z.strictObject({ path: pathSchema, as: z.enum(['property', 'item']), value: jsonSchema });
-
-const writingFields = {
-  /** Of the file as it was written; line ends do not count, as git may change them. */
-  fingerprint: z.string(),
-  /** What stood there before, null: nothing did. Absent once the user has edited the file, too. */
-  before: z.string().nullable().exactOptional(),
-};
-const fileSchema = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('whole'), ...writingFields }),
-  z.strictObject({
-    kind: z.literal('merged'),
-    ...writingFields,
-    entries: z.array(entrySchema).readonly(),
-    /** Objects and lists that had to be made for them. */
-    made: z.array(pathSchema).readonly(),
-    /** There was no such file. */
-    isOurs: z.boolean(),
-  }),
-]);
-
-const manifestSchema = z.strictObject({
-  about: z.string(),
-  format: z.literal(1),
-  version: z.string(),
-  /** False while files are being written: what is missing then was not removed by the user. */
-  complete: z.boolean(),
-  files: z.record(z.string(), fileSchema),
-});
-
-/** What `init` has written into a repository, so that it can tell it from what people have. */
-type Manifest = Readonly<z.output<typeof manifestSchema>>;
-export type Writing = Manifest['files'][string];
-type MergedWriting = Extract<Writing, { readonly kind: 'merged' }>;
-
-export const ABOUT = 'What "raft-manager init" has written here; "raft-manager init --undo" takes it out again.';
-
-/** @throws SwarmError DATA_DAMAGED */
-export function parseManifest(text: string): Manifest {
-  const parsed = manifestSchema.safeParse(parseJson(text, MANIFEST_PATH));
-  if (parsed.success) return parsed.data;
-  const [problem] = parsed.error.issues;
-  const where = problem === undefined ? '' : `: ${problem.path.join('.')} ${problem.message}`;
-  const hint = 'Bring it back from version control, or remove it: then all that is there counts as yours';
-  throw new SwarmError('DATA_DAMAGED', `${MANIFEST_PATH} cannot be read${where}. ${hint}`);
-}
-
-function printManifest(manifest: Manifest): string {
-  return `${JSON.stringify(manifest, undefined, 2)}\n`;
-}
-
-export function fingerprintOf(text: string): string {
-  return createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('hex');
 }

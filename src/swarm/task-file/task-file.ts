@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { type Place, placesIn } from '../../agents/diagnostic.ts';
-import { explain, readYaml } from '../../agents/yaml.ts';
+import { readYaml } from '../../agents/yaml.ts';
+import { explain } from '../../agents/yaml-causes.ts';
 import type { Executor } from '../../executors/port.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';

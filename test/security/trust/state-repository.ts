@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { loadAgentFile } from '../../../src/agents/load.ts';
 import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
-import { ABOUT, fingerprintOf } from '../../../src/integrations/init/plan.ts';
+import { ABOUT, fingerprintOf } from '../../../src/integrations/init/manifest.ts';
 import { logIndex, type NodeId, type Term } from '../../../src/protocol/ids.ts';
 import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
 import { bootstrapFrom } from '../../../src/swarm/cluster/surviving-data.ts';

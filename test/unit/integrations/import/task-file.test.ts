@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { intoTaskFile } from '../../../../src/integrations/import/apply.ts';
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
+import { intoTaskFile } from '../../../../src/integrations/import/task-file.ts';
 import { needsWorktrees, parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
 
 const write = (list: string, before?: string) =>

@@ -1,7 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { askExtent, extentIn, wishForClaudeCode } from '../../../../src/cli/commands/init.ts';
+import { askExtent } from '../../../../src/cli/commands/init.ts';
+import { extentIn, wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
 import { AGENT, type Files, init, SERVERS, undo } from './repository.ts';
 
 const SOME = wishForClaudeCode(undefined, 'some');

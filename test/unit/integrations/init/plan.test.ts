@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { wishForClaudeCode } from '../../../../src/cli/commands/init.ts';
-import { draftOf, fingerprintOf, type Wish } from '../../../../src/integrations/init/plan.ts';
+import { draftOf, fingerprintOf } from '../../../../src/integrations/init/manifest.ts';
+import type { Wish } from '../../../../src/integrations/init/plan.ts';
+import { wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
 import { AGENT, type Files, init, SERVERS, SETTINGS, undo } from './repository.ts';
 
 const WRITTEN_BY_4B2187C = new URL('../../../fixtures/init-4b2187c.json', import.meta.url);

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { stagedPaths } from '../../../src/shell/git.ts';
-import { ownFolder } from '../../support/shell/playground.ts';
+import { stagedPaths } from '../../../../src/integrations/init/staged-paths.ts';
+import { ownFolder } from '../../../support/shell/playground.ts';
 
 const before = process.cwd();
 let folder = '';

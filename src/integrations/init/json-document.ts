@@ -1,0 +1,237 @@
+import {
+  findNodeAtLocation,
+  getNodeValue,
+  type Node,
+  type ParseError,
+  parseTree,
+  printParseErrorCode,
+} from 'jsonc-parser';
+import { SwarmError } from '../../protocol/errors.ts';
+
+/** Keys from the root on, and the index of an item at the end. */
+export type JsonPath = readonly (string | number)[];
+
+const BOM = '\uFEFF';
+
+/**
+ * A person's JSON file, perhaps with comments: what is not changed stays as it is, to the byte. Edits take the file's
+ * own indentation and line ends.
+ *
+ * @throws SwarmError BAD_INPUT with file, line and column when it is no JSON, or not an object.
+ */
+export class JsonDocument {
+  readonly text: string;
+  readonly #name: string;
+  readonly #root: Node;
+
+  constructor(name: string, text: string) {
+    this.#name = name;
+    this.text = text;
+    const errors: ParseError[] = [];
+    const body = bodyOf(text);
+    const root = parseTree(body, errors, { allowTrailingComma: true, disallowComments: false });
+    const [first] = errors;
+    if (first !== undefined) {
+      const what = printParseErrorCode(first.error).replace(/([a-z])([A-Z])/g, '$1 $2');
+      this.#refuse(first.offset, `this is not JSON: ${what.toLowerCase()}`);
+    }
+    if (root?.type !== 'object') this.#refuse(root?.offset ?? 0, 'expected an object');
+    this.#root = root as Node;
+  }
+
+  /** `line:column` of the first comment or surplus comma, for which Claude Code ignores the whole file. */
+  get firstExtension(): string | undefined {
+    const errors: ParseError[] = [];
+    parseTree(this.#body, errors, { allowTrailingComma: false, disallowComments: true });
+    return errors[0] === undefined ? undefined : this.#placeOf(errors[0].offset);
+  }
+
+  /** What stands there; undefined when nothing does. */
+  at(path: JsonPath): Json | undefined {
+    const node = this.#nodeAt(path);
+    // Its objects have no prototype, and would equal nothing.
+    return node === undefined ? undefined : structuredClone(getNodeValue(node) as Json);
+  }
+
+  /** @throws SwarmError BAD_INPUT when something stands there that is not of that kind. */
+  expect(path: JsonPath, kind: 'object' | 'array'): void {
+    const node = this.#nodeAt(path);
+    if (node === undefined || node.type === kind) return;
+    const expected = kind === 'object' ? 'an object' : 'a list';
+    this.#refuse(node.offset, `"${path.join('.')}" should be ${expected}, not ${node.type}`);
+  }
+
+  /** With `value` there, and the objects around it. */
+  with(path: JsonPath, value: Json): JsonDocument {
+    const there = this.#nodeAt(path);
+    if (there !== undefined) return this.#edited(replacement(this.#body, there, value));
+    const [parent, key] = [path.slice(0, -1), path.at(-1)];
+    const container = this.#nodeAt(parent);
+    if (typeof key !== 'string') throw new TypeError(`there is no item ${key} to replace`);
+    if (container === undefined) return this.with(parent, { [key]: value });
+    return this.#edited(insertion(this.#body, container, value, key));
+  }
+
+  /** With `value` behind the last item of a list, which may not be there yet. */
+  withItem(path: JsonPath, value: Json): JsonDocument {
+    const list = this.#nodeAt(path);
+    return list === undefined ? this.with(path, [value]) : this.#edited(insertion(this.#body, list, value));
+  }
+
+  without(path: JsonPath): JsonDocument {
+    const container = this.#nodeAt(path.slice(0, -1));
+    const node = this.#nodeAt(path);
+    if (container === undefined || node === undefined) return this;
+    const child = node.parent?.type === 'property' ? node.parent : node;
+    return this.#edited(removal(this.#body, container, child));
+  }
+
+  get #body(): string {
+    return bodyOf(this.text);
+  }
+
+  #edited(edits: readonly TextEdit[]): JsonDocument {
+    let body = this.#body;
+    for (const { offset, length, text } of [...edits].reverse()) {
+      body = body.slice(0, offset) + text + body.slice(offset + length);
+    }
+    return new JsonDocument(this.#name, (this.text.startsWith(BOM) ? BOM : '') + body);
+  }
+
+  /** Readers differ in which of two equal keys counts, so no key may occur twice. */
+  #nodeAt(path: JsonPath): Node | undefined {
+    for (let depth = 0; depth < path.length; depth++) {
+      const parent = findNodeAtLocation(this.#root, path.slice(0, depth));
+      const same = (parent?.children ?? []).filter(({ type, children }) => {
+        return type === 'property' && children?.[0]?.value === path[depth];
+      });
+      const second = same[1];
+      if (second !== undefined) this.#refuse(second.offset, `"${path[depth]}" stands here a second time`);
+    }
+    return findNodeAtLocation(this.#root, [...path]);
+  }
+
+  #refuse(offset: number, message: string): never {
+    const hint = 'Nothing was written; mend it and try again';
+    throw new SwarmError('BAD_INPUT', `${this.#name}:${this.#placeOf(offset)}: ${message}. ${hint}`);
+  }
+
+  #placeOf(offset: number): string {
+    const before = this.#body.slice(0, offset).split(/\r\n|\n|\r/);
+    return `${before.length}:${(before.at(-1)?.length ?? 0) + 1}`;
+  }
+}
+
+/** An empty file counts as an empty object. */
+function bodyOf(text: string): string {
+  const body = text.startsWith(BOM) ? text.slice(1) : text;
+  return body.trim() === '' ? '{}\n' : body;
+}
+
+export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+
+/** A part of a text and what takes its place. */
+interface TextEdit {
+  readonly offset: number;
+  readonly length: number;
+  readonly text: string;
+}
+
+/** How a file is laid out. */
+interface Layout {
+  /** One step. */
+  readonly indentation: string;
+  readonly lineEnd: string;
+}
+
+const BLANKS_AND_COMMENTS = /(?:\s|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*/y;
+const COMMENTS_ON_LINE = /(?:[ \t]*(?:\/\/[^\r\n]*|\/\*[^\r\n]*?\*\/))*/y;
+
+function layoutOf(text: string): Layout {
+  const indentation = /^([ \t]+)\S/m.exec(text)?.[1] ?? '  ';
+  return {
+    indentation: indentation.startsWith('\t') ? '\t' : indentation,
+    lineEnd: text.includes('\r\n') ? '\r\n' : '\n',
+  };
+}
+
+/** Puts `value` in the place of what stands there. */
+function replacement(text: string, node: Node, value: Json): TextEdit[] {
+  const { offset, length } = node;
+  return [{ offset, length, text: printed(value, marginAt(text, offset), layoutOf(text)) }];
+}
+
+/** Puts `value` behind the last child of an object, under `key`, or of a list. Comments stay where they are. */
+function insertion(text: string, container: Node, value: Json, key?: string): TextEdit[] {
+  const layout = layoutOf(text);
+  const last = container.children?.at(-1);
+  const outer = marginAt(text, container.offset);
+  const margin =
+    last !== undefined && isFirstOnLine(text, last.offset) ? marginAt(text, last.offset) : outer + layout.indentation;
+  const name = key === undefined ? '' : `${JSON.stringify(key)}: `;
+  const line = `${layout.lineEnd}${margin}${name}${printed(value, margin, layout)}`;
+  const end = container.offset + container.length - 1;
+  if (last === undefined) {
+    const body = text.slice(container.offset + 1, end).trimEnd();
+    const offset = container.offset + 1 + body.length;
+    return [{ offset, length: end - offset, text: `${line}${layout.lineEnd}${outer}` }];
+  }
+  const lastEnd = last.offset + last.length;
+  const comma = commaBehind(text, lastEnd);
+  const behind = endOf(COMMENTS_ON_LINE, text, comma === undefined ? lastEnd : comma + 1);
+  if (comma !== undefined) return [{ offset: behind, length: 0, text: `${line},` }];
+  const tail = text.slice(behind, end).trim() === '' && !text.slice(behind, end).includes('\n');
+  return [
+    { offset: lastEnd, length: 0, text: ',' },
+    { offset: behind, length: 0, text: tail ? `${line}${layout.lineEnd}${outer}` : line },
+  ];
+}
+
+/** Takes a child out, with its comma and with lines that are empty then. */
+function removal(text: string, container: Node, child: Node): TextEdit[] {
+  const end = child.offset + child.length;
+  const comma = commaBehind(text, end);
+  if (comma !== undefined) return [lineAround(text, child.offset, comma + 1, [end, comma])];
+  const siblings = container.children ?? [];
+  const before = siblings[siblings.indexOf(child) - 1];
+  const own = lineAround(text, child.offset, end);
+  const earlier = before === undefined ? undefined : commaBehind(text, before.offset + before.length);
+  return earlier === undefined ? [own] : [{ offset: earlier, length: 1, text: '' }, own];
+}
+
+/** From `start` to `end`, and the whole lines if nothing else is on them. `keep`: a part that is left, if it says anything. */
+function lineAround(text: string, start: number, end: number, keep?: readonly [number, number]): TextEdit {
+  const lineStart = text.lastIndexOf('\n', start - 1) + 1;
+  const newline = text.indexOf('\n', end);
+  const lineEnd = newline < 0 ? text.length : newline + 1;
+  const kept = keep === undefined ? '' : text.slice(...keep).trim();
+  const isAlone = text.slice(lineStart, start).trim() === '' && text.slice(end, lineEnd).trim() === '' && kept === '';
+  const [from, to] = isAlone ? [lineStart, lineEnd] : [start, end];
+  return { offset: from, length: to - from, text: kept };
+}
+
+/** The comma that follows, behind blanks and comments. */
+function commaBehind(text: string, offset: number): number | undefined {
+  const at = endOf(BLANKS_AND_COMMENTS, text, offset);
+  return text[at] === ',' ? at : undefined;
+}
+
+/** The end of what `pattern`, which is sticky, matches there. */
+function endOf(pattern: RegExp, text: string, offset: number): number {
+  pattern.lastIndex = offset;
+  return offset + (pattern.exec(text)?.[0].length ?? 0);
+}
+
+function printed(value: Json, margin: string, { indentation, lineEnd }: Layout): string {
+  return JSON.stringify(value, undefined, indentation).replaceAll('\n', `${lineEnd}${margin}`);
+}
+
+/** The blanks at the beginning of the line. */
+function marginAt(text: string, offset: number): string {
+  const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
+  return /^[ \t]*/.exec(line)?.[0] ?? '';
+}
+
+function isFirstOnLine(text: string, offset: number): boolean {
+  return text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset).trim() === '';
+}

@@ -1,0 +1,42 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { ifMissing, orElse } from '../../protocol/errors.ts';
+import { git } from '../../shell/git.ts';
+
+/**
+ * Paths of the files that the next commit changes, relative to the top of the repository. A renamed file has both names.
+ * For the commit that ends a merge, only files that differ from the automatic merge: the others carry what both sides
+ * had committed.
+ *
+ * @throws SwarmError BAD_INPUT outside of a repository, or when git is missing.
+ */
+export function stagedPaths(): readonly string[] {
+  const changed = changedSince();
+  const merged = mergeHeads();
+  if (merged.length === 0) return changed;
+  const carried = merged.length === 1 ? automaticMerge(merged[0] ?? '') : undefined;
+  const edited = new Set(carried === undefined ? changed : changedSince(carried));
+  const differing = merged.map((head) => new Set(changedSince(head)));
+  return changed.filter((path) => edited.has(path) && differing.every((paths) => paths.has(path)));
+}
+
+/** Staged files that differ from a commit or tree; without one, from HEAD, which may not exist yet. */
+function changedSince(tree?: string): readonly string[] {
+  const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])]);
+  return output.split('\0').filter((path) => path !== '');
+}
+
+function mergeHeads(): readonly string[] {
+  const path = resolve(git(['rev-parse', '--git-path', 'MERGE_HEAD']).trimEnd());
+  return orElse(() => readFileSync(path, 'utf8').trim().split('\n'), ifMissing) ?? [];
+}
+
+/** The tree of a merge with HEAD, conflict markers included. Undefined before git 2.38. */
+function automaticMerge(head: string): string | undefined {
+  try {
+    // Exit code 1: there are conflicts.
+    return git(['merge-tree', '--write-tree', '--name-only', 'HEAD', head], { exitCodes: [1] }).split('\n')[0];
+  } catch {
+    return undefined;
+  }
+}
