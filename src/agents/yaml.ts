@@ -63,7 +63,7 @@ export interface YamlDocument {
   readonly warnings: readonly YamlFault[];
   /** Keys that their map has more than once. The last value counts. */
   readonly repeatedKeys: readonly RepeatedKey[];
-  /** Tokens read, up to the limit that was exceeded; 0 for a plain list (`readPlainList`). */
+  /** Tokens read, up to the limit that was exceeded. */
   readonly tokens: number;
 }
 
@@ -88,8 +88,6 @@ const MAX_ERRORS = 100;
  * checked while the text is parsed, by a parser that does not recurse.
  */
 export function readYaml(text: string, limits: YamlLimits): YamlDocument {
-  const plain = limits.tokens === undefined ? readPlainList(text) : undefined;
-  if (plain !== undefined) return { root: plain, errors: [], warnings: [], repeatedKeys: [], tokens: 0 };
   const nothing = { root: EMPTY, warnings: [], repeatedKeys: [] };
   const { refusal, tokens, tree } = parse(text, limits);
   if (refusal !== undefined) return { ...nothing, errors: [refusal], tokens };
@@ -105,59 +103,6 @@ export function readYaml(text: string, limits: YamlLimits): YamlDocument {
   const found: Found = { anchors: new Set(), aliases: [], repeatedKeys: [] };
   const root = toValue(document?.contents, 0, found);
   return { root, errors: found.aliases, warnings, repeatedKeys: found.repeatedKeys, tokens };
-}
-
-/** A key with a value on the same line that begins with a letter, a digit or `[`, which leaves out most of YAML. */
-const PLAIN_LINE = /( *)(- )?([A-Za-z]\w*): ([[A-Za-z0-9][ -~\u00a1-\u1fff]*)(?:\n|$)/y;
-/** Text that holds a comment or another key, or ends with a space. */
-const NOT_PLAIN = /: | #|[: ]$/;
-const NOT_TEXT = /^(true|false|null|[\d[].*)$/i;
-
-/**
- * Reads one key with a list of maps, as programs write it with one value a line. The meaning is that of the parser, which
- * takes ten times as long: for thousands of tasks, longer than all the rest. Undefined for every other text.
- */
-function readPlainList(text: string): YamlValue | undefined {
-  const [head, name = ''] = /^([A-Za-z]\w*):\n/.exec(text) ?? [];
-  if (head === undefined || NOT_TEXT.test(name)) return undefined;
-  const items: { readonly kind: 'map'; readonly at: number; readonly entries: Map<string, YamlEntry> }[] = [];
-  const line = new RegExp(PLAIN_LINE);
-  line.lastIndex = head.length;
-  let indent: string | undefined;
-  while (line.lastIndex < text.length) {
-    const start = line.lastIndex;
-    const [, spaces = '', dash = '', key, written = ''] = line.exec(text) ?? [];
-    if (key === undefined) return undefined;
-    indent ??= spaces;
-    const keyAt = start + spaces.length + dash.length;
-    if (dash !== '') items.push({ kind: 'map', at: keyAt, entries: new Map() });
-    const entries = items.at(-1)?.entries;
-    const value = plainValue(written, keyAt + key.length + 2);
-    const isAligned = spaces === (dash === '' ? `${indent}  ` : indent);
-    if (!isAligned || value === undefined || NOT_TEXT.test(key) || entries?.has(key) !== false) return undefined;
-    entries.set(key, { key, keyAt, value });
-  }
-  const [first] = items;
-  if (first === undefined) return undefined;
-  const value: YamlValue = { kind: 'list', at: first.at - 2, items };
-  return { kind: 'map', at: 0, entries: new Map([[name, { key: name, keyAt: 0, value }]]) };
-}
-
-/** Text, a whole number, or a list of names: `[one, two]`. */
-function plainValue(written: string, at: number): YamlValue | undefined {
-  if (NOT_PLAIN.test(written)) return undefined;
-  if (!NOT_TEXT.test(written)) return { kind: 'scalar', at, text: written, value: written };
-  if (/^(0|[1-9]\d{0,8})$/.test(written)) return { kind: 'scalar', at, text: written, value: Number(written) };
-  if (!/^\[[A-Za-z][\w.-]*(, [A-Za-z][\w.-]*)*\]$/.test(written)) return undefined;
-  const names = written.slice(1, -1).split(', ');
-  if (names.some((name) => NOT_TEXT.test(name))) return undefined;
-  let from = at + 1;
-  const items = names.map((name): YamlValue => {
-    const item = { kind: 'scalar', at: from, text: name, value: name } as const;
-    from += name.length + 2;
-    return item;
-  });
-  return { kind: 'list', at, items };
 }
 
 const EMPTY: YamlValue = { kind: 'empty', at: 0 };
