@@ -1,4 +1,5 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
+import stringWidth from 'string-width';
 
 export interface Column<Row> {
   readonly title: string;
@@ -92,43 +93,15 @@ export function plainLines(text: string): readonly string[] {
 /** At most `most` lines from the end, after one that says how many are missing and where `all` of them are. */
 export function lastLines(lines: readonly string[], most: number, all: string): readonly string[] {
   const missing = lines.length - most;
-  return missing > 0 ? [`… ${missing} earlier lines; all of them: ${all}`, ...lines.slice(-most)] : lines;
+  return missing > 0 ? [`… ${missing} earlier lines omitted; full output: ${all}`, ...lines.slice(-most)] : lines;
 }
 
-const PRINTABLE_ASCII = /^[ -~]*$/;
-
-/** Takes two columns: East Asian wide and fullwidth forms, and pictures. */
-const WIDE =
-  /^[\u1100-\u115F\u2E80-\u303E\u3041-\uA4CF\uA960-\uA97F\uAC00-\uD7A3\uF900-\uFAFF\uFE30-\uFE6F\uFF00-\uFF60\uFFE0-\uFFE6\u{16FE0}-\u{18CFF}\u{1B000}-\u{1B2FF}\u{20000}-\u{3FFFD}\p{Emoji_Presentation}]/u;
-
-/** Shown as a picture although its first character alone is text: `🗳️`, flags, families, keycaps. */
-const PICTURE = /\uFE0F|\u200D|\u20E3|\p{Regional_Indicator}/u;
-
-const MARKS_ONLY = /^\p{M}+$/u;
-
-let segmenter: Intl.Segmenter | undefined;
-
-/** The characters that people see. The segmenter is made when it is first needed, because that takes 10 to 20 ms. */
-function graphemesOf(text: string): Iterable<Intl.SegmentData> {
-  segmenter ??= new Intl.Segmenter('en', { granularity: 'grapheme' });
-  return segmenter.segment(text);
-}
-
-/**
- * Columns that `text` takes on a terminal; it must be `plain`. Where terminals disagree the larger number
- * counts, so that a line is never wider than it is taken for.
- */
+/** The number of terminal columns that `text` occupies; it must be `plain`. */
 export function width(text: string): number {
-  if (PRINTABLE_ASCII.test(text)) return text.length;
-  let columns = 0;
-  for (const { segment } of graphemesOf(text)) columns += graphemeWidth(segment);
-  return columns;
+  return stringWidth(text);
 }
 
-function graphemeWidth(grapheme: string): number {
-  if (MARKS_ONLY.test(grapheme)) return 0;
-  return WIDE.test(grapheme) || PICTURE.test(grapheme) ? 2 : 1;
-}
+const GRAPHEMES = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
 /** `text` cut down to `columns`, with `…` for what is gone. */
 export function cut(text: string, columns: number): string {
@@ -136,8 +109,8 @@ export function cut(text: string, columns: number): string {
   if (columns < 1) return '';
   let kept = '';
   let taken = 0;
-  for (const { segment } of graphemesOf(text)) {
-    taken += graphemeWidth(segment);
+  for (const { segment } of GRAPHEMES.segment(text)) {
+    taken += width(segment);
     if (taken > columns - 1) break;
     kept += segment;
   }
