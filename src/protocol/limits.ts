@@ -352,6 +352,13 @@ export const MAX_TASK_FILE_BYTES = 4 * MIB;
 /** A list of work to import is read as a whole: exports of issue trackers contain all comments. */
 export const MAX_IMPORT_BYTES = 64 * MIB;
 
+/** A Markdown checklist is parsed in seconds at these sizes: 25 lines for each task of the largest submission. */
+export const MAX_CHECKLIST_LINES = 50_000;
+export const MAX_CHECKLIST_CHARS = 8 * MIB;
+
+/** Columns before a list marker. The parser's work for each line grows with the number of lists around it. */
+export const MAX_CHECKLIST_INDENT = 100;
+
 /** Nesting depth of a task file; a list in a task is at 4. The YAML composer recurses. */
 export const MAX_TASK_FILE_DEPTH = 32;
 

@@ -4,7 +4,8 @@ import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION } from '../.
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
 import { clip } from '../../tasks/text.ts';
 import { type Box, readChecklist } from './checklist.ts';
-import { orderOf, statedDependencies } from './checklist-order.ts';
+import { labelledOf, orderOf, statedDependencies } from './checklist-order.ts';
+import type { outlineOf } from './markdown-blocks.ts';
 import { hashOf, type Item, idFrom, nothing, type Reading, slugOf } from './source.ts';
 
 /** The items of a Markdown text by their keys, in its order. */
@@ -14,8 +15,8 @@ interface KeyedList {
   readonly problems: readonly Problem[];
 }
 
-export function readKeyed(text: string): KeyedList {
-  const { roots, problems } = readChecklist(text);
+export function readKeyed(text: string, outline?: typeof outlineOf): KeyedList {
+  const { roots, problems } = readChecklist(text, outline);
   const repeated: Problem[] = [];
   return { roots, boxes: keysOf(roots, placesIn(text), repeated), problems: [...problems, ...repeated] };
 }
@@ -33,7 +34,9 @@ export function itemsOfChecklist(
 ): Reading & { readonly problems: readonly Problem[] } {
   const { boxes, roots, problems: found } = readKeyed(text);
   const problems = [...found];
-  if (boxes.size === 0) problems.push({ at: 0, message: 'there is no checklist; write items as `- [ ] text`' });
+  if (boxes.size === 0 && found.length === 0) {
+    problems.push({ at: 0, message: 'no checklist items found; write items as `- [ ] text`' });
+  }
   const keys = new Map([...boxes].map(([key, box]) => [box, key]));
   const isOrdered = [...boxes.values()].some(({ isParallel, label }) => isParallel || isNumber(label));
   const order = orderOf(roots, { isOrdered, areStoriesParallel });
@@ -42,8 +45,9 @@ export function itemsOfChecklist(
     const message = `${open.length} open items are too many, ${MAX_TASKS_PER_SUBMISSION} are possible; split the file`;
     return { ...nothing(origin), problems: [{ at: 0, message }] };
   }
+  const labelled = labelledOf([...boxes.values()]);
   const items = open.map(([key, box]): Item => {
-    const after = [...(order.get(box) ?? []), ...statedDependencies(box, boxes, problems)];
+    const after = [...(order.get(box) ?? []), ...statedDependencies(box, labelled, problems)];
     const waitsFor = [...new Set(after.map((other) => keys.get(other) ?? ''))].filter((other) => other !== key);
     if (waitsFor.length > MAX_DEPENDENCIES) {
       const message = `waits for ${waitsFor.length} items, and ${MAX_DEPENDENCIES} are possible; put an item between them`;

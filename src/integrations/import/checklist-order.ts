@@ -74,16 +74,27 @@ const STATED = new RegExp(
 );
 const STATED_IDS = new RegExp(`(${ID})(?: *[-–] *(${ID}))?`, 'gi');
 
-/** `(depends on T010, T012-T014)`. */
-export function statedDependencies(box: Box, boxes: ReadonlyMap<string, Box>, problems: Problem[]): readonly Box[] {
-  const labels = [...boxes].filter(([, { label }]) => label !== undefined);
-  const place = (id: string): number => labels.findIndex(([, { label }]) => label?.toLowerCase() === id.toLowerCase());
+/** The items that have a label, in the order of the file, and the position of each lowercase label among them. */
+interface Labelled {
+  readonly boxes: readonly Box[];
+  readonly positions: ReadonlyMap<string, number>;
+}
+
+export function labelledOf(all: readonly Box[]): Labelled {
+  const boxes = all.filter(({ label }) => label !== undefined);
+  // Reversed, so that the first of two labels that differ only in case wins.
+  return { boxes, positions: new Map(boxes.map(({ label = '' }, at) => [label.toLowerCase(), at] as const).reverse()) };
+}
+
+/** The unfinished items that the text of `box` lists, as in `(depends on T010, T012-T014)`. */
+export function statedDependencies(box: Box, { boxes, positions }: Labelled, problems: Problem[]): readonly Box[] {
+  const place = (id: string): number => positions.get(id.toLowerCase()) ?? -1;
   const found: Box[] = [];
   for (const [, list = ''] of box.text.matchAll(STATED)) {
     for (const [, first = '', last = first] of list.matchAll(STATED_IDS)) {
       const [from, to] = [place(first), place(last)];
       const unknown = from === -1 ? first : last;
-      if (from !== -1 && to !== -1) found.push(...labels.slice(from, to + 1).map(([, one]) => one));
+      if (from !== -1 && to !== -1) found.push(...boxes.slice(from, to + 1));
       // "requires 3.11" may speak of anything.
       else if (/^T/i.test(unknown)) {
         const message = `${quoted(box.label ?? box.text)} depends on ${quoted(unknown)}, which is not in this file; correct or remove it`;

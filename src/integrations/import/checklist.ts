@@ -1,13 +1,15 @@
+import { MAX_CHECKLIST_CHARS, MAX_CHECKLIST_INDENT, MAX_CHECKLIST_LINES } from '../../protocol/limits.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Block, indentOf, outlineOf } from './markdown-blocks.ts';
 
 /** An item of a Markdown checklist, `- [ ] text`. */
 export interface Box {
   /** Offset of the character between the brackets. */
   readonly at: number;
   readonly state: 'open' | 'done' | 'other';
-  /** The id that its writer gave it: `T012`, `1.1`, or `x` of `<!-- id: x -->`. */
+  /** The id in its text: `T012`, `1.1`, or `x` of `<!-- id: x -->`. */
   readonly label: string | undefined;
-  /** Marked `[P]`: may be done beside its neighbours. */
+  /** Marked `[P]`: may run concurrently with adjacent items. */
   readonly isParallel: boolean;
   /** `US1`: the user story that it belongs to. */
   readonly story: string | undefined;
@@ -29,23 +31,54 @@ export interface Checklist {
 }
 
 /** Text from web pages has no-break spaces where others have blanks, so `\s` is any of them. */
-const BOX = /^(\s*(?:[-*+]|\d{1,9}[.)])\s*\[)([^\]]?)\](?=\s|$)/u;
-const BULLET = /^\s*(?:[-*+]|\d{1,9}[.)])\s+(.*)$/;
-const RULE = /^[ \t]*([-*_])(?:[ \t]*\1){2,}[ \t]*$/;
-const HEADING = /^ {0,3}(#{1,6})(?=\s|$)(.*)$/;
-const FENCE = /^[ \t]*(`{3,}|~{3,})(?!.*`)/;
+const BOX = /^(\s*(?:[-*+]|\d{1,9}[.)])\s*\[)([^\]\w]?|[xX])\](?=\s|$)/u;
+const BULLET = /^\s*(?:[-*+]|\d{1,9}[.)])(?=[\s[]|$)/;
 const ID_COMMENT = /<!--[ \t]*id:[ \t]*([A-Za-z0-9._-]{1,64})[ \t]*-->/;
 
 /** `[-]` is an item that was dropped. */
 const DONE = /^[-xX✓✔☑✅]$/u;
 
-/** Reads the checklists in a Markdown text as people write them: any bullet or number, any indentation, any line ends. */
-export function readChecklist(text: string): Checklist {
-  const reader = new ChecklistReader();
-  for (const { 0: line, index } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
-    if (line !== '') reader.take(line.replace(/[\r\n]+$/, ''), index);
+/**
+ * Reads the checklists in a Markdown text, with any bullet or number, indentation and line endings. A text over a limit
+ * has no items and one problem. `outline` finds its blocks, and may be cached.
+ */
+export function readChecklist(text: string, outline = outlineOf): Checklist {
+  const { lines, offsets, excess } = splitLines(text);
+  if (excess !== undefined) return { roots: [], problems: [excess] };
+  const { blocks, unclosed } = outline(lines);
+  const builder = new ChecklistBuilder();
+  for (const [index, line] of lines.entries()) builder.add(line, { index, offset: offsets[index] ?? 0 }, blocks[index]);
+  const { problems, roots } = builder;
+  if (unclosed !== undefined && lines.slice(unclosed.start).some((line) => BOX.test(line))) {
+    const message = `unclosed ${unclosed.kind === 'code' ? 'code block' : 'comment'} hides the items below it; close it`;
+    problems.push({ at: offsets[unclosed.start] ?? 0, message });
   }
-  return reader.end();
+  const raws = [...flat(roots)].map(({ raw }) => raw);
+  // "2.0 is out" starts with a version. Numbers are labels only if most items start with one.
+  const areNumbered = 2 * raws.filter((raw) => NUMBER.test(raw)).length > raws.length;
+  return { roots: roots.map((draft) => finished(draft, areNumbered)), problems };
+}
+
+/** The lines without their endings, the offset of each, and the first limit that the text exceeds. */
+function splitLines(text: string): { lines: string[]; offsets: number[]; excess?: Problem } {
+  const lines: string[] = [];
+  const offsets: number[] = [];
+  const rejected = (at: number, message: string) => ({ lines, offsets, excess: { at, message } });
+  if (text.length > MAX_CHECKLIST_CHARS) {
+    return rejected(0, `file exceeds the limit of ${MAX_CHECKLIST_CHARS} characters; split it`);
+  }
+  for (const { 0: whole, 1: line = '', index } of text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
+    if (whole === '') break;
+    if (lines.length === MAX_CHECKLIST_LINES) {
+      return rejected(0, `file exceeds the limit of ${MAX_CHECKLIST_LINES} lines; split it`);
+    }
+    if (indentOf(line) > MAX_CHECKLIST_INDENT && BULLET.test(line)) {
+      return rejected(index, `list item is indented by more than ${MAX_CHECKLIST_INDENT} columns; reduce the nesting`);
+    }
+    lines.push(line);
+    offsets.push(index);
+  }
+  return { lines, offsets };
 }
 
 interface Draft {
@@ -58,147 +91,80 @@ interface Draft {
   readonly children: Draft[];
 }
 
-/** An open list item. `box`: it, or the nearest one around it, if that is a box. */
-interface Entry {
+/** The name of a group is repeated in the prompt of each of its items. */
+const MAX_GROUP_CHARS = 2_000;
+
+/** A list item around the current line. */
+interface OpenItem {
   readonly indent: number;
-  readonly text: string;
+  /** The item itself if it has a checkbox, otherwise the nearest enclosing item that has one. */
   readonly box: Draft | undefined;
+  /** The text of an item without a checkbox that only groups others. */
+  readonly group?: string;
 }
 
-/** A part of the text in which no items are: code or a comment. */
-interface Hidden {
-  readonly kind: 'code' | 'comment';
-  readonly at: number;
-  readonly ends: RegExp;
-  /** Code in a list item ends with the item. */
-  readonly owner: Entry | undefined;
-  hidesBox: boolean;
-}
-
-class ChecklistReader {
-  readonly #roots: Draft[] = [];
-  readonly #problems: Problem[] = [];
+/**
+ * Collects the checkboxes of a text line by line, with their text, headings and parents. Indentation alone decides what
+ * belongs to an item: CommonMark would also require it to reach the column of the item's text.
+ */
+class ChecklistBuilder {
+  readonly roots: Draft[] = [];
+  readonly problems: Problem[] = [];
   #headings: { readonly level: number; readonly text: string }[] = [];
   #section = 0;
   /** Outermost first. */
-  #open: Entry[] = [];
+  #open: OpenItem[] = [];
   #isAfterBlank = true;
-  #hidden: Hidden | undefined;
 
-  take(line: string, at: number): void {
-    const isBlank = line.trim() === '';
-    const indent = widthOf(line);
-    if (this.#isHidden(line, isBlank, indent)) return;
-    if (isBlank) this.#keep('');
-    else this.#takeText(line, at, indent);
-    this.#isAfterBlank = isBlank;
-  }
-
-  end(): Checklist {
-    const { kind, at, hidesBox, owner } = this.#hidden ?? {};
-    if (hidesBox === true && owner === undefined && at !== undefined) {
-      const what = kind === 'code' ? 'this code block' : 'this comment';
-      this.#problems.push({ at, message: `${what} has no end, so the items below belong to it; close it` });
+  add(line: string, { index, offset }: { readonly index: number; readonly offset: number }, block?: Block): void {
+    const indent = indentOf(line);
+    const isHeading = block?.kind === 'heading' && indent < 4 && this.#open.every((item) => item.indent >= indent);
+    if (isHeading) this.#addHeading(block.level, block.title);
+    else if (block?.kind === 'rule') this.#open = [];
+    else if (block?.kind === 'item') this.#addItem(line, offset, indent);
+    else {
+      // Text directly below an item needs no indentation.
+      const isHidden = block?.kind === 'code' || block?.kind === 'comment';
+      if (block?.start === index && (isHidden || this.#isAfterBlank)) this.#closeTo(indent);
+      if (block?.kind !== 'comment') this.#open.at(-1)?.box?.lines.push(line.trimEnd());
     }
-    const raws = [...flat(this.#roots)].map(({ raw }) => raw);
-    // "2.0 is out" begins with a version. Where most items begin so, the numbers are theirs.
-    const areNumbered = 2 * raws.filter((raw) => NUMBER.test(raw)).length > raws.length;
-    return { roots: this.#roots.map((draft) => finished(draft, areNumbered)), problems: this.#problems };
-  }
-
-  #isHidden(line: string, isBlank: boolean, indent: number): boolean {
-    const hidden = this.#hidden;
-    if (hidden === undefined) return false;
-    if (hidden.owner !== undefined && !isBlank && indent <= hidden.owner.indent) {
-      this.#hidden = undefined;
-      return false;
-    }
-    hidden.hidesBox ||= BOX.test(line);
-    if (hidden.ends.test(line)) this.#hidden = undefined;
-    if (hidden.kind === 'code') this.#keep(line);
-    return true;
-  }
-
-  #takeText(line: string, at: number, indent: number): void {
-    const heading = this.#open.every((entry) => entry.indent >= indent) ? HEADING.exec(line) : null;
-    if (heading !== null) return this.#takeHeading(heading[1]?.length ?? 1, heading[2] ?? '');
-    if (RULE.test(line)) {
-      this.#open = [];
-      return;
-    }
-    const box = BOX.exec(line);
-    if (box !== null && !/\w/.test(box[2]?.replace(DONE, '') ?? '')) return this.#takeBox(line, at, indent);
-    const bullet = BULLET.exec(line);
-    if (bullet !== null) {
-      this.#closeTo(indent - 1);
-      this.#keep(line);
-      this.#open.push({ indent, text: bullet[1] ?? '', box: this.#open.at(-1)?.box });
-      return;
-    }
-    const begins = this.#hiddenFrom(line, at);
-    // A wrapped line needs no indentation: CommonMark, "lazy continuation".
-    if (this.#isAfterBlank || begins !== undefined) this.#closeTo(indent);
-    this.#hidden = begins;
-    if (begins?.kind !== 'comment') this.#keep(line);
+    this.#isAfterBlank = block === undefined;
   }
 
   /** Closes the list items that a line with this indentation does not belong to. */
   #closeTo(indent: number): void {
-    this.#open = this.#open.slice(0, this.#open.findLastIndex((entry) => entry.indent < indent) + 1);
+    this.#open = this.#open.filter((item) => item.indent < indent);
   }
 
-  #takeHeading(level: number, text: string): void {
-    const closed = text.trimEnd().replace(/#+$/, '');
-    const title = /\s$/.test(closed) ? closed : text;
+  #addHeading(level: number, title: string): void {
     this.#headings = [...this.#headings.filter((heading) => heading.level < level), { level, text: plain(title) }];
     this.#section += 1;
     this.#open = [];
   }
 
-  #takeBox(line: string, offset: number, indent: number): void {
-    const [whole = '', before = '', mark = ''] = BOX.exec(line) ?? [];
-    const at = offset + before.length;
-    // One blank more or less is a slip, not a level.
+  #addItem(line: string, offset: number, indent: number): void {
+    // One column more than the previous item is a typo, not a level.
     this.#closeTo(indent - 1);
     const parent = this.#open.at(-1)?.box;
-    const groups = this.#open.filter((entry) => entry.box === undefined).map(({ text }) => plain(text));
-    const context = [...this.#headings.map(({ text }) => text), ...groups].filter((text) => text !== '');
+    const [whole, before = '', mark = ''] = BOX.exec(line) ?? [];
+    if (whole === undefined) {
+      parent?.lines.push(line.trimEnd());
+      const group = plain(line.replace(BULLET, '')).slice(0, MAX_GROUP_CHARS);
+      this.#open.push({ indent, box: parent, ...(parent === undefined ? { group } : {}) });
+      return;
+    }
+    const at = offset + before.length;
+    const names = [...this.#headings.map(({ text }) => text), ...this.#open.map(({ group = '' }) => group)];
+    const context = names.filter((name) => name !== '');
     const raw = line.slice(whole.length).trim();
     const draft = { at, mark, raw, lines: [], context, section: this.#section, children: [] };
     if (mark === '' || /[^\S \t]/.test(mark)) {
-      const found = mark === '' ? 'nothing between its brackets' : 'a no-break space between its brackets';
-      this.#problems.push({ at, message: `${quoted(raw)} has ${found}; write \`[ ]\`` });
+      const found = mark === '' ? 'empty brackets' : 'a no-break space between its brackets';
+      this.problems.push({ at, message: `${quoted(raw)} has ${found}; use \`[ ]\`` });
     }
-    (parent?.children ?? this.#roots).push(draft);
-    this.#open.push({ indent, text: raw, box: draft });
+    (parent?.children ?? this.roots).push(draft);
+    this.#open.push({ indent, box: draft });
   }
-
-  #hiddenFrom(line: string, at: number): Hidden | undefined {
-    const fence = FENCE.exec(line)?.[1];
-    const owner = this.#open.findLast(({ box, indent }) => box !== undefined && indent < widthOf(line));
-    if (fence !== undefined) {
-      const ends = new RegExp(`^[ \\t]*${fence[0]}{${fence.length},}[ \\t]*$`);
-      return { kind: 'code', at, ends, owner, hidesBox: false };
-    }
-    const isComment = line.trimStart().startsWith('<!--') && !line.includes('-->');
-    return isComment ? { kind: 'comment', at, ends: /-->/, owner: undefined, hidesBox: false } : undefined;
-  }
-
-  /** Adds a line to the text of the item that it belongs to. */
-  #keep(line: string): void {
-    this.#open.at(-1)?.box?.lines.push(line.trimEnd());
-  }
-}
-
-/** Columns before the text. A tab goes to the next multiple of four: CommonMark, "tabs". */
-function widthOf(line: string): number {
-  let width = 0;
-  for (const character of line) {
-    if (character === '\t') width += 4 - (width % 4);
-    else if (/\s/.test(character)) width += 1;
-    else break;
-  }
-  return width;
 }
 
 function* flat(drafts: readonly Draft[]): Generator<Draft> {

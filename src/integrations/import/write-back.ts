@@ -7,7 +7,8 @@ import type { TaskJson } from '../../tasks/task.ts';
 import { clip } from '../../tasks/text.ts';
 import { readKeyed } from './checklist-items.ts';
 import { ask, findRepository, type Repository, refusalOf } from './github.ts';
-import { decode } from './source.ts';
+import { type Outline, outlineOf } from './markdown-blocks.ts';
+import { decode, type Item } from './source.ts';
 import type { Tool } from './tool.ts';
 
 /** Marks the item of a completed task as done. The words say what was done; undefined: it was marked before. */
@@ -20,20 +21,32 @@ const MAX_TICKS = 5;
 
 /** Ticks boxes in a Markdown file. One byte changes, in place: whatever else is written to the file meanwhile stays. */
 export function ticker(path: string): WriteBack {
+  const outline = cachedOutline();
   return async (key, { id, title }) => {
     for (let ticks = 0; ; ticks += 1) {
-      if (!tick(path, key, title)) return ticks === 0 ? undefined : `${id} is completed, and ticked in ${path}`;
+      if (!tick(path, { key, title }, outline))
+        return ticks === 0 ? undefined : `${id} is completed, and ticked in ${path}`;
       if (ticks === MAX_TICKS) throw new SwarmError('BAD_INPUT', `another program keeps writing to ${path}`);
     }
   };
 }
 
+/** Checking a box changes no block, so the file is parsed again only after other edits, and not twice for each task. */
+function cachedOutline(): typeof outlineOf {
+  let last: { readonly text: string; readonly outline: Outline } | undefined;
+  return (lines) => {
+    const text = lines.join('\n').replaceAll('[x]', '[ ]');
+    if (last?.text !== text) last = { text, outline: outlineOf(lines) };
+    return last.outline;
+  };
+}
+
 /** Returns false when the item was ticked already. */
-function tick(path: string, key: string, title: string): boolean {
+function tick(path: string, { key, title }: Pick<Item, 'key' | 'title'>, outline: typeof outlineOf): boolean {
   const file = openSync(path, 'r+');
   try {
     const { byteAt, text } = decode(path, readFileSync(file));
-    const { boxes, problems } = readKeyed(text);
+    const { boxes, problems } = readKeyed(text, outline);
     const [problem] = problems;
     if (problem !== undefined) throw new SwarmError('BAD_INPUT', `${path} cannot be read now: ${problem.message}`);
     const box = boxes.get(key);

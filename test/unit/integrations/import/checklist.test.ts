@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
+import { MAX_CHECKLIST_CHARS, MAX_CHECKLIST_LINES } from '../../../../src/protocol/limits.ts';
 
 /** `key <- what it waits for`, in the order of the file. */
 function orderIn(text: string): readonly string[] {
@@ -122,6 +123,13 @@ describe('lists as people write them', () => {
       why: 'code that shows a list',
       text: '```md\n- [ ] x\n```\n- [ ] a\n- [ ] b\n~~~\n- [ ] y\n~~~\n- [ ] c\n- [ ] d',
     },
+    { why: 'carriage returns only', text: '- [ ] a\r- [ ] b\r\r- [ ] c\r- [ ] d\r' },
+    { why: 'inside HTML', text: '<details>\n- [ ] a\n- [ ] b\n</details>\n<!-- note -->\n- [ ] c\n- [ ] d' },
+    { why: 'numbers that continue after text', text: '1. [ ] a\n\nThen:\n2. [ ] b\n3. [ ] c\n4. [ ] d' },
+    { why: 'a quoted list is text', text: '> - [ ] x\n\n- [ ] a\n- [ ] b\n- [ ] c\n- [ ] d' },
+    { why: 'a comment that starts in an item', text: '- [ ] a\n  <!--\n- [ ] x\n-->\n- [ ] b\n- [ ] c\n- [ ] d' },
+    { why: 'unclosed code ends with its item', text: '- [ ] a\n  ```\n  - [ ] x\n- [ ] b\n- [ ] c\n- [ ] d' },
+    { why: 'many markers on one line', text: `${'- '.repeat(50_000)}x\n- [ ] a\n- [ ] b\n- [ ] c\n- [ ] d` },
     { why: 'a version at the beginning', text: '- [ ] a\n- [ ] b\n- [ ] c\n- [ ] d\n- [x] 2.0 is out' },
     {
       why: 'names in comments',
@@ -147,6 +155,11 @@ describe('lists as people write them', () => {
       'Fix the login\nIt fails for `ü`:\n\n```\n- [ ] no item\n```\n- for all\n\nThis is an item of TODO.md, under "Bugs". Do this item alone, and do not edit the list.',
     ]);
   });
+});
+
+test('reads a list of the maximum length', () => {
+  const done = Array.from({ length: MAX_CHECKLIST_LINES - 1 }, (_, at) => (at % 5 === 0 ? `- [x] T0${at} a` : ''));
+  expect(orderIn([...done, '  - [ ] T999999 last'].join('\n'))).toEqual(['T999999']);
 });
 
 describe('ids', () => {
@@ -176,13 +189,17 @@ describe('ids', () => {
 });
 
 test.each([
-  { why: 'no list', text: '# Plan\n', told: 'there is no checklist' },
+  { why: 'no list', text: '# Plan\n', told: 'no checklist items found' },
   { why: 'an id twice', text: '- [ ] T001 a\n- [x] T001 b\n', told: '`T001` is also on line 2' },
   { why: 'a text twice', text: '- [ ] Same\n- [ ] Same\n', told: 'or give it a name: `<!-- id: NAME -->`' },
   { why: 'an unknown dependency', text: '- [ ] T001 a (depends on T007)\n', told: '`T007`, which is not in this file' },
-  { why: 'empty brackets', text: '- [] a\n', told: 'nothing between its brackets; write `[ ]`' },
+  { why: 'empty brackets', text: '- [] a\n', told: 'has empty brackets; use `[ ]`' },
   { why: 'a no-break space', text: '- [\u00A0] a\n', told: 'a no-break space between its brackets' },
-  { why: 'code without an end', text: '- [ ] a\n\n```\n\n- [ ] b\n', told: 'this code block has no end' },
+  { why: 'code without an end', text: '- [ ] a\n\n```\n\n- [ ] b\n', told: 'unclosed code block hides the items' },
+  { why: 'a comment without an end', text: '- [ ] a\n  <!--\n- [ ] b\n', told: 'unclosed comment hides the items' },
+  { why: 'too many lines', text: '\n'.repeat(MAX_CHECKLIST_LINES + 1), told: 'exceeds the limit of 50000 lines' },
+  { why: 'too much text', text: 'a'.repeat(MAX_CHECKLIST_CHARS + 1), told: 'exceeds the limit of 8388608 characters' },
+  { why: 'too deep', text: `- [ ] a\n${' '.repeat(101)}-[ ] b`, told: 'indented by more than 100 columns' },
 ])('is refused with the cause: $why', ({ text, told }) => {
   expect(itemsOfChecklist(text, { origin: 'TODO.md' }).problems.map(({ message }) => message)).toEqual([
     expect.stringContaining(told),

@@ -31,6 +31,25 @@ test.each([
 });
 
 test.each([
+  { why: 'carriage returns only', list: '# A\r\r- [ ] T001 a\r- [ ] T002 Prüfe es\r' },
+  { why: 'astral characters and tabs', list: '# 🗳️𝒜\n-\t[ ] T001 👩‍👩‍👧\n\t-\t[ ]\tT002 Prüfe es\n' },
+  { why: 'no final line ending', list: '```\n- [ ] T002\n```\n1.\u00A0[ ] T002 Prüfe es' },
+])('changes one byte of a file with $why', async ({ list }) => {
+  const path = fileWith(Buffer.from(list));
+  await ticker(path)('T002', task);
+  expect(readFileSync(path)).toEqual(Buffer.from(list.replace(/\[ \](?=\sT002 P)/, '[x]')));
+});
+
+test('notices an edit between two items', async () => {
+  const path = fileWith(Buffer.from(LIST));
+  const tick = ticker(path);
+  await tick('T001', { ...task, title: 'Baue es' });
+  writeFileSync(path, `Intro\n\n${LIST}`);
+  await tick('T002', task);
+  expect(readFileSync(path, 'utf8')).toBe(`Intro\n\n${LIST.replace('[ ] T002', '[x] T002')}`);
+});
+
+test.each([
   { why: 'it says something else now', list: '- [ ] T002 Lösche es\n', told: /says something else than its task did/ },
   { why: 'it is gone', list: '- [ ] T001 Baue es\n', told: /T002 is not in .* any more$/ },
   { why: 'it is there twice', list: `${LIST}- [ ] T002 x\n`, told: /cannot be read now/ },
