@@ -1,7 +1,7 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import type { Selection } from '../../integrations/import/github.ts';
-import type { ImportOptions, MarkdownOptions } from '../../integrations/import/import-work.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import type { ImportOptions, MarkdownOptions } from '../import-tasks.ts';
 import { collect, parseInteger, withExamples, withReach } from '../options.ts';
 
 /** Makes tasks of issues, checklists and beads. */
@@ -28,7 +28,7 @@ function githubCommand(): Command {
     .addOption(new Option('--state <state>', 'closed issues count as done').choices(['open', 'closed', 'all']))
     .option('--limit <n>', 'at most so many, the latest', parseInteger(1, MAX_TASKS_PER_SUBMISSION))
     .action(async (numbers: readonly number[], options: ImportOptions & Omit<Selection, 'numbers'>) => {
-      await (await import('../../integrations/import/import-work.ts')).importGithub({ ...options, numbers });
+      await (await import('../import-tasks.ts')).importGithub({ ...options, numbers });
     });
   return withImport(command, 'github --milestone "Version 2"');
 }
@@ -39,7 +39,7 @@ function markdownCommand(): Command {
     .argument('<file>')
     .option('--parallel-stories', 'spec-kit: begin all user stories at once, after the phases before them')
     .action(async (file: string, options: MarkdownOptions) => {
-      await (await import('../../integrations/import/import-work.ts')).importMarkdown(file, options);
+      await (await import('../import-tasks.ts')).importMarkdown(file, options);
     });
   return withImport(command, 'markdown specs/001-albums/tasks.md --write-back');
 }
@@ -49,7 +49,7 @@ function beadsCommand(): Command {
     .description('the issues that "bd export" writes')
     .argument('<file>', '"-" reads standard input')
     .action(async (file: string, options: ImportOptions) => {
-      await (await import('../../integrations/import/import-work.ts')).importBeads(file, options);
+      await (await import('../import-tasks.ts')).importBeads(file, options);
     });
   return withImport(command, 'beads .beads/issues.jsonl --dry-run');
 }

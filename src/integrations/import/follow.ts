@@ -1,23 +1,19 @@
-import { packageVersion } from '../../cli/own-package.ts';
-import { OPERATOR } from '../../cli/reach.ts';
 import { messageOf } from '../../protocol/errors.ts';
-import { expectRunning, SwarmClient } from '../../swarm/client/client.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
+import { type ClientOptions, expectRunning, SwarmClient } from '../../swarm/client/client.ts';
 import type { Notice } from '../../swarm/port.ts';
 import { isSettled, type TaskJson } from '../../tasks/task.ts';
-import { keyIn } from './source.ts';
+import { keyIn, openKeys, type Reading } from './source.ts';
 import type { WriteBack } from './write-back.ts';
 
-export interface FollowOptions {
-  readonly folder: SwarmFolder;
-  readonly timeoutMs: number;
-  readonly origin: string;
-  /** Keys of the items that are open at their source. */
-  readonly open: ReadonlySet<string>;
+interface FollowOptions {
+  readonly client: Required<Pick<ClientOptions, 'folder' | 'name' | 'timeoutMs' | 'version'>>;
+  /** The tasks of its open items are followed. */
+  readonly reading: Reading;
   readonly writeBack: WriteBack;
-  /** Ends the wait early. */
-  readonly interrupted: Promise<void>;
-  onWritten(words: string): void;
+  /** Stops waiting. The result then has `isInterrupted`. */
+  readonly signal: AbortSignal;
+  /** Called with a message for each item that was marked. */
+  onWritten(message: string): void;
 }
 
 export interface Followed {
@@ -25,64 +21,67 @@ export interface Followed {
   /** Ids of tasks whose items were marked. */
   readonly written: readonly string[];
   readonly unwritten: readonly { readonly id: string; readonly why: string }[];
-  /** Tasks that did not complete: failed, cancelled, or waiting for a person. */
+  /** Tasks that did not complete: failed, cancelled, or in need of review. */
   readonly unfinished: readonly TaskJson[];
 }
 
-const LOOK_MS = 5_000;
+const LIVENESS_CHECK_MS = 5_000;
 
-/** Follows the tasks of a source until none can go on by itself, and marks the items of those that complete. */
+/**
+ * Follows the tasks of a source until all have finished or need review, and marks the items of those that complete.
+ *
+ * @throws SwarmError NOT_RUNNING when the swarm stops before that.
+ */
 export async function followAndWrite(options: FollowOptions): Promise<Followed> {
-  const { folder, interrupted, origin, timeoutMs } = options;
-  const tasks = new FollowedTasks(({ source }) => options.open.has(keyIn(origin, source) ?? ''));
-  const identity = { folder, name: OPERATOR, version: packageVersion(), timeoutMs };
+  const { client: identity, reading, signal } = options;
+  const { origin } = reading;
+  const open = openKeys(reading);
+  const tasks = new FollowedTasks(({ source }) => open.has(keyIn(origin, source) ?? ''));
   const client = new SwarmClient({
     ...identity,
     onNotice: (notice) => tasks.take(notice),
     onRelinked: () => tasks.onMissed(),
   });
-  let isInterrupted = false;
-  void interrupted.then(() => {
-    isInterrupted = true;
-    tasks.wake();
-  });
+  const wake = (): void => tasks.wake();
+  signal.addEventListener('abort', wake);
   const written: string[] = [];
   const failures = new Map<string, string>();
   const write = async (task: TaskJson): Promise<void> => {
     try {
-      const words = await options.writeBack(keyIn(origin, task.source) ?? '', task);
+      const message = await options.writeBack(keyIn(origin, task.source) ?? '', task);
       failures.delete(task.id);
-      if (words === undefined) return;
+      if (message === undefined) return;
       written.push(task.id);
-      options.onWritten(words);
+      options.onWritten(message);
     } catch (error) {
       failures.set(task.id, messageOf(error));
     }
   };
   let lost: unknown;
-  const look = setInterval(() => {
+  const liveness = setInterval(() => {
     expectRunning(identity).catch((error: unknown) => {
       lost = error;
       tasks.wake();
     });
-  }, LOOK_MS);
+  }, LIVENESS_CHECK_MS);
   try {
-    await client.watch(timeoutMs);
+    await client.watch(identity.timeoutMs);
     for (;;) {
       const changed = tasks.nextChange();
       await tasks.catchUp(client);
       for (const task of tasks.takeCompleted()) await write(task);
-      if (isInterrupted || lost !== undefined || tasks.areSettled) break;
+      if (signal.aborted || lost !== undefined || tasks.areSettled) break;
       await changed;
     }
     for (const task of tasks.all.filter(({ id }) => failures.has(id))) await write(task);
   } finally {
-    clearInterval(look);
+    clearInterval(liveness);
+    signal.removeEventListener('abort', wake);
     await client.close();
   }
   if (lost !== undefined && !tasks.areSettled) throw lost;
   return {
-    isInterrupted,
+    isInterrupted: signal.aborted,
     written,
     unwritten: [...failures].map(([id, why]) => ({ id, why })),
     unfinished: tasks.all.filter(({ state }) => state !== 'completed'),
@@ -94,8 +93,8 @@ class FollowedTasks {
   readonly #isOurs: (task: TaskJson) => boolean;
   readonly #latest = new Map<string, TaskJson>();
   readonly #taken = new Set<string>();
-  /** What came while the list was asked for: it is newer than the list. */
-  #heard: TaskJson[] = [];
+  /** Updates received while the list was being queried, which are newer than the list. */
+  #received: TaskJson[] = [];
   #hasMissed = true;
   #wake: () => void = () => undefined;
 
@@ -123,7 +122,7 @@ class FollowedTasks {
 
   take(notice: Notice): void {
     if (notice.type !== 'applied') return;
-    this.#heard.push(...notice.tasks);
+    this.#received.push(...notice.tasks);
     if (this.#note(notice.tasks)) this.#wake();
   }
 
@@ -135,8 +134,8 @@ class FollowedTasks {
   async catchUp(client: SwarmClient): Promise<void> {
     if (!this.#hasMissed) return;
     this.#hasMissed = false;
-    this.#heard = [];
-    this.#note([...(await client.query({ kind: 'tasks' })), ...this.#heard]);
+    this.#received = [];
+    this.#note([...(await client.query({ kind: 'tasks' })), ...this.#received]);
   }
 
   /** Each completed task once. */

@@ -4,7 +4,7 @@ import type { TaskSpec } from '../../tasks/command.ts';
 import { waitsForSubmission } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
-import { hashOf, type Item, idFrom, keyIn, type LeftOut, type Reading, sourceOf } from './source.ts';
+import { hashOf, type Item, idFrom, keyIn, type LeftOut, openKeys, type Reading, sourceOf } from './source.ts';
 
 /** What of the tasks that there are matters for an import. */
 export type KnownTask = Pick<TaskJson, 'id' | 'source' | 'state'>;
@@ -36,7 +36,7 @@ export function planImport(
   tasks: readonly KnownTask[],
   works: ReadonlyMap<string, KnownWork>,
 ): ImportPlan {
-  const { done, items, leftOut, origin, others } = reading;
+  const { done, items, leftOut, origin } = reading;
   const own = ownTasks(origin, tasks);
   const fresh = items.filter(({ key }) => !own.has(key));
   const waiting = waitingInVain(fresh, (key) => done.has(key) || own.has(key));
@@ -57,7 +57,7 @@ export function planImport(
     .flatMap(({ item, work }) => (work === undefined || isSame(item, work) ? [] : [{ item, work }]))
     // Revising a task opens its gate, and those that wait for it may lack their text as well.
     .sort((a, b) => Number(isOutlined(a.work)) - Number(isOutlined(b.work)));
-  const open = new Set([...[...items, ...leftOut].map(({ key }) => key), ...others]);
+  const open = openKeys(reading);
   return {
     added: added.map(taskOf),
     changed: changed.map(({ item, work }) => ({ ...taskOf(item), ...keptOf(work) })),

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
+import { resolve } from 'node:path';
 import { placesIn } from '../../agents/diagnostic.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { isId } from '../../protocol/ids.ts';
@@ -50,6 +50,11 @@ export function nothing(origin: string, shortName = origin): Reading {
   return { origin, shortName, items: [], leftOut: [], done: new Set(), others: new Set(), warnings: [] };
 }
 
+/** The keys of all items that are open at the source, whether or not they are imported. */
+export function openKeys({ items, leftOut, others }: Reading): ReadonlySet<string> {
+  return new Set([...[...items, ...leftOut].map(({ key }) => key), ...others]);
+}
+
 export function sourceOf(origin: string, key: string): string {
   return `${origin}#${key}`;
 }
@@ -84,14 +89,18 @@ export interface SourceText {
   byteAt(offset: number): number;
 }
 
-/** @throws SwarmError BAD_INPUT when it cannot be read, is too large, or is no text */
-export async function readSource(path: string): Promise<SourceText> {
-  return decode(path, path === '-' ? await buffer(process.stdin) : readBytes(path));
+/**
+ * Reads the file at `path`, which is absolute or relative to `cwd`.
+ *
+ * @throws SwarmError BAD_INPUT when it cannot be read, is too large, or is not text
+ */
+export function readSource(path: string, cwd: string): SourceText {
+  return decode(path, readBytes(path, cwd));
 }
 
-function readBytes(path: string): Buffer {
+function readBytes(path: string, cwd: string): Buffer {
   try {
-    return readFileSync(path);
+    return readFileSync(resolve(cwd, path));
   } catch (error) {
     const isGone = isCode(error, 'ENOENT', 'ENOTDIR');
     throw new SwarmError('BAD_INPUT', `${path}: ${isGone ? 'no such file' : messageOf(error)}`, { file: path });

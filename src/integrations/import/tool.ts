@@ -17,8 +17,8 @@ const TIMEOUT_MS = 120_000;
 const QUIET = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1', NO_COLOR: '1' };
 const LOUD: ReadonlySet<string> = new Set(['GH_FORCE_TTY', 'CLICOLOR_FORCE', 'GH_DEBUG', 'DEBUG']);
 
-/** `program` is found as a shell finds it, but never in the current folder. */
-export function toolNamed(program: 'bd' | 'gh'): Tool {
+/** Runs `program` in the directory `cwd`. It is found on the PATH, but never in that directory. */
+export function toolNamed(program: 'bd' | 'gh', cwd = '.'): Tool {
   return async (args, input) => {
     const inherited = Object.entries(process.env).flatMap(([name, value = '']) =>
       LOUD.has(name) ? [] : [[name, value]],
@@ -29,7 +29,7 @@ export function toolNamed(program: 'bd' | 'gh'): Tool {
       args,
       ...(input === undefined ? {} : { input }),
       environment: { ...Object.fromEntries(inherited), ...QUIET, PATH: absolutePath(process.env.PATH) },
-      cwd: process.cwd(),
+      cwd,
       timeoutMs: TIMEOUT_MS,
       signal: new AbortController().signal,
       onStdout(text) {

@@ -1,4 +1,5 @@
 import { closeSync, readFileSync, writeSync } from 'node:fs';
+import { resolve } from 'node:path';
 import * as z from 'zod';
 import { orElse, SwarmError } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
@@ -20,11 +21,11 @@ export type WriteBack = (key: string, task: TaskJson) => Promise<string | undefi
 const MAX_TICKS = 5;
 
 /** Ticks boxes in a Markdown file. One byte changes, in place: whatever else is written to the file meanwhile stays. */
-export function ticker(path: string): WriteBack {
+export function ticker(path: string, cwd = '.'): WriteBack {
   const outline = cachedOutline();
   return async (key, { id, title }) => {
     for (let ticks = 0; ; ticks += 1) {
-      if (!tick(path, { key, title }, outline))
+      if (!tick({ path, cwd, outline }, { key, title }))
         return ticks === 0 ? undefined : `${id} is completed, and ticked in ${path}`;
       if (ticks === MAX_TICKS) throw new SwarmError('BAD_INPUT', `another program keeps writing to ${path}`);
     }
@@ -41,9 +42,15 @@ function cachedOutline(): typeof outlineOf {
   };
 }
 
+interface ChecklistFile {
+  readonly path: string;
+  readonly cwd: string;
+  readonly outline: typeof outlineOf;
+}
+
 /** Returns false when the item was ticked already. */
-function tick(path: string, { key, title }: Pick<Item, 'key' | 'title'>, outline: typeof outlineOf): boolean {
-  const file = openSync(path, 'r+');
+function tick({ cwd, outline, path }: ChecklistFile, { key, title }: Pick<Item, 'key' | 'title'>): boolean {
+  const file = openSync(resolve(cwd, path), 'r+');
   try {
     const { byteAt, text } = decode(path, readFileSync(file));
     const { boxes, problems } = readKeyed(text, outline);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Json, JsonDocument, JsonPath } from './json-document.ts';
+import { isObject, type Json, type JsonDocument, type JsonPath } from './json-document.ts';
 
 /** Why something is left as it is. */
 export const YOURS = 'is there already and not from here; --force writes over it';
@@ -135,10 +135,6 @@ function isSamePlace(left: Entry, right: Entry): boolean {
 /** What an item of `hooks.EVENT` is for; undefined: for everything. */
 export function matcherOf(item: Json): Json | undefined {
   return isObject(item) ? item.matcher : undefined;
-}
-
-function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function madeBy(original: JsonDocument, entries: readonly Entry[]): readonly (readonly string[])[] {

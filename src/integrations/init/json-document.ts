@@ -130,6 +130,10 @@ function bodyOf(text: string): string {
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
+export function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
 /** A part of a text and what takes its place. */
 interface TextEdit {
   readonly offset: number;

@@ -18,34 +18,67 @@ import {
   topOf,
   wasReplacedHere,
 } from './repository.ts';
-import { type Calls, type Extent, IN_PROJECT, ON_PATH, OWN_BIN, wishForClaudeCode } from './wish.ts';
+import { type Calls, type Extent, extentIn, IN_PROJECT, ON_PATH, OWN_BIN, wishForClaudeCode } from './wish.ts';
 
 export interface InitOptions {
-  readonly all?: true;
-  readonly yes?: true;
-  readonly dryRun?: true;
-  readonly undo?: true;
-  readonly force?: true;
-  readonly preCommit?: true;
-  readonly json?: true;
+  /** The version of this package, for the manifest. */
+  readonly version: string;
+  /** The path of the running program. If the repository's `node_modules` has it, the written commands use that copy. */
+  readonly executable?: string;
+  /** Default: `all`. */
+  readonly extent?: Extent;
+  /** Computes the changes without writing them. */
+  readonly dryRun?: boolean;
+  /** Removes what was installed. */
+  readonly undo?: boolean;
+  /** Overwrites files and entries of the user. With `undo`: also restores text that only the manifest contains. */
+  readonly force?: boolean;
+  /** Adds the guard to git's pre-commit hook. */
+  readonly preCommit?: boolean;
+}
+
+export interface InitResult extends Pick<Plan, 'kept'> {
+  /** The root of the repository, to which all paths are relative. */
+  readonly top: string;
+  /** Including the manifest and the pre-commit hook. */
+  readonly changes: readonly Change[];
+  /** Reasons why Claude Code cannot use what was installed. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Sets up the repository that contains `folder` for Claude Code, or undoes that, and checks that the setup works.
+ *
+ * @throws as `changeRepository` does.
+ */
+export async function initRepository(folder: string, options: InitOptions): Promise<InitResult> {
+  const { calls, changes, plan, top } = changeRepository(folder, options);
+  const warnings = options.undo || options.dryRun ? [] : [...ignoredFiles(top), ...(await checkHook(calls, top))];
+  return { top, changes, kept: plan.kept, warnings };
+}
+
+/** The extent that the repository which contains `folder` already has; undefined if it was never set up. */
+export function currentExtent(folder: string): Extent | undefined {
+  const top = topOf(folder);
+  return extentIn((path) => textOf(placeIn(top, path)));
 }
 
 /** The innermost first. */
 const FOLDERS = ['.claude/agents', '.claude'];
 
 /** Only the running program itself counts as the project's: a repository may contain any other. */
-export function callsFrom(top: string): Calls {
+function callsFrom(top: string, { executable }: InitOptions): Calls {
   const real = (path: string): string | undefined =>
     orElse(
       () => realpathSync(path),
       () => undefined,
     );
   const own = real(join(top, OWN_BIN));
-  return own !== undefined && own === real(process.argv[1] ?? '') ? IN_PROJECT : ON_PATH;
+  return own !== undefined && executable !== undefined && own === real(executable) ? IN_PROJECT : ON_PATH;
 }
 
 /** Runs the hook as Claude Code will. `npx` and `npm run` add folders to the PATH, which it does not have. */
-export async function faultOf({ hook }: Calls, top: string): Promise<readonly string[]> {
+async function checkHook({ hook }: Calls, top: string): Promise<readonly string[]> {
   const path = absolutePath(process.env.PATH).split(':');
   const { end, stderr } = await runProgram({
     program: 'sh',
@@ -66,7 +99,7 @@ export async function faultOf({ hook }: Calls, top: string): Promise<readonly st
 }
 
 /** Warnings about files that Claude Code does not read, although they are as wished. */
-export function ignoredFiles(top: string): readonly string[] {
+function ignoredFiles(top: string): readonly string[] {
   return ['.claude/settings.json', '.mcp.json'].flatMap((path) => {
     const place = new JsonDocument(path, textOf(placeIn(top, path)) ?? '').firstExtension;
     if (place === undefined) return [];
@@ -75,17 +108,17 @@ export function ignoredFiles(top: string): readonly string[] {
 }
 
 /**
- * Writes what was asked for into the repository around `folder`, or takes it out; with `dryRun` only says what that is.
- * Returns all changes, including the manifest and the pre-commit hook.
+ * Writes the files of `init` into the repository that contains `folder`, or removes them.
  *
- * @throws SwarmError BAD_INPUT or DATA_DAMAGED, and what the file system refuses; then nothing was written.
+ * @throws SwarmError BAD_INPUT or DATA_DAMAGED, or a file system error. In each case nothing was written.
  */
-export function changeRepository(folder: string, options: InitOptions & { readonly extent?: Extent }, calls = ON_PATH) {
-  const { dryRun = false, extent = 'all', force = false, undo = false } = options;
+export function changeRepository(folder: string, options: InitOptions) {
+  const { dryRun = false, extent = 'all', force = false, undo = false, version } = options;
   const top = topOf(folder);
+  const calls = callsFrom(top, options);
   const texts = (path: string): string | undefined => textOf(placeIn(top, path));
   const mayPutBack = (path: string, text: string): boolean => force || wasReplacedHere(join(top, path), text);
-  const wish = wishForClaudeCode(calls, extent);
+  const wish = wishForClaudeCode({ calls, extent, version });
   const plan = undo ? planUndo(wish, texts, mayPutBack) : planInit(wish, texts, { force });
   const guard = guardChange(top, options);
   const guards = guard === undefined ? [] : [guard];
@@ -98,7 +131,7 @@ export function changeRepository(folder: string, options: InitOptions & { readon
     if (undo && files.length > 0) removeEmptyFolders(FOLDERS.map((name) => join(top, name)));
   }
   const changes: readonly Change[] = [...plan.changes, ...guards, ...(plan.note === undefined ? [] : [plan.note])];
-  return { top, plan, changes };
+  return { top, calls, plan, changes };
 }
 
 /** Writes the manifest first, as incomplete, so that an interrupted `init` can be continued. */
@@ -116,7 +149,7 @@ function at(top: string, change: FileChange): FileChange {
 
 /** The hook belongs to this clone, so it is not in the manifest that all clones share. */
 function guardChange(top: string, { preCommit, undo }: InitOptions): FileChange | undefined {
-  if (preCommit === undefined && undo === undefined) return undefined;
+  if (!preCommit && !undo) return undefined;
   // Without a repository, or with hooks that are not its own, none was ever written that could be taken out.
   const path = undo
     ? orElse(

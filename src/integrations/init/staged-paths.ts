@@ -10,32 +10,34 @@ import { git } from '../../shell/git.ts';
  *
  * @throws SwarmError BAD_INPUT outside of a repository, or when git is missing.
  */
-export function stagedPaths(): readonly string[] {
-  const changed = changedSince();
-  const merged = mergeHeads();
+export function stagedPaths(cwd: string): readonly string[] {
+  const changed = changedSince(cwd);
+  const merged = mergeHeads(cwd);
   if (merged.length === 0) return changed;
-  const carried = merged.length === 1 ? automaticMerge(merged[0] ?? '') : undefined;
-  const edited = new Set(carried === undefined ? changed : changedSince(carried));
-  const differing = merged.map((head) => new Set(changedSince(head)));
+  const carried = merged.length === 1 ? automaticMerge(cwd, merged[0] ?? '') : undefined;
+  const edited = new Set(carried === undefined ? changed : changedSince(cwd, carried));
+  const differing = merged.map((head) => new Set(changedSince(cwd, head)));
   return changed.filter((path) => edited.has(path) && differing.every((paths) => paths.has(path)));
 }
 
 /** Staged files that differ from a commit or tree; without one, from HEAD, which may not exist yet. */
-function changedSince(tree?: string): readonly string[] {
-  const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])]);
+function changedSince(cwd: string, tree?: string): readonly string[] {
+  const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])], {
+    cwd,
+  });
   return output.split('\0').filter((path) => path !== '');
 }
 
-function mergeHeads(): readonly string[] {
-  const path = resolve(git(['rev-parse', '--git-path', 'MERGE_HEAD']).trimEnd());
+function mergeHeads(cwd: string): readonly string[] {
+  const path = resolve(cwd, git(['rev-parse', '--git-path', 'MERGE_HEAD'], { cwd }).trimEnd());
   return orElse(() => readFileSync(path, 'utf8').trim().split('\n'), ifMissing) ?? [];
 }
 
 /** The tree of a merge with HEAD, conflict markers included. Undefined before git 2.38. */
-function automaticMerge(head: string): string | undefined {
+function automaticMerge(cwd: string, head: string): string | undefined {
   try {
     // Exit code 1: there are conflicts.
-    return git(['merge-tree', '--write-tree', '--name-only', 'HEAD', head], { exitCodes: [1] }).split('\n')[0];
+    return git(['merge-tree', '--write-tree', '--name-only', 'HEAD', head], { cwd, exitCodes: [1] }).split('\n')[0];
   } catch {
     return undefined;
   }

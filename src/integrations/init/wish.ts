@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../agents/places.ts';
-import { packageVersion } from '../../cli/own-package.ts';
 import { type Entry, matcherOf } from './entries.ts';
-import { type Json, JsonDocument } from './json-document.ts';
+import { isObject, type Json, JsonDocument } from './json-document.ts';
 import { MANIFEST_PATH } from './manifest.ts';
 import type { OwnFile, Wish } from './plan.ts';
 
@@ -48,10 +47,17 @@ const hookGroup = z.strictObject({
 type Hook = { readonly [key: string]: Json };
 type HookTable = Readonly<Record<string, readonly { readonly matcher?: string; readonly hooks: readonly Hook[] }[]>>;
 
+interface WishOptions {
+  /** The version of this package, for the manifest. */
+  readonly version: string;
+  readonly calls?: Calls;
+  readonly extent?: Extent;
+}
+
 /** What Claude Code needs in a repository to be a member of its swarm. */
-export function wishForClaudeCode(calls = ON_PATH, extent: Extent = 'all'): Wish {
+export function wishForClaudeCode({ calls = ON_PATH, extent = 'all', version }: WishOptions): Wish {
   return {
-    version: packageVersion(),
+    version,
     files: new Map(agentFiles().filter(([path]) => extent === 'all' || path === FIRST_AGENT)),
     entries: new Map([
       [
@@ -105,22 +111,18 @@ function isOurHook(item: Json, { value }: Entry): boolean {
 export type Extent = 'some' | 'all';
 
 /** Arguments of the server, whose tools every model pays for in each request. */
-export const SERVER_ARGS: Readonly<Record<Extent, readonly string[]>> = {
+const SERVER_ARGS: Readonly<Record<Extent, readonly string[]>> = {
   some: ['mcp', '--tools', 'work'],
   all: ['mcp'],
 };
 
 /** The agent of the extent `some`. */
-export const FIRST_AGENT = '.claude/agents/raft-manager.md';
+const FIRST_AGENT = '.claude/agents/raft-manager.md';
 
 /** What an earlier run has written, or the agents that are there ask for; undefined in a repository that is new to it. */
-export function extentIn(all: Wish, texts: (path: string) => string | undefined): Extent | undefined {
-  if ([...all.files.keys()].some((path) => path !== FIRST_AGENT && texts(path) !== undefined)) return 'all';
+export function extentIn(texts: (path: string) => string | undefined): Extent | undefined {
+  if (agentFiles().some(([path]) => path !== FIRST_AGENT && texts(path) !== undefined)) return 'all';
   if (texts(MANIFEST_PATH) === undefined) return undefined;
   const server = new JsonDocument('.mcp.json', texts('.mcp.json') ?? '').at(['mcpServers', 'raft-manager']);
   return isObject(server) && String(server.args) === String(SERVER_ARGS.some) ? 'some' : 'all';
-}
-
-function isObject(value: Json | undefined): value is { readonly [key: string]: Json } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -45,7 +45,7 @@ function openRepository({ files = {}, links = {} }: Held) {
     folder,
     write,
     read: (path: string) => readFileSync(join(folder, path), 'utf8'),
-    init: (options: InitOptions = {}) => changeRepository(folder, options),
+    init: (options: Partial<InitOptions> = {}) => changeRepository(folder, { version: '1.0.0', ...options }),
     /** Every file of the repository, of git and beside them. */
     contents: () => {
       const entries = readdirSync(home, { recursive: true, withFileTypes: true });
@@ -135,7 +135,7 @@ describe('a manifest that came with a repository', () => {
     expect(withoutBlanks(read(path))).toBe(withoutBlanks(text));
   });
 
-  const agent = wishForClaudeCode().files.get(AGENT)?.text ?? '';
+  const agent = wishForClaudeCode({ version: '1.0.0' }).files.get(AGENT)?.text ?? '';
   test.each([
     {
       path: SETTINGS,

@@ -10,9 +10,9 @@ test('init reads and writes settings in UTF-16, as PowerShell saves them, and un
   const before = Buffer.from('\uFEFF{\r\n  "model": "opus"\r\n}\r\n', 'utf16le');
   mkdirSync(join(folder, '.claude'));
   writeFileSync(path, before);
-  changeRepository(folder, {});
+  changeRepository(folder, { version: '1.0.0' });
   const text = readFileSync(path, 'utf16le');
   expect(JSON.parse(text.slice(1))).toMatchObject({ model: 'opus', hooks: { SessionStart: [{}] } });
-  changeRepository(folder, { undo: true });
+  changeRepository(folder, { version: '1.0.0', undo: true });
   expect(readFileSync(path)).toEqual(before);
 });

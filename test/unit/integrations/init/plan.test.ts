@@ -3,8 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { draftOf, fingerprintOf } from '../../../../src/integrations/init/manifest.ts';
 import type { Wish } from '../../../../src/integrations/init/plan.ts';
-import { wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
-import { AGENT, type Files, init, SERVERS, SETTINGS, undo } from './repository.ts';
+import { AGENT, type Files, init, SERVERS, SETTINGS, undo, WISH } from './repository.ts';
 
 const WRITTEN_BY_4B2187C = new URL('../../../fixtures/init-4b2187c.json', import.meta.url);
 const MANIFEST = '.claude/raft-manager.json';
@@ -112,7 +111,7 @@ describe('init', () => {
   });
 
   test('a newer release writes over what the older one has written, and nothing else', () => {
-    const newer = wishForClaudeCode();
+    const newer = WISH;
     const hooks = newer.entries.get(SETTINGS);
     const texts = [...newer.files].map(([path, { text }]) => [path, `${text}\nolder\n`] as const);
     const released = new Map(texts.map(([path, text]) => [path, [fingerprintOf(text)]]));
@@ -153,7 +152,7 @@ describe('init', () => {
   });
 
   test('knows every text that it writes: add the fingerprint of a changed agent file to places.ts', () => {
-    for (const { text, released } of wishForClaudeCode().files.values()) {
+    for (const { text, released } of WISH.files.values()) {
       expect(released).toContain(fingerprintOf(text));
     }
   });

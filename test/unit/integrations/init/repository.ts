@@ -8,9 +8,11 @@ export const SETTINGS = '.claude/settings.json';
 export const SERVERS = '.mcp.json';
 export const AGENT = '.claude/agents/raft-manager.md';
 
+export const WISH = wishForClaudeCode({ version: '1.0.0' });
+
 /** What is there after `init`, and what it said. */
 export function init(files: Files, options: { readonly force?: boolean; readonly wish?: Wish } = {}) {
-  const { force = false, wish = wishForClaudeCode() } = options;
+  const { force = false, wish = WISH } = options;
   return applied(
     files,
     planInit(wish, (path) => files[path], { force }),
@@ -22,7 +24,7 @@ export function undo(files: Files, { trusts = false } = {}) {
   return applied(
     files,
     planUndo(
-      wishForClaudeCode(),
+      WISH,
       (path) => files[path],
       () => trusts,
     ),

@@ -5,7 +5,6 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { stagedPaths } from '../../../../src/integrations/init/staged-paths.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 
-const before = process.cwd();
 let folder = '';
 
 function git(...args: readonly string[]): void {
@@ -19,23 +18,21 @@ function write(name: string, lines: readonly string[]): void {
 
 beforeEach(() => {
   folder = ownFolder();
-  process.chdir(folder);
   vi.stubEnv('GIT_CONFIG_GLOBAL', '/dev/null');
   git('init', '--quiet', '--initial-branch', 'main');
 });
 afterEach(() => {
-  process.chdir(before);
   vi.unstubAllEnvs();
 });
 
 test('lists all staged files, in the first commit and later ones, with both names of renamed ones', () => {
   write('a', ['1']);
   git('add', '.');
-  expect(stagedPaths()).toEqual(['a']);
+  expect(stagedPaths(folder)).toEqual(['a']);
   git('commit', '-m', 'a');
   git('mv', 'a', 'b');
   write('c', ['not staged']);
-  expect(stagedPaths()).toEqual(['a', 'b']);
+  expect(stagedPaths(folder)).toEqual(['a', 'b']);
 });
 
 test('lists only files edited for the merge in the commit that ends it', () => {
@@ -58,5 +55,5 @@ test('lists only files edited for the merge in the commit that ends it', () => {
   write('conflict', ['both']);
   write('edited', ['ours', 'more', ...numbers, 'theirs']);
   git('add', '.');
-  expect(stagedPaths()).toEqual(['conflict', 'edited']);
+  expect(stagedPaths(folder)).toEqual(['conflict', 'edited']);
 });

@@ -1,33 +1,12 @@
-import { PassThrough } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { askExtent } from '../../../../src/cli/commands/init.ts';
 import { extentIn, wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
 import { AGENT, type Files, init, SERVERS, undo } from './repository.ts';
 
-const SOME = wishForClaudeCode(undefined, 'some');
-const ALL = wishForClaudeCode();
+const SOME = wishForClaudeCode({ version: '1.0.0', extent: 'some' });
+const ALL = wishForClaudeCode({ version: '1.0.0' });
 const agentsIn = (files: Files): readonly string[] =>
   Object.keys(files).filter((path) => path.startsWith('.claude/agents/'));
-const extentOf = (files: Files) => extentIn(ALL, (path) => files[path]);
-
-test.each([
-  { typed: '\n', extent: 'some' },
-  { typed: 'Yes\n', extent: 'some' },
-  { typed: 'a\n', extent: 'all' },
-  { typed: 'n\n', extent: undefined },
-  { typed: 'what?\nall\n', extent: 'all' },
-  { typed: '', extent: undefined },
-])('the answer $typed to the offer means $extent', async ({ typed, extent }) => {
-  const [stdin, stdout] = [new PassThrough(), new PassThrough()];
-  const said = text(stdout);
-  // One line at a time, as from a terminal.
-  for (const line of typed.split(/(?<=\n)/)) setImmediate(() => stdin.write(line));
-  if (typed === '') stdin.end();
-  expect(await askExtent({ stdin, stdout })).toBe(extent);
-  stdout.end();
-  expect(await said).toContain('.claude/agents/raft-manager.md');
-});
+const extentOf = (files: Files) => extentIn((path) => files[path]);
 
 test('a repository stays with what it was given, until it is given more', () => {
   expect(extentOf({})).toBeUndefined();

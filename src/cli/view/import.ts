@@ -1,0 +1,113 @@
+import type { Ended } from '../../integrations/import/apply.ts';
+import type { Followed } from '../../integrations/import/follow.ts';
+import type { ImportResult } from '../../integrations/import/import-work.ts';
+import type { ImportPlan } from '../../integrations/import/plan.ts';
+import { type Reading, sourceOf } from '../../integrations/import/source.ts';
+import { type Column, type TableOptions, table } from './table.ts';
+
+const NOTHING_ENDED: Ended = { completed: [], cancelled: [], kept: [] };
+
+/** The result of an import as text. */
+export function summaryLines({ ended, plan, reading, target }: ImportResult): readonly string[] {
+  const { added, changed, completed, gone, reordered } = plan;
+  const counts = {
+    added: added.length,
+    changed: changed.length,
+    unchanged: unchangedIn(plan).length,
+    'done before': reading.done.size,
+  };
+  const some = Object.entries(counts).filter(([, count]) => count > 0);
+  const { cancelled, kept, ...rest } = ended ?? NOTHING_ENDED;
+  const endedIds = new Set([...cancelled, ...kept, ...rest.completed]);
+  return [
+    `${reading.origin}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
+    ...reading.warnings,
+    ...idsLine(
+      target === 'file' ? [] : reordered,
+      'should wait for new tasks now, but a submitted task keeps its dependencies',
+    ),
+    ...idsLine(completed, 'completed before, but open at the source; --write-back marks that'),
+    ...gone
+      .filter(({ id }) => !endedIds.has(id))
+      .map(({ id, why }) => `${id} ${why}; ${target === 'file' ? 'removed from the file' : '--prune ends its task'}`),
+    ...idsLine(cancelled, 'cancelled'),
+    ...idsLine(rest.completed, 'completed without an agent, so that the tasks behind it go on'),
+    ...idsLine(kept, 'still at work or waiting, and others depend on it; import again later, or cancel it'),
+    ...leftOutLines(plan, reading),
+  ];
+}
+
+function unchangedIn({ changed, current }: ImportPlan): readonly string[] {
+  const ids = new Set(changed.map(({ id }) => id));
+  return current.map(({ id }) => id).filter((id) => !ids.has(id));
+}
+
+/** The maximum number of ids in one line, and of lines about skipped items. */
+const MAX_LISTED = 20;
+
+function idsLine(ids: readonly string[], what: string): readonly string[] {
+  if (ids.length === 0) return [];
+  const more = ids.length > MAX_LISTED ? ` and ${ids.length - MAX_LISTED} more` : '';
+  return [`${ids.slice(0, MAX_LISTED).join(', ')}${more}: ${what}`];
+}
+
+function leftOutLines({ leftOut }: ImportPlan, { origin }: Reading): readonly string[] {
+  const lines = leftOut.slice(0, MAX_LISTED).map(({ key, why }) => `left out: ${sourceOf(origin, key)} ${why}`);
+  if (leftOut.length > MAX_LISTED) lines.push(`left out: ${leftOut.length - MAX_LISTED} more; --json lists them`);
+  const remedies = new Set(leftOut.flatMap(({ remedy }) => remedy ?? []));
+  return [...lines, ...[...remedies].slice(0, MAX_LISTED).map((remedy) => `to import what was left out: ${remedy}`)];
+}
+
+interface PlannedTask {
+  readonly id: string;
+  readonly change: string;
+  readonly dependsOn: readonly string[];
+  readonly title: string;
+}
+
+const COLUMNS: readonly Column<PlannedTask>[] = [
+  { title: 'TASK', value: ({ id }) => id, least: 12 },
+  { title: 'CHANGE', value: ({ change }) => change },
+  { title: 'DEPENDS ON', value: ({ dependsOn }) => dependsOn.join(' ') || '-', least: 10 },
+  { title: 'TITLE', value: ({ title }) => title, least: 10 },
+];
+
+/** The tasks of a dry run as a table. */
+export function planLines(plan: ImportPlan, options: TableOptions): readonly string[] {
+  const changed = new Set(plan.changed.map(({ id }) => id));
+  const rows = [
+    ...plan.added.map((task) => ({ ...task, change: 'new' })),
+    ...plan.current.map((task) => ({ ...task, change: changed.has(task.id) ? 'changed' : '-' })),
+  ];
+  return rows.length === 0 ? [] : table(rows, COLUMNS, options);
+}
+
+/** The output of `task import --json`. */
+export function importJson({ ended, plan, reading }: ImportResult, followed?: Followed): unknown {
+  const idsOf = (tasks: readonly { readonly id: string }[]): readonly string[] => tasks.map(({ id }) => id);
+  return {
+    source: reading.origin,
+    added: idsOf(plan.added),
+    changed: idsOf(plan.changed),
+    unchanged: unchangedIn(plan),
+    completed: plan.completed,
+    done: [...reading.done],
+    gone: plan.gone,
+    leftOut: plan.leftOut.map((one) => ({ ...one, source: sourceOf(reading.origin, one.key) })),
+    warnings: reading.warnings,
+    ...(ended === undefined ? {} : { ended }),
+    ...(followed === undefined
+      ? {}
+      : { written: followed.written, unwritten: followed.unwritten, unfinished: idsOf(followed.unfinished) }),
+  };
+}
+
+/** The items that write-back could not mark, and the tasks that did not complete. */
+export function followWarnings({ isInterrupted, unfinished, unwritten }: Followed): readonly string[] {
+  return [
+    ...unwritten.map(({ id, why }) => `${id} completed, but could not be marked as done at the source: ${why}`),
+    ...(isInterrupted
+      ? [`interrupted with ${unfinished.length} unfinished tasks; run the same command to resume`]
+      : unfinished.map(({ id, reason, state }) => `${id} is ${state}${reason && `: ${reason}`}`)),
+  ];
+}
