@@ -88,8 +88,8 @@ export function reportTools(fields: Fields, allowed: readonly string[]): void {
   const shown = unknown.slice(0, MAX_SHOWN).map((name) => `\`${name.slice(0, 60)}\``);
   const more = unknown.length > MAX_SHOWN ? ` and ${unknown.length - MAX_SHOWN} more` : '';
   const meant = unknown.slice(0, MAX_SHOWN).flatMap((name) => BY_BARE_NAME.get(bare(name)) ?? []);
-  const message = `Claude Code has no tool called ${shown.join(', ')}${more}; this entry has no effect`;
-  const hint = meant.length === 0 ? 'remove it, or name a tool of the client' : `write ${meant.join(', ')}`;
+  const message = `Claude Code has no tool named ${shown.join(', ')}${more}; this entry has no effect`;
+  const hint = meant.length === 0 ? 'remove it, or specify a Claude Code tool' : `use ${meant.join(', ')}`;
   fields.report({ at: fields.valueAt('tools'), code: 'unknown-tool', message, hint });
 }
 
@@ -103,16 +103,16 @@ export function reportKeys(fields: Fields, keys: Iterable<string>): void {
     const lower = given.toLowerCase();
     // A missing `name` is reported elsewhere.
     if (given === lower || lower === 'name' || !known.has(lower) || lower in values) continue;
-    const message = `\`${given}\` is not \`${lower}\`: keys are case-sensitive, and Claude Code ignores this one`;
-    fields.report({ at: fields.keyAt(given), code: 'key-case', message, hint: `write \`${lower}\`` });
+    const message = `Claude Code ignores \`${given}\`: keys are case-sensitive`;
+    fields.report({ at: fields.keyAt(given), code: 'key-case', message, hint: `rename it to \`${lower}\`` });
   }
   const key = ['allowed-tools', 'allowedTools'].find((one) => one in values);
   if (key !== undefined) {
     fields.report({
       at: fields.keyAt(key),
       code: 'no-restriction',
-      message: `\`${key}\` is a key of skills and commands: in an agent file Claude Code ignores it and gives the agent all tools`,
-      hint: 'write `tools`',
+      message: `\`${key}\` applies only to skills and commands: in an agent file, Claude Code ignores it and gives the agent all tools`,
+      hint: 'use `tools` instead',
     });
   }
   for (const text of ['name', 'description']) reportText(fields, text);
@@ -125,8 +125,8 @@ function reportText(fields: Fields, key: string): void {
     fields.report({
       at: fields.valueAt(key),
       code: 'not-text',
-      message: `\`${key}: ${rest}\` is not text in YAML; Claude Code does not load this agent`,
-      hint: 'put the value in quotes',
+      message: `\`${key}: ${rest}\` is not a string in YAML; Claude Code does not load this agent`,
+      hint: 'quote the value',
     });
   }
   const comment = /^[^"'|>#].*?[ \t](#.*)$/.exec(rest)?.[1];
@@ -135,8 +135,8 @@ function reportText(fields: Fields, key: string): void {
   fields.report({
     at: fields.valueAt(key),
     code: 'comment-value',
-    message: `\`${key}\` ends before \`${comment.slice(0, 40)}\`: a \`#\` after a space begins a comment`,
-    hint: 'put the value in quotes',
+    message: `\`${key}\` ends before \`${comment.slice(0, 40)}\`: a \`#\` after a space starts a comment`,
+    hint: 'quote the value',
   });
 }
 
@@ -148,6 +148,6 @@ export function fenceInside(text: string, origin: (offset: number) => number): F
   const unread = lost.length === 0 ? '' : ` and does not read ${lost.slice(0, 8).join(', ')}`;
   const tools = lost.includes('`tools`') ? '; without `tools` it gives the agent all tools' : '';
   const message = `Claude Code ends the frontmatter at this \`---\`${unread}${tools}`;
-  const hint = 'do not write three dashes in a row, or put the other keys before them';
+  const hint = 'remove the `---` from the value, or move the other keys above it';
   return [{ at: origin(at), code: 'fence-inside', message, hint }];
 }

@@ -54,7 +54,7 @@ const ignoredUnless = <T>(schema: z.ZodType<T>, expected: string): FieldRule<T> 
   code: 'ignored-field',
 });
 
-const TEXT = ignoredUnless(z.string().trim(), 'text');
+const TEXT = ignoredUnless(z.string().trim(), 'a string');
 
 const MODEL = ignoredUnless(
   z.union([
@@ -64,14 +64,14 @@ const MODEL = ignoredUnless(
       .transform((model) => [model]),
     z.array(z.string().trim()),
   ]),
-  'the name of a model, or a list of them',
+  'a model name or a list of model names',
 );
 
 const NAME: FieldRule<string> = { ...TEXT, code: 'invalid-name' };
 
 const PRIORITY: FieldRule<Priority> = {
   schema: z.string().trim().toLowerCase().pipe(z.enum(PRIORITIES)),
-  expected: `one of ${PRIORITIES.join(', ')} (normal is used instead)`,
+  expected: `one of ${PRIORITIES.join(', ')} (default: normal)`,
   code: 'unknown-priority',
 };
 
@@ -127,23 +127,26 @@ function readName(fields: Fields): string {
     const [message, hint] =
       other === undefined
         ? [
-            'an agent needs a `name`, which is missing here',
+            'the required key `name` is missing',
             'add `name: …`; if the file is not an agent, move it elsewhere or remove its frontmatter',
           ]
-        : [`an agent needs a \`name\`; \`${other}\` is not read, because keys are case-sensitive`, 'write `name`'];
+        : [
+            `the required key \`name\` is missing; \`${other}\` is ignored because keys are case-sensitive`,
+            'rename it to `name`',
+          ];
     fields.report({ at: other === undefined ? at : fields.keyAt(other), code: 'missing-name', message, hint });
   } else if (name.length > MAX_NAME_LENGTH || /\p{Cc}/u.test(name)) {
     fields.report({
       at,
       code: 'invalid-name',
-      message: `a name has at most ${MAX_NAME_LENGTH} characters, none of them a control character`,
+      message: `a name must have at most ${MAX_NAME_LENGTH} characters and no control characters`,
       hint: 'use letters, digits and dashes',
     });
   } else if (name !== '' && !isId(name)) {
     fields.report({
       at,
       code: 'unusual-name',
-      message: `\`${name}\` cannot be used as the name of an instance (letters, digits, \`.\`, \`_\`, \`-\`, at most 64)`,
+      message: `\`${name}\` is not a valid instance name (at most 64 letters, digits, \`.\`, \`_\` or \`-\`)`,
       hint: 'use letters, digits and dashes',
     });
   }
@@ -157,7 +160,7 @@ function readType(fields: Fields): string | undefined {
       at: fields.valueAt('type'),
       code: 'documentation-type',
       message: 'the type is documentation, but the file has a name and is loaded as an agent',
-      hint: 'move it out of the agents folder, or remove its frontmatter',
+      hint: 'move it out of the agents directory, or remove its frontmatter',
     });
   }
   return type;
@@ -169,8 +172,8 @@ function readDescription(fields: Fields): string {
     fields.report({
       at: fields.keyAt('description'),
       code: 'missing-description',
-      message: 'there is no `description`; Claude Code does not load this agent',
-      hint: 'add `description: …`: when to use this agent',
+      message: '`description` is missing; Claude Code does not load this agent',
+      hint: 'add a `description` that explains when to use this agent',
     });
   }
   return description;

@@ -23,11 +23,11 @@ function readValue<T>(fields: Fields, path: readonly string[], value: unknown, r
   fields.report({
     at: fields.valueAt(...path, ...deepestPath(result.error.issues)),
     code: rule.code,
-    message: `\`${path.join('.')}\` is expected to be ${rule.expected}; found ${describe(value)}`,
+    message: `\`${path.join('.')}\`: expected ${rule.expected}, got ${describe(value)}`,
     hint:
       SEVERITIES[rule.code] === 'error'
-        ? 'write it in one of the expected forms'
-        : 'write it in the expected form; it is ignored now',
+        ? 'use one of the expected formats'
+        : 'the value is ignored; use the expected format',
   });
   return undefined;
 }
@@ -44,9 +44,9 @@ function deepestPath(issues: readonly z.core.$ZodIssue[]): (string | number)[] {
 }
 
 function describe(value: unknown): string {
-  if (value === null) return 'nothing';
+  if (value === null) return 'null';
   if (Array.isArray(value))
-    return value.every((item) => typeof item === 'string') ? 'a list' : 'a list with other items';
+    return value.every((item) => typeof item === 'string') ? 'a list' : 'a list with non-string items';
   return typeof value === 'object' ? 'a map' : `a ${typeof value}`;
 }
 
@@ -77,8 +77,8 @@ export function readCapabilities(fields: Fields): {
   fields.report({
     at: fields.keyAt('capabilities'),
     code: 'capabilities-map',
-    message: `capabilities are a map; names found in it: ${names.length === 0 ? 'none' : names.join(', ')}`,
-    hint: 'write a list of names to be explicit',
+    message: `\`capabilities\` is a map; extracted names: ${names.length === 0 ? 'none' : names.join(', ')}`,
+    hint: 'use a list of names instead',
   });
   return { names, map: value };
 }
@@ -91,8 +91,8 @@ function namesOfList(fields: Fields, list: readonly unknown[]): string[] {
     fields.report({
       at: fields.valueAt('capabilities', position),
       code: 'invalid-capability',
-      message: 'a capability must be text; this item is ignored',
-      hint: 'quote it if it holds `: `',
+      message: 'a capability must be a string; this item is ignored',
+      hint: 'quote it if it contains `: `',
     });
     return [];
   });
@@ -165,13 +165,13 @@ function readOwnTools(fields: Fields): ToolRules | undefined {
   if (value === null) {
     // Same as in Claude Code, so that the agent does not get more tools than its file names.
     const message = '`tools` is empty: the agent has no tools';
-    fields.report({ at, code: 'empty-tools', message, hint: 'name them, or remove the key to use the default' });
+    fields.report({ at, code: 'empty-tools', message, hint: 'list the tools, or remove the key to use the default' });
     return { allowed: [], denied: [] };
   }
   const entries = [value].flat().flatMap((item) => (typeof item === 'string' ? splitOutside(item, /,/) : []));
   if (entries.some(isSpaced)) {
     const message = 'tools are separated by spaces, which older releases of Claude Code read as the name of one tool';
-    fields.report({ at, code: 'spaced-tools', message, hint: 'put commas between them' });
+    fields.report({ at, code: 'spaced-tools', message, hint: 'separate them with commas' });
   }
   const tools = readField(fields, 'tools', TOOLS);
   reportTools(fields, tools?.allowed ?? []);
@@ -269,7 +269,7 @@ const SCRIPTS: FieldRule<string[]> = {
     .union([z.string(), z.array(z.string().nullable())])
     .transform((value) => (typeof value === 'string' ? [value] : value).flatMap((script) => script ?? []))
     .transform((scripts) => scripts.filter((script) => script.trim() !== '')),
-  expected: 'a script or a list of scripts (quote a script that holds `: `)',
+  expected: 'a script or a list of scripts (quote a script that contains `: `)',
   code: 'invalid-hook',
 };
 
@@ -290,8 +290,8 @@ export function readHooks(fields: Fields): AgentHooks {
     } else if (CLAUDE_CODE_EVENT.test(key)) claudeCode.push([key, value]);
     else {
       other.push([key, value]);
-      const message = `\`${key}\` is kept but never run: only \`pre\` and \`post\` are`;
-      const hint = 'move what must run into `pre` or `post`';
+      const message = `\`${key}\` is never run: only \`pre\` and \`post\` hooks are executed`;
+      const hint = 'move the script to `pre` or `post` if it should run';
       fields.report({ at: fields.keyAt('hooks', key), code: 'hook-not-run', message, hint });
     }
   }
@@ -307,7 +307,7 @@ function hooksOf(fields: Fields): Record<string, unknown> {
     at: fields.valueAt('hooks'),
     code: 'ignored-hooks',
     message: 'hooks must be a map with keys such as `pre` and `post`; this value is ignored',
-    hint: 'write `hooks:` and below it `pre: |` with the script',
+    hint: 'put the script under `pre: |` or `post: |` inside `hooks:`',
   });
   return {};
 }

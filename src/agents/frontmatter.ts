@@ -44,7 +44,10 @@ export function splitFrontmatter(fileText: string): SplitFile {
 
   // The engine returns nothing, because only the text of the frontmatter is needed here.
   const { matter: raw, content } = matter(head.text, { language: 'yaml', engines: { yaml: () => ({}) } });
-  invariant(raw === head.text.slice(firstLine.trimEnd().length, closeAt), 'gray-matter closes where we looked');
+  invariant(
+    raw === head.text.slice(firstLine.trimEnd().length, closeAt),
+    'gray-matter ends the frontmatter at the expected offset',
+  );
   const closingLine = lineAt(head.text, closeAt + 1);
   // The line break before the closing fence belongs to the last block scalar.
   const frontmatter = sliceText(head, firstLine.length + 1, closeAt + 1);
@@ -65,8 +68,8 @@ export function splitFrontmatter(fileText: string): SplitFile {
 /** For files over the limit, measured in bytes or in characters. */
 export const TOO_LARGE = {
   code: 'too-large',
-  message: `an agent file has at most ${MAX_AGENT_FILE_BYTES} bytes, this one has more`,
-  hint: 'move long material into files that the agent reads',
+  message: `the agent file exceeds the limit of ${MAX_AGENT_FILE_BYTES} bytes`,
+  hint: 'move long content into separate files that the agent reads',
 } as const;
 
 function unreadableText(text: string): Finding | undefined {
@@ -84,7 +87,7 @@ function trimHead(text: string): { head: MappedText | undefined; findings: Findi
     findings.push({
       at: 0,
       code: 'byte-order-mark',
-      message: 'the file begins with a byte order mark; older releases of Claude Code do not load it',
+      message: 'the file starts with a byte order mark; older releases of Claude Code do not load it',
       hint: 'save it as UTF-8 without BOM',
     });
   }
@@ -94,7 +97,7 @@ function trimHead(text: string): { head: MappedText | undefined; findings: Findi
   const rest = sliceText(file, start, text.length);
   const edits = indent === '' ? [] : dedent(rest.text, indent);
   if (edits.length > MAX_INDENTED_LINES) {
-    const message = `more than ${MAX_INDENTED_LINES} lines, all of them indented`;
+    const message = `the whole file is indented and has more than ${MAX_INDENTED_LINES} lines`;
     return { head: undefined, findings: [{ at: start, code: 'too-complex', message, hint: 'remove the indentation' }] };
   }
   const head = indent === '' ? rest : editText(rest, edits);
@@ -111,7 +114,7 @@ function trimHead(text: string): { head: MappedText | undefined; findings: Findi
     findings.push({
       at: start,
       code: 'indented-file',
-      message: `the whole file is indented by ${indent.length}; read without that indentation`,
+      message: `the whole file is indented by ${indent.length}; the indentation is ignored`,
       hint: 'remove the indentation: other tools may not find the frontmatter',
     });
   }
@@ -144,11 +147,11 @@ function withoutFence(firstLine: string, at: number): SplitFile {
       at,
       code: 'fence-language',
       message: `\`${firstLine.trim()}\` does not open frontmatter; nothing after it was read or evaluated`,
-      hint: 'open with `---` alone on its line, and write YAML',
+      hint: 'start with `---` on a line by itself, followed by YAML',
     };
     return { kind: 'refused', findings: [finding] };
   }
-  return { kind: 'not-an-agent', findings: [noFrontmatter(at, 'the file does not begin with a `---` line')] };
+  return { kind: 'not-an-agent', findings: [noFrontmatter(at, 'the file does not start with a `---` line')] };
 }
 
 function noFrontmatter(at: number, why: string): Finding {
@@ -156,7 +159,7 @@ function noFrontmatter(at: number, why: string): Finding {
     at,
     code: 'no-frontmatter',
     message: `not an agent: ${why}`,
-    hint: 'no change is needed, unless it should be one: then begin with `---`, `name: …`, `---`',
+    hint: 'if this file should be an agent, start it with `---`, `name: …`, `---`',
   };
 }
 
@@ -164,14 +167,14 @@ function noFrontmatter(at: number, why: string): Finding {
 function withoutClosingFence(head: MappedText): SplitFile {
   const firstContent = head.text.slice(head.text.indexOf('\n') + 1, 4096).trimStart();
   if (!head.text.includes('\n') || !LOOKS_LIKE_A_KEY.test(firstContent)) {
-    const why = 'there is one `---` line, and no keys follow it';
+    const why = 'the only `---` line is not followed by keys';
     return { kind: 'not-an-agent', findings: [noFrontmatter(head.origin(0), why)] };
   }
   const finding: Finding = {
     at: head.origin(0),
     code: 'fence-unclosed',
-    message: 'the frontmatter that begins here has no closing `---` line',
-    hint: 'put `---` alone on a line after the last key',
+    message: 'the frontmatter has no closing `---` line',
+    hint: 'add a `---` line after the last key',
   };
   return { kind: 'refused', findings: [finding] };
 }
@@ -182,8 +185,8 @@ function tooMuchToSplit(head: MappedText, closeAt: number): Finding | undefined 
     return {
       at: head.origin(0),
       code: 'too-large',
-      message: `frontmatter has at most ${MAX_FRONTMATTER_CHARS} characters, this one has ${closeAt}`,
-      hint: 'move long material below the closing `---`, and long hooks into separate scripts',
+      message: `the frontmatter has ${closeAt} characters, more than the limit of ${MAX_FRONTMATTER_CHARS}`,
+      hint: 'move long content below the closing `---`, and long hooks into separate scripts',
     };
   }
   const blankAt = longBlankRun(head.text.slice(0, closeAt));
@@ -191,7 +194,7 @@ function tooMuchToSplit(head: MappedText, closeAt: number): Finding | undefined 
   return {
     at: head.origin(blankAt),
     code: 'too-complex',
-    message: `more than ${MAX_FRONTMATTER_BLANK_LINES} blank lines in a row in the frontmatter`,
+    message: `more than ${MAX_FRONTMATTER_BLANK_LINES} consecutive blank lines in the frontmatter`,
     hint: 'remove them',
   };
 }
@@ -214,8 +217,8 @@ function trailingFence(head: MappedText, closeAt: number): Finding[] {
     {
       at: head.origin(closeAt + 1),
       code: 'fence-trailing',
-      message: `the frontmatter ends at \`${line.trim().slice(0, 60)}\`, which is more than \`---\``,
-      hint: 'close with `---` alone on its line: other tools may not find the end',
+      message: `the frontmatter ends at \`${line.trim().slice(0, 60)}\`, which has extra characters after \`---\``,
+      hint: 'close it with `---` on a line by itself: other tools may not find the end',
     },
   ];
 }
@@ -231,7 +234,7 @@ function secondFrontmatter(head: MappedText, body: string): Finding[] {
     {
       at: head.origin(head.text.length - second.length),
       code: 'double-frontmatter',
-      message: `a second frontmatter${name === undefined ? '' : ` (name ${name})`}; only the first one is used, this one is read as text`,
+      message: `second frontmatter block${name === undefined ? '' : ` (name ${name})`}; only the first block is used, and this one is treated as body text`,
       hint: 'delete one of them',
     },
   ];

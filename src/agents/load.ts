@@ -40,7 +40,10 @@ function warningsIn(diagnostics: readonly Diagnostic[], path: string): readonly 
   const warnings = diagnostics.filter(({ severity }) => severity === 'warning').map(formatDiagnostic);
   const more = warnings.length - MAX_WARNINGS;
   if (more <= 0) return warnings;
-  return [...warnings.slice(0, MAX_WARNINGS), `${path}: ${more} more warnings: raft-manager agents lint ${path}`];
+  return [
+    ...warnings.slice(0, MAX_WARNINGS),
+    `${path}: ${more} more warnings; to list them, run: raft-manager agents lint ${path}`,
+  ];
 }
 
 function formatDiagnostic({ file, line, column, message, hint }: Diagnostic): string {
@@ -67,7 +70,8 @@ async function readBounded(path: string): Promise<Uint8Array> {
   let file: FileHandle | undefined;
   try {
     file = await open(path, READ);
-    if (!(await file.stat()).isFile()) throw new SwarmError('BAD_INPUT', `${path} is not a file`, { file: path });
+    if (!(await file.stat()).isFile())
+      throw new SwarmError('BAD_INPUT', `${path} is not a regular file`, { file: path });
     // One byte more than allowed. `end` is inclusive.
     return await buffer(file.createReadStream({ end: MAX_AGENT_FILE_BYTES, autoClose: false }));
   } catch (error) {
@@ -85,7 +89,7 @@ function decode(bytes: Uint8Array): string | undefined {
 
 const NOT_UTF8 = {
   code: 'not-utf8',
-  message: 'the file is not UTF-8 text',
+  message: 'the file is not valid UTF-8',
   hint: 'save it as UTF-8',
 } as const;
 
@@ -133,8 +137,8 @@ function notAMap({ source }: ReadFrontmatter, at: number): Finding {
   return {
     at: source.origin(at),
     code: 'not-a-map',
-    message: 'frontmatter is `key: value` lines, this is a list',
-    hint: 'begin with `name: …`',
+    message: 'expected `key: value` lines in the frontmatter, got a list',
+    hint: 'start with `name: …`',
   };
 }
 
@@ -149,6 +153,6 @@ function withoutKeys({ origin, text }: MappedText): Finding {
     at: origin(0),
     code: 'no-frontmatter',
     message: 'not an agent: the text between the first two `---` lines has no keys',
-    hint: 'no change is needed, unless it should be one: then write `key: value` lines there',
+    hint: 'if this file should be an agent, add `key: value` lines there',
   };
 }

@@ -28,7 +28,7 @@ export async function scanAgents(places: readonly AgentPlace[]) {
     diagnostics.push(...scan.diagnostics);
     for (const file of scan.files) {
       if (seen.size === MAX_AGENT_FILES) {
-        diagnostics.push(scanLimit(file, `${MAX_AGENT_FILES} agent files were read`));
+        diagnostics.push(scanLimit(file, `reached the limit of ${MAX_AGENT_FILES} agent files`));
         return { agents: [...agents.values()], diagnostics, fileCount: seen.size };
       }
       const definition = await readOnce(file, seen, diagnostics);
@@ -45,7 +45,7 @@ async function scanPlace({ owner, path }: AgentPlace): Promise<FolderScan> {
   const scan = await findAgentFiles(path);
   if (scan !== undefined) return scan;
   if (owner !== 'argument') return { files: [], diagnostics: [] };
-  throw new SwarmError('BAD_INPUT', `no agent file or folder at ${path}; check the path`, { path });
+  throw new SwarmError('BAD_INPUT', `agent file or directory ${path} does not exist; check the path`, { path });
 }
 
 async function readOnce(
@@ -69,8 +69,8 @@ async function readOnce(
 function duplicateName(later: AgentDefinition, earlier: RegisteredAgent): Diagnostic {
   return about(later.source.path, {
     code: 'duplicate-name',
-    message: `\`${later.name}\` is already defined by ${earlier.definition.source.path} (${earlier.owner}); this one is not used`,
-    hint: 'rename one of the two',
+    message: `\`${later.name}\` is already defined by ${earlier.definition.source.path} (${earlier.owner}); this definition is ignored`,
+    hint: 'rename one of the agents',
   });
 }
 
@@ -108,12 +108,12 @@ async function walkFolder(walk: Walk, folder: string, depth: number): Promise<vo
     const path = join(folder, entry.name);
     walk.entries += 1;
     if (walk.entries === MAX_SCAN_ENTRIES + 1) {
-      walk.diagnostics.push(scanLimit(path, `${MAX_SCAN_ENTRIES} files and folders were checked`));
+      walk.diagnostics.push(scanLimit(path, `reached the limit of ${MAX_SCAN_ENTRIES} files and directories`));
     }
     if (walk.entries > MAX_SCAN_ENTRIES) return;
     if (entry.isDirectory()) {
       if (depth < MAX_SCAN_DEPTH) await walkFolder(walk, path, depth + 1);
-      else walk.diagnostics.push(scanLimit(path, `folders are followed ${MAX_SCAN_DEPTH} deep`));
+      else walk.diagnostics.push(scanLimit(path, `reached the limit of ${MAX_SCAN_DEPTH} directory levels`));
     } else if (entry.isSymbolicLink()) await seeLink(walk, path);
     else if (entry.isFile() && path.endsWith('.md')) walk.files.push(path);
   }
@@ -162,15 +162,15 @@ function scanLimit(file: string, bound: string): Diagnostic {
   return about(file, {
     code: 'scan-limit',
     message: `${bound}; this entry and later ones were not read`,
-    hint: 'name a smaller folder',
+    hint: 'specify a smaller directory',
   });
 }
 
 function linkSkipped(file: string): Diagnostic {
   return about(file, {
     code: 'symlink-skipped',
-    message: 'a link to a folder is not followed',
-    hint: 'name the folder itself if its agents are wanted',
+    message: 'symbolic links to directories are not followed',
+    hint: 'specify the target directory to load its agents',
   });
 }
 

@@ -119,7 +119,7 @@ function expandTabs(source: MappedText, errors: readonly YamlFault[]): Repair | 
   const finding: Finding = {
     at: source.origin(first.at),
     code: 'tab-indentation',
-    message: 'YAML does not allow tabs as indentation; each was read as two spaces, in hook scripts too',
+    message: 'YAML does not allow tabs as indentation; each tab was read as two spaces, including in hook scripts',
     hint: 'indent the frontmatter with spaces',
   };
   return { source: editText(source, edits), findings: [finding] };
@@ -154,10 +154,10 @@ function quoteScalars(source: MappedText, errors: readonly YamlFault[]): Repair 
     findings.push({
       at: source.origin(value.start),
       code: 'quoted-scalar',
-      message: `\`${value.key}\` is not YAML as written (${error.message}); its value was read as quoted text${
-        source.text[value.end] === '\r' ? '; with Windows line ends, older releases of Claude Code do not load it' : ''
+      message: `\`${value.key}\` is not valid YAML (${error.message}); its value was read as a quoted string${
+        source.text[value.end] === '\r' ? '; with CRLF line endings, older releases of Claude Code do not load it' : ''
       }`,
-      hint: 'put the value in quotes',
+      hint: 'quote the value',
     });
   }
   return edits.length === 0 ? undefined : { source: editText(source, edits), findings };

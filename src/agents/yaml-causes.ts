@@ -2,8 +2,8 @@ import { type ParseError as JsonError, parseTree, visit as visitJson } from 'jso
 import type { YamlFault } from './yaml.ts';
 
 /**
- * `errors` of `text`, or the one cause of them all that the parser does not name, because it reports where the text stops
- * making sense.
+ * Replaces the parser's `errors` with their common cause, if there is a known one. The parser only reports the position at
+ * which it fails.
  */
 export function explain(text: string, errors: readonly YamlFault[]): readonly YamlFault[] {
   const [first] = errors;
@@ -19,13 +19,13 @@ const UNPARSED: ReadonlySet<YamlFault['code']> = new Set(['NUL', 'TOO_DEEP', 'TO
 function otherFormat(text: string): YamlFault | undefined {
   const code = 'OTHER_FORMAT';
   if (text.trimStart().startsWith('```')) {
-    const message = 'the file begins with a Markdown code fence';
+    const message = 'the file starts with a Markdown code fence';
     return { at: text.indexOf('```'), code, message, hint: 'remove the lines with ```' };
   }
   const at = text.includes('\n') ? -1 : text.indexOf('\r');
   if (at === -1) return undefined;
-  const hint = 'save the file with Unix or Windows line ends';
-  return { at, code, message: 'the lines end with a carriage return only', hint };
+  const hint = 'save the file with LF or CRLF line endings';
+  return { at, code, message: 'CR line endings are not supported', hint };
 }
 
 function commentInJson(text: string): YamlFault | undefined {
@@ -39,8 +39,8 @@ function commentInJson(text: string): YamlFault | undefined {
     },
   });
   if (at === undefined) return undefined;
-  const hint = 'remove it, or write the file as YAML with `#`';
-  return { at, code: 'OTHER_FORMAT', message: 'JSON has no comments', hint };
+  const hint = 'remove the comment, or use YAML with `#` comments';
+  return { at, code: 'OTHER_FORMAT', message: 'JSON does not allow comments', hint };
 }
 
 /** A quote that no other one follows: the parser reports the end of the file. */
@@ -51,7 +51,7 @@ function openQuote(text: string, { at: end, message }: YamlFault): YamlFault | u
   let at = text.lastIndexOf(quote, end - 1);
   while (at > 0 && text[at - 1] === before) at = text.lastIndexOf(quote, at - 2);
   if (at === -1) return undefined;
-  return { at, code: 'MISSING_CHAR', message: 'this quote is not closed', hint: `end the value with ${quote}` };
+  return { at, code: 'MISSING_CHAR', message: 'unclosed quote', hint: `end the value with ${quote}` };
 }
 
 /** A key that is indented too deep: the parser takes its line for more of the value above, and reports that one. */
@@ -62,8 +62,8 @@ function deeperKey(text: string, errors: readonly YamlFault[]): YamlFault | unde
   search.lastIndex = first.at;
   const found = search.exec(text);
   if (found === null || second.at !== first.at) return undefined;
-  const message = 'this key is indented deeper than the one above, which has a value';
-  const hint = 'align the keys of one map, or use `key: |` for text of several lines';
+  const message = 'this key is indented more than the previous key, which already has a value';
+  const hint = 'align the keys of each map, or use `key: |` for multi-line text';
   return { at: search.lastIndex, code: 'BAD_INDENT', message, hint };
 }
 
@@ -79,8 +79,8 @@ export function oddSpace(text: string): YamlFault | undefined {
     const { 0: space, index: at } = found;
     if (BEFORE_SPACE.test(text.slice(text.lastIndexOf('\n', at) + 1, at).trim())) {
       const code = space.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-      const message = `the character U+${code} looks like a space, but is not one in YAML`;
-      return { at, code: 'ODD_SPACE', message, hint: 'type an ordinary space there' };
+      const message = `the character U+${code} looks like a space, but is not whitespace in YAML`;
+      return { at, code: 'ODD_SPACE', message, hint: 'replace it with a regular space' };
     }
     // Only the first one of a line can be the cause, and looking at all would be quadratic.
     const end = text.indexOf('\n', at);

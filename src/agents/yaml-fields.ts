@@ -29,11 +29,11 @@ export function toFields(
   const warn = (at: number, finding: Omit<Finding, 'at'>): void => report({ at: source.origin(at), ...finding });
   for (const { at, message } of document.warnings) {
     const told = `${message}; the tag is ignored`;
-    warn(at, { code: 'yaml-tag', message: told, hint: 'remove it, or quote a value that begins with `!`' });
+    warn(at, { code: 'yaml-tag', message: told, hint: 'remove it, or quote a value that starts with `!`' });
   }
   for (const { at, key } of document.repeatedKeys) {
-    const message = `\`${key}\` is repeated; this last value is used`;
-    const hint = 'keep one of them: other tools may use the first, or refuse the file';
+    const message = `duplicate key \`${key}\`; the last value is used`;
+    const hint = 'remove the duplicate: other tools may use the first value or reject the file';
     warn(at, { code: 'duplicate-key', message, hint });
   }
   const toPlain = (value: YamlValue): unknown => {
@@ -44,7 +44,7 @@ export function toFields(
   const toObject = (map: YamlEntries): Record<string, unknown> => {
     for (const { key, keyAt } of map.values()) {
       if (!UNSAFE_KEYS.has(key)) continue;
-      const message = `the key \`${key}\` is refused, because it has a special meaning in JavaScript`;
+      const message = `the key \`${key}\` is not allowed because it has a special meaning in JavaScript`;
       warn(keyAt, { code: 'unsafe-key', message, hint: 'rename or remove it' });
     }
     // fromEntries defines each key as the object's own, so none reaches a prototype.

@@ -131,7 +131,7 @@ function parse(text: string, limits: YamlLimits) {
 
 export const NUL = {
   code: 'NUL',
-  message: 'a NUL character: this is not a text file',
+  message: 'unexpected NUL character: not a text file',
   hint: 'remove it, or save the file as UTF-8 text',
 } as const;
 
@@ -146,11 +146,11 @@ function excessOf(
   { depth, keys: maxKeys = keys, tokens: maxTokens = tokens }: YamlLimits,
 ): Omit<YamlFault, 'at'> | undefined {
   if (isDeeper(stack, depth)) {
-    const hint = 'flatten them, or quote a value that holds many `: `';
-    return { code: 'TOO_DEEP', message: `lists and maps are nested more than ${depth} deep`, hint };
+    const hint = 'reduce the nesting, or quote a value that contains many `: `';
+    return { code: 'TOO_DEEP', message: `lists and maps are nested more than ${depth} levels deep`, hint };
   }
   if (tokens <= maxTokens && keys <= maxKeys) return undefined;
-  const bound = tokens > maxTokens ? `${maxTokens} words and signs` : `${maxKeys} keys`;
+  const bound = tokens > maxTokens ? `${maxTokens} YAML tokens` : `${maxKeys} keys`;
   return { code: 'TOO_COMPLEX', message: `more than ${bound}`, hint: 'move data into a separate file' };
 }
 
@@ -229,32 +229,33 @@ function aliasFault(at: number, name: string, anchors: ReadonlySet<string>): Yam
 }
 
 function secondDocument(at: number): YamlFault {
-  const hint = 'put everything into one document, without `---` or `...` between';
-  return { at, code: 'SECOND_DOCUMENT', message: 'a second YAML document begins here', hint };
+  const hint = 'use a single document, without `---` or `...` separators';
+  return { at, code: 'SECOND_DOCUMENT', message: 'unexpected second YAML document', hint };
 }
 
 function toFault({ code, message, pos }: Pick<YAMLError, 'code' | 'message' | 'pos'>): YamlFault {
   const text = MESSAGES[code] ?? message.split('\n', 1)[0] ?? '';
-  const hint = HINTS[code] ?? 'check the indentation, and quote values that hold `: ` or begin with a sign';
+  const hint =
+    HINTS[code] ?? 'check the indentation, and quote values that contain `: ` or start with a special character';
   return { at: pos[0], code, message: printable(text.slice(0, 200)), hint };
 }
 
 /** In place of messages that speak of YAML's grammar. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
-  BLOCK_AS_IMPLICIT_KEY: 'a second `: ` on a line begins a map inside the value',
-  BAD_ALIAS: '`*` begins an alias, and no name follows',
+  BLOCK_AS_IMPLICIT_KEY: 'a second `: ` on the line starts a nested map',
+  BAD_ALIAS: 'expected an alias name after `*`',
 };
 
 const HINTS: Partial<Record<YamlFault['code'], string>> = {
-  ALIAS: 'write the value out',
-  BAD_ALIAS: 'quote text that begins with `*`',
-  BAD_INDENT: 'align the keys of one map, and close every `[` and `{`',
+  ALIAS: 'replace the alias with its value',
+  BAD_ALIAS: 'quote text that starts with `*`',
+  BAD_INDENT: 'align the keys of each map, and close every `[` and `{`',
   BAD_SCALAR_START: 'quote the value',
-  BLOCK_AS_IMPLICIT_KEY: 'quote the value if it holds `: `, or use `key: |`',
+  BLOCK_AS_IMPLICIT_KEY: 'quote the value if it contains `: `, or use `key: |`',
   MISSING_CHAR: 'close the quote or bracket, and end each key with `:`',
-  MULTILINE_IMPLICIT_KEY: 'end each key with `:`, or use `key: |` for text of several lines',
-  NON_STRING_KEY: 'use plain text as key',
+  MULTILINE_IMPLICIT_KEY: 'end each key with `:`, or use `key: |` for multi-line text',
+  NON_STRING_KEY: 'use a string as the key',
   TAB_AS_INDENT: 'indent with spaces',
-  TAG_RESOLVE_FAILED: 'remove the tag, or quote a value that begins with `!`',
-  UNKNOWN_ALIAS: 'quote text that begins with `*`',
+  TAG_RESOLVE_FAILED: 'remove the tag, or quote a value that starts with `!`',
+  UNKNOWN_ALIAS: 'quote text that starts with `*`',
 };

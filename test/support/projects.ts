@@ -25,6 +25,7 @@ export const STORIES = [
   'failover',
   'import',
   'init',
+  'init-terminal',
   'interrupt',
   'joining',
   'mcp',
@@ -41,8 +42,9 @@ export const STORIES = [
   'worktrees',
 ].map((name) => `test/e2e/cli/${name}.test.ts`);
 
-/** Need /proc, or a process that hides its environment there. */
+/** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
 export const LINUX_ONLY = [
+  'test/e2e/cli/init-terminal.test.ts',
   'test/unit/shell/marked-processes.test.ts',
   'test/security/trust/task-environment.test.ts',
   'test/security/trust/task-leftovers.test.ts',

@@ -4,10 +4,10 @@ import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import type { ImportOptions, MarkdownOptions } from '../import-tasks.ts';
 import { collect, parseInteger, withExamples, withReach } from '../options.ts';
 
-/** Makes tasks of issues, checklists and beads. */
+/** Creates tasks from GitHub issues, checklists and beads. */
 export function importCommand(): Command {
   const command = new Command('import').description(
-    'make tasks of issues and checklists; again: take over what changed',
+    'create tasks from issues and checklists; run again to apply changes',
   );
   for (const one of [githubCommand(), markdownCommand(), beadsCommand()]) command.addCommand(one);
   return withExamples(
@@ -19,14 +19,24 @@ export function importCommand(): Command {
 
 function githubCommand(): Command {
   const command = new Command('github')
-    .description('open issues, through your own gh; those of people who may not write to the repository only by number')
-    .addArgument(new Argument('[numbers...]', 'only these issues').argParser(collectNumbers))
-    .option('--repo <[host/]owner/name>', 'another repository than that of this folder')
-    .option('--label <name>', 'only issues with it; may be given several times', collect)
-    .option('--assignee <login>', 'only issues of this person; "@me" is you')
-    .option('--milestone <title>', 'only issues of it; its number will do')
-    .addOption(new Option('--state <state>', 'closed issues count as done').choices(['open', 'closed', 'all']))
-    .option('--limit <n>', 'at most so many, the latest', parseInteger(1, MAX_TASKS_PER_SUBMISSION))
+    .description(
+      'import open GitHub issues with gh; issues by authors without write access must be specified by number',
+    )
+    .addArgument(
+      new Argument('[numbers...]', 'issue numbers to import (default: all that match)').argParser(collectNumbers),
+    )
+    .option('--repo <[host/]owner/name>', 'repository to import from (default: that of the current directory)')
+    .option('--label <name>', 'filter by label (repeatable)', collect)
+    .option('--assignee <login>', 'filter by assignee; use "@me" for yourself')
+    .option('--milestone <title>', 'filter by milestone title or number')
+    .addOption(
+      new Option('--state <state>', 'filter by state; closed issues count as done').choices(['open', 'closed', 'all']),
+    )
+    .option(
+      '--limit <n>',
+      'maximum number of issues to import, newest first',
+      parseInteger(1, MAX_TASKS_PER_SUBMISSION),
+    )
     .action(async (numbers: readonly number[], options: ImportOptions & Omit<Selection, 'numbers'>) => {
       await (await import('../import-tasks.ts')).importGithub({ ...options, numbers });
     });
@@ -35,9 +45,9 @@ function githubCommand(): Command {
 
 function markdownCommand(): Command {
   const command = new Command('markdown')
-    .description('the checklists of a Markdown file, also as spec-kit and OpenSpec write them')
-    .argument('<file>')
-    .option('--parallel-stories', 'spec-kit: begin all user stories at once, after the phases before them')
+    .description('import the checklists in a Markdown file, including spec-kit and OpenSpec task lists')
+    .argument('<file>', 'Markdown file')
+    .option('--parallel-stories', 'run spec-kit user stories concurrently, after the preceding phases')
     .action(async (file: string, options: MarkdownOptions) => {
       await (await import('../import-tasks.ts')).importMarkdown(file, options);
     });
@@ -46,8 +56,8 @@ function markdownCommand(): Command {
 
 function beadsCommand(): Command {
   const command = new Command('beads')
-    .description('the issues that "bd export" writes')
-    .argument('<file>', '"-" reads standard input')
+    .description('import beads issues from the output of "bd export"')
+    .argument('<file>', 'exported file, or "-" for standard input')
     .action(async (file: string, options: ImportOptions) => {
       await (await import('../import-tasks.ts')).importBeads(file, options);
     });
@@ -56,22 +66,22 @@ function beadsCommand(): Command {
 
 function withImport(command: Command, example: string): Command {
   command
-    .option('--to <file>', 'write a task file for "raft-manager run" instead; one that is there is brought up to date')
-    .option('--print', 'print that task file')
-    .option('--dry-run', 'show what would change, and change nothing')
-    .option('--prune', 'end the tasks of items that are done or gone at the source')
-    .option('--write-back', 'stay until the tasks have ended, and mark the items of completed ones as done')
+    .option('--to <file>', 'create or update a task file for "raft-manager run" instead of submitting tasks')
+    .option('--print', 'print the task file instead of submitting tasks')
+    .option('--dry-run', 'show the changes without applying them')
+    .option('--prune', 'cancel or complete tasks whose items are done or were removed at the source')
+    .option('--write-back', 'wait for the tasks to finish, and mark completed items as done at the source')
     .addHelpText(
       'after',
       `
---write-back ticks the box, comments on the issue and closes it, or closes the bead. If it was interrupted, the same
-command goes on, and marks what was completed in the meantime.`,
+--write-back checks the checkbox, comments on and closes the GitHub issue, or closes the beads issue. After an
+interruption, run the same command to resume; it also marks the items that were completed in the meantime.`,
     );
   return withReach(command, `raft-manager task import ${example}`);
 }
 
 function collectNumbers(text: string, earlier: readonly number[] | undefined): number[] {
   const number = /^#?(\d{1,9})$/.exec(text)?.[1];
-  if (number === undefined) throw new InvalidArgumentError('expected the number of an issue');
+  if (number === undefined) throw new InvalidArgumentError('expected an issue number');
   return [...(earlier ?? []), Number(number)];
 }

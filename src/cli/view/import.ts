@@ -14,7 +14,7 @@ export function summaryLines({ ended, plan, reading, target }: ImportResult): re
     added: added.length,
     changed: changed.length,
     unchanged: unchangedIn(plan).length,
-    'done before': reading.done.size,
+    'already done': reading.done.size,
   };
   const some = Object.entries(counts).filter(([, count]) => count > 0);
   const { cancelled, kept, ...rest } = ended ?? NOTHING_ENDED;
@@ -24,15 +24,21 @@ export function summaryLines({ ended, plan, reading, target }: ImportResult): re
     ...reading.warnings,
     ...idsLine(
       target === 'file' ? [] : reordered,
-      'should wait for new tasks now, but a submitted task keeps its dependencies',
+      'should now depend on new tasks, but the dependencies of a submitted task cannot be changed',
     ),
-    ...idsLine(completed, 'completed before, but open at the source; --write-back marks that'),
+    ...idsLine(completed, 'completed, but still open at the source; use --write-back to mark as done'),
     ...gone
       .filter(({ id }) => !endedIds.has(id))
-      .map(({ id, why }) => `${id} ${why}; ${target === 'file' ? 'removed from the file' : '--prune ends its task'}`),
+      .map(
+        ({ id, why }) =>
+          `${id} ${why}; ${target === 'file' ? 'removed from the file' : 'use --prune to cancel or complete its task'}`,
+      ),
     ...idsLine(cancelled, 'cancelled'),
-    ...idsLine(rest.completed, 'completed without an agent, so that the tasks behind it go on'),
-    ...idsLine(kept, 'still at work or waiting, and others depend on it; import again later, or cancel it'),
+    ...idsLine(rest.completed, 'marked as completed to unblock dependent tasks'),
+    ...idsLine(
+      kept,
+      'not pruned: still running or blocked, and other tasks depend on it; import again later, or cancel it',
+    ),
     ...leftOutLines(plan, reading),
   ];
 }
@@ -52,10 +58,10 @@ function idsLine(ids: readonly string[], what: string): readonly string[] {
 }
 
 function leftOutLines({ leftOut }: ImportPlan, { origin }: Reading): readonly string[] {
-  const lines = leftOut.slice(0, MAX_LISTED).map(({ key, why }) => `left out: ${sourceOf(origin, key)} ${why}`);
-  if (leftOut.length > MAX_LISTED) lines.push(`left out: ${leftOut.length - MAX_LISTED} more; --json lists them`);
+  const lines = leftOut.slice(0, MAX_LISTED).map(({ key, why }) => `skipped: ${sourceOf(origin, key)} ${why}`);
+  if (leftOut.length > MAX_LISTED) lines.push(`skipped: ${leftOut.length - MAX_LISTED} more; use --json to list them`);
   const remedies = new Set(leftOut.flatMap(({ remedy }) => remedy ?? []));
-  return [...lines, ...[...remedies].slice(0, MAX_LISTED).map((remedy) => `to import what was left out: ${remedy}`)];
+  return [...lines, ...[...remedies].slice(0, MAX_LISTED).map((remedy) => `to import skipped items, run: ${remedy}`)];
 }
 
 interface PlannedTask {

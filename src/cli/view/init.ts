@@ -12,7 +12,7 @@ export function initJson(
   return { root: top, dryRun, changes: files, kept, warnings };
 }
 
-/** The changes as a unified diff that `git apply` accepts. */
+/** The changes as a unified diff. */
 export function diffOf({ changes }: InitResult): string {
   const patches = changes.map(({ path, before, after }) => {
     const from = before === undefined ? '/dev/null' : `a/${path}`;

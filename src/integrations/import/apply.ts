@@ -80,7 +80,7 @@ export async function endGone(client: Client, plan: ImportPlan): Promise<Ended> 
       const task = tasks.find((one) => one.id === id);
       if (task === undefined || isFinished(task.state)) continue;
       if (!hasDependents(id)) {
-        await execute(client, { kind: 'cancel', taskId: id, reason: 'its item is closed or gone' });
+        await execute(client, { kind: 'cancel', taskId: id, reason: 'its item was closed or removed at the source' });
         ended.cancelled.push(id);
       } else if (await completeUnworked(client, task)) ended.completed.push(id);
       else kept.unshift(id);
@@ -101,7 +101,7 @@ async function completeUnworked(client: Client, { id, requires }: TaskJson): Pro
     refuse,
   );
   if (lease === undefined) return false;
-  const output = 'done at the source of the task, not by an agent';
+  const output = 'marked as done at the source; no agent executed this task';
   await execute(client, { kind: 'complete', taskId: id, fence: lease.fence, output, hooks: [] });
   return true;
 }

@@ -56,12 +56,12 @@ export function itemsOfBeads(text: string, now: number): Reading & { readonly pr
   const problems: Problem[] = [];
   const issues = new Map([...readLines(text, problems)].map((issue) => [issue.id, issue]));
   if (issues.size === 0 && problems.length === 0) {
-    problems.push({ at: 0, message: 'no issue is in this file; write one with `bd export -o FILE`' });
+    problems.push({ at: 0, message: 'no issues found; create the file with `bd export -o FILE`' });
   }
   const isDone = ({ status, pinned }: Issue): boolean => ['closed', 'pinned'].includes(status) || pinned;
   const open = [...issues.values()].filter((issue) => !isDone(issue) && !isNoWork(issue));
   if (open.length > MAX_TASKS_PER_SUBMISSION) {
-    const message = `${open.length} open issues are too many, ${MAX_TASKS_PER_SUBMISSION} are possible; export fewer`;
+    const message = `${open.length} open issues exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; export fewer issues`;
     return { ...nothing(BEADS), problems: [{ at: 0, message }] };
   }
   const graph = new Graph(issues);
@@ -85,7 +85,7 @@ function* readLines(text: string, problems: Problem[]): Generator<Issue> {
   const lines = new Map<string, number>();
   let number = 0;
   if (text.trimStart().startsWith('[')) {
-    problems.push({ at: 0, message: `this is a JSON array, and an issue a line was expected; ${AGAIN}` });
+    problems.push({ at: 0, message: `expected one JSON object per line, got a JSON array; ${AGAIN}` });
     return;
   }
   for (const { 0: line, index: at } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
@@ -96,11 +96,15 @@ function* readLines(text: string, problems: Problem[]): Generator<Issue> {
     const earlier = lines.get(issue.id);
     lines.set(issue.id, number);
     if (earlier === undefined) yield issue;
-    else problems.push({ at, message: `${quoted(issue.id)} is on line ${earlier} already; export the issues again` });
+    else
+      problems.push({
+        at,
+        message: `duplicate issue ${quoted(issue.id)}, first seen on line ${earlier}; export the issues again`,
+      });
   }
 }
 
-const AGAIN = 'write the file again with `bd export -o FILE`';
+const AGAIN = 'regenerate the file with `bd export -o FILE`';
 
 function readLine(line: string, at: number, problems: Problem[]): Issue | undefined {
   const value = orElse(
@@ -108,8 +112,8 @@ function readLine(line: string, at: number, problems: Problem[]): Issue | undefi
     () => undefined,
   );
   if (value === undefined) {
-    const what = /^(<{7}|={7}|>{7})/.test(line) ? 'a merge conflict' : 'not JSON';
-    problems.push({ at, message: `this line is ${what}; ${AGAIN}` });
+    const what = /^(<{7}|={7}|>{7})/.test(line) ? 'unresolved merge conflict' : 'invalid JSON';
+    problems.push({ at, message: `${what}; ${AGAIN}` });
     return undefined;
   }
   const { _type: type = 'issue', status } = (value ?? {}) as Readonly<Record<string, unknown>>;
@@ -119,11 +123,14 @@ function readLine(line: string, at: number, problems: Problem[]): Issue | undefi
   if (parsed.success) {
     const long = [parsed.data.description, parsed.data.design, parsed.data.acceptance_criteria, parsed.data.notes];
     if (long.join('').length < MAX_WORK_CHARS - 2 * MAX_LINE_CHARS) return parsed.data;
-    problems.push({ at, message: `${quoted(parsed.data.id)} has more than ${MAX_WORK_CHARS} characters; shorten it` });
+    problems.push({
+      at,
+      message: `${quoted(parsed.data.id)} exceeds the limit of ${MAX_WORK_CHARS} characters; shorten it`,
+    });
     return undefined;
   }
   const [issue] = parsed.error.issues;
-  problems.push({ at, message: `this issue is not valid: ${issue?.path.join('.')}: ${issue?.message}; ${AGAIN}` });
+  problems.push({ at, message: `invalid issue: ${issue?.path.join('.')}: ${issue?.message}; ${AGAIN}` });
   return undefined;
 }
 
@@ -134,8 +141,8 @@ function isNoWork({ ephemeral, is_template: isTemplate, issue_type: type }: Issu
 /** Why an issue is no work for now, as `bd ready` sees it. */
 function whyNotNow({ defer_until: until, id, status }: Issue, now: number): Omit<LeftOut, 'key'> | undefined {
   const remedy = `bd update ${id} --status open`;
-  if (status === 'in_progress' || status === 'hooked') return { why: 'is being worked on', remedy };
-  if (status !== 'open') return { why: `has the status ${status}`, remedy };
+  if (status === 'in_progress' || status === 'hooked') return { why: 'is in progress', remedy };
+  if (status !== 'open') return { why: `has status ${status}`, remedy };
   return Date.parse(until ?? '') > now ? { why: `is deferred until ${until}` } : undefined;
 }
 
@@ -177,10 +184,10 @@ class Graph {
   /** A dependency that no task can express. */
   obstacleOf({ id }: Issue): Omit<LeftOut, 'key'> | undefined {
     const [failing] = this.#targets(id, 'conditional-blocks');
-    if (failing !== undefined) return { why: `is to be done only if ${failing} fails` };
+    if (failing !== undefined) return { why: `applies only if ${failing} fails` };
     const missing = [...this.blockersOf(id)].find((blocker) => !this.#issues.has(blocker));
     if (missing === undefined) return undefined;
-    return { why: `waits for ${missing}, which is not in this export`, remedy: 'bd export --all -o FILE' };
+    return { why: `depends on ${missing}, which is not in this export`, remedy: 'bd export --all -o FILE' };
   }
 
   #statedFor(id: string): readonly string[] {
@@ -199,9 +206,9 @@ function itemOf(issue: Issue, graph: Graph): Item {
     .filter(([, text]) => text.trim() !== '')
     .map(([name, text]) => `${name}:\n${text.trim()}`);
   const origin = [
-    `This is issue ${id} of beads.`,
+    `This is beads issue ${id}.`,
     ...(graph.partsOf(id).length > 0 ? [PARTS] : []),
-    'Do this issue alone, and do not change it in beads.',
+    'Work only on this issue, and do not update it in beads.',
   ];
   return {
     key: id,

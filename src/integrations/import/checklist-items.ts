@@ -42,7 +42,7 @@ export function itemsOfChecklist(
   const order = orderOf(roots, { isOrdered, areStoriesParallel });
   const open = [...boxes].filter(([, { state }]) => state === 'open');
   if (open.length > MAX_TASKS_PER_SUBMISSION) {
-    const message = `${open.length} open items are too many, ${MAX_TASKS_PER_SUBMISSION} are possible; split the file`;
+    const message = `${open.length} open items exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; split the file`;
     return { ...nothing(origin), problems: [{ at: 0, message }] };
   }
   const labelled = labelledOf([...boxes.values()]);
@@ -50,7 +50,7 @@ export function itemsOfChecklist(
     const after = [...(order.get(box) ?? []), ...statedDependencies(box, labelled, problems)];
     const waitsFor = [...new Set(after.map((other) => keys.get(other) ?? ''))].filter((other) => other !== key);
     if (waitsFor.length > MAX_DEPENDENCIES) {
-      const message = `waits for ${waitsFor.length} items, and ${MAX_DEPENDENCIES} are possible; put an item between them`;
+      const message = `has ${waitsFor.length} dependencies, more than the limit of ${MAX_DEPENDENCIES}; add an intermediate item`;
       problems.push({ at: box.at, message: `${quoted(key)} ${message}` });
     }
     const title = clip(box.text === '' ? key : box.text, MAX_LINE_CHARS);
@@ -82,16 +82,16 @@ function promptOf(
   const place = context.length === 0 ? '' : `, under "${context.join(' / ')}"`;
   const sentences = [
     `This is ${label === undefined ? 'an item' : `item ${label}`} of ${list.origin}${place}.`,
-    ...(list.isOrdered ? ['The files beside that list may say more.'] : []),
+    ...(list.isOrdered ? ['Other files in the same directory may provide more context.'] : []),
     ...(children.length > 0 ? [PARTS] : []),
-    'Do this item alone, and do not edit the list.',
+    'Work only on this item, and do not edit the checklist.',
   ];
   return `${`${text}\n${details}`.trim()}\n\n${sentences.join(' ')}`;
 }
 
 /** For an item whose parts are items, too. */
 export const PARTS =
-  'Its parts are tasks of their own, done before it: check that they fit together, and finish what is missing.';
+  'Its subtasks were completed as separate tasks: verify that they work together, and finish anything that is missing.';
 
 /**
  * Gives each item a key that stays when lines move: its label, or one made of its text and the key of the item around it.
@@ -108,10 +108,8 @@ function keysOf(
     if (earlier === undefined) keys.set(key, box);
     else {
       const remedy =
-        box.label === undefined
-          ? 'say it differently, or give it a name: `<!-- id: NAME -->`'
-          : 'give each item its own';
-      const message = `${quoted(box.label ?? box.text)} is also on line ${placeOf(earlier.at).line}; ${remedy}`;
+        box.label === undefined ? 'reword it, or add an id: `<!-- id: NAME -->`' : 'give each item a unique id';
+      const message = `duplicate item ${quoted(box.label ?? box.text)}, also on line ${placeOf(earlier.at).line}; ${remedy}`;
       problems.push({ at: box.at, message });
     }
   };
@@ -133,7 +131,7 @@ function keysOf(
   return new Map([...keys].sort(([, a], [, b]) => a.at - b.at));
 }
 
-/** The names of neighbours. The same text in several sections has the section in its name. */
+/** The names of sibling items. The same text in several sections has the section in its name. */
 function namesOf(boxes: readonly Box[]): ReadonlyMap<Box, string> {
   const sections = new Map<string, Set<string>>();
   const sectionOf = ({ context }: Box): string => context.join('\n');
@@ -152,7 +150,7 @@ function namesOf(boxes: readonly Box[]): ReadonlyMap<Box, string> {
 const MAX_NAME_CHARS = 40;
 const MAX_AROUND_CHARS = 18;
 
-/** A short name for a text, with a hash for what it lacks. */
+/** A short name for a text, with a hash if the name loses part of the text. */
 function nameOf(text: string): string {
   const slug = slugOf(text);
   const hasAll = !/[^\P{L}A-Za-z]/u.test(text.normalize('NFKD'));

@@ -2,45 +2,44 @@ import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
 import type { Box } from './checklist.ts';
 
 /**
- * The items that each one waits for.
+ * The dependencies that each item has because of its position.
  *
- * In an ordered list an item begins after the one before it, one marked `[P]` together with its neighbours that are
- * marked so, and a section after the section before it. Without an order all begin at once. The parts of an item always
- * come before it.
+ * In an ordered list, each item depends on the previous one and each section on the previous section, but adjacent items
+ * marked `[P]` run concurrently. In an unordered list all items run concurrently. An item always depends on its subitems.
  */
 export function orderOf(
   roots: readonly Box[],
   { areStoriesParallel, isOrdered }: { readonly areStoriesParallel: boolean; readonly isOrdered: boolean },
 ): ReadonlyMap<Box, readonly Box[]> {
   const order = new Map<Box, readonly Box[]>();
-  const areBeside = (box: Box, last: Box | undefined): boolean =>
+  const areConcurrent = (box: Box, last: Box | undefined): boolean =>
     box.isParallel && last?.isParallel === true && box.section === last.section;
   const beginsStep = (box: Box, last: Box | undefined): boolean =>
-    isOrdered && (!areBeside(box, last) || (areStoriesParallel && box.story !== last?.story));
-  /** Returns what an item behind these ones waits for. */
+    isOrdered && (!areConcurrent(box, last) || (areStoriesParallel && box.story !== last?.story));
+  /** Returns the dependencies of an item that follows `boxes`. */
   const walk = (boxes: readonly Box[], start: readonly Box[]): readonly Box[] => {
-    const row = new Row(start);
+    const steps = new Steps(start);
     for (const [at, box] of boxes.entries()) {
-      if (beginsStep(box, boxes[at - 1])) row.nextStep();
-      if (areStoriesParallel) row.tell(box.story);
-      const parts = walk(box.children, row.before);
+      if (beginsStep(box, boxes[at - 1])) steps.nextStep();
+      if (areStoriesParallel) steps.enterStory(box.story);
+      const parts = walk(box.children, steps.before);
       order.set(box, parts);
-      if (box.state !== 'done') row.beside.push(box);
-      else if (parts !== row.before) row.beside.push(...parts);
+      if (box.state !== 'done') steps.current.push(box);
+      else if (parts !== steps.before) steps.current.push(...parts);
     }
-    return row.nextStep();
+    return steps.nextStep();
   };
   walk(roots, []);
   return order;
 }
 
-/** A row of items in steps. Those of one step may be done at the same time. */
-class Row {
-  /** The step before, for which this one waits. */
+/** A sequence of steps. The items of one step may run concurrently. */
+class Steps {
+  /** The previous step, on which the current one depends. */
   before: readonly Box[];
-  beside: Box[] = [];
+  current: Box[] = [];
 
-  /** What all stories wait for, and where those so far have ended. */
+  /** The dependencies of all stories, and the last items of the stories so far. */
   #start: readonly Box[] = [];
   #ends: readonly Box[] = [];
   #story: string | undefined;
@@ -49,8 +48,8 @@ class Row {
     this.before = start;
   }
 
-  /** Says to which story the next item belongs. Stories begin together, and what is behind them waits for all. */
-  tell(story: string | undefined): void {
+  /** Sets the story of the next item. Stories start together, and later items depend on all of them. */
+  enterStory(story: string | undefined): void {
     if (story === this.#story) return;
     if (this.#story === undefined) this.#start = this.before;
     else this.#ends = [...this.#ends, ...this.before];
@@ -59,10 +58,10 @@ class Row {
     this.#story = story;
   }
 
-  /** Returns what the next step waits for. */
+  /** Returns the dependencies of the next step. */
   nextStep(): readonly Box[] {
-    if (this.beside.length > 0) this.before = this.beside;
-    this.beside = [];
+    if (this.current.length > 0) this.before = this.current;
+    this.current = [];
     return this.before;
   }
 }
@@ -95,7 +94,7 @@ export function statedDependencies(box: Box, { boxes, positions }: Labelled, pro
       const [from, to] = [place(first), place(last)];
       const unknown = from === -1 ? first : last;
       if (from !== -1 && to !== -1) found.push(...boxes.slice(from, to + 1));
-      // "requires 3.11" may speak of anything.
+      // "requires 3.11" may refer to a version.
       else if (/^T/i.test(unknown)) {
         const message = `${quoted(box.label ?? box.text)} depends on ${quoted(unknown)}, which is not in this file; correct or remove it`;
         problems.push({ at: box.at, message });

@@ -66,10 +66,10 @@ export function planImport(
     completed: known.filter(({ task }) => task.state === 'completed').map(({ task }) => task.id),
     gone: [...own]
       .filter(([key, { state }]) => !open.has(key) && !isFinished(state))
-      .map(([key, { id }]) => ({ id, why: done.has(key) ? 'is done at its source' : 'is gone from its source' })),
+      .map(([key, { id }]) => ({ id, why: done.has(key) ? 'is done at the source' : 'was removed from the source' })),
     leftOut: [
       ...leftOut.filter(({ key }) => !own.has(key)),
-      ...[...waiting].map(([key, blocker]) => ({ key, why: `waits for ${blocker}, which is not imported` })),
+      ...[...waiting].map(([key, blocker]) => ({ key, why: `depends on ${blocker}, which was not imported` })),
     ],
   };
 }

@@ -110,16 +110,18 @@ function readBytes(path: string, cwd: string): Buffer {
 /** @throws SwarmError BAD_INPUT */
 export function decode(path: string, bytes: Buffer): SourceText {
   const refuse = (reason: string): SwarmError => new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
-  if (bytes.length > MAX_IMPORT_BYTES) throw refuse(`larger than the ${MAX_IMPORT_BYTES} bytes that are allowed`);
+  if (bytes.length > MAX_IMPORT_BYTES) throw refuse(`file exceeds the limit of ${MAX_IMPORT_BYTES} bytes`);
   const { encoding, mark } = encodingOf(bytes);
   let text: string;
   try {
     text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(mark));
   } catch {
-    throw refuse('not UTF-8 text; save it as UTF-8');
+    throw refuse('invalid UTF-8; save the file as UTF-8');
   }
   if (text.includes('\0'))
-    throw refuse('contains NUL characters, so it is no text, or UTF-16 without a mark; save it as UTF-8');
+    throw refuse(
+      'contains NUL characters (a binary file, or UTF-16 without a byte order mark); save the file as UTF-8',
+    );
   const byteAt = (offset: number): number => {
     if (encoding === 'utf-8') return mark + Buffer.byteLength(text.slice(0, offset));
     return mark + 2 * offset + (encoding === 'utf-16be' ? 1 : 0);
@@ -144,6 +146,6 @@ export function refuseProblems(path: string, text: string, problems: readonly Pr
   const lines = placed
     .slice(0, MAX_PROBLEMS)
     .map(({ line, column, message }) => `${path}:${line}:${column}: ${message}`);
-  if (placed.length > MAX_PROBLEMS) lines.push(`${path}: and ${placed.length - MAX_PROBLEMS} more problems`);
+  if (placed.length > MAX_PROBLEMS) lines.push(`${path}: and ${placed.length - MAX_PROBLEMS} more errors`);
   throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: path, problems: placed });
 }

@@ -9,15 +9,15 @@ interface TaskFileOptions {
   /** Of the file, for messages. */
   readonly name: string;
   readonly before: string | undefined;
-  /** Whether the tasks of a new file work in worktrees of their own, so that agents may edit files. */
+  /** Whether the tasks of a new file run in separate worktrees, so that agents may edit files. */
   readonly inWorktrees?: boolean;
 }
 
 /**
- * Writes what was read from a source into a task file for `raft-manager run`. `before`: the file as it is, whose other
+ * Writes what was read from a source into a task file for `raft-manager run`. `before`: the existing file, whose other
  * tasks, keys and comments stay.
  *
- * @throws SwarmError BAD_INPUT when `before` is no task file, or tasks would wait for each other
+ * @throws SwarmError BAD_INPUT when `before` is not a task file, or the dependencies form a cycle
  */
 export function intoTaskFile(
   reading: Reading,
@@ -28,7 +28,7 @@ export function intoTaskFile(
   const plan = planImport(reading, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
   const document = before === undefined ? newDocument(inWorktrees) : parseDocument(before);
   const list = document.get('tasks');
-  invariant(isSeq(list), 'a task file has a list of tasks');
+  invariant(isSeq(list), 'a valid task file has a task list');
   const gone = new Set(plan.gone.map(({ id }) => id));
   const current = new Map(plan.current.map((task) => [task.id, task]));
   const idOf = (task: unknown): string => (isMap(task) ? String(task.get('id')) : '');
@@ -39,10 +39,10 @@ export function intoTaskFile(
   }
   for (const task of plan.added) list.add(document.createNode(entryOf(task)));
   if (before === undefined) {
-    const proof = ' Add verify: with a command such as npm test. Then only work that passes it is merged.';
+    const verifyHint = ' To merge only work that passes a check, add a verify: command, such as npm test.';
     document.commentBefore = [
-      ` From ${reading.origin}. Work through it: raft-manager run ${name} --executor claude-code`,
-      ...(inWorktrees ? [proof] : []),
+      ` Imported from ${reading.origin}. To execute it, run: raft-manager run ${name} --executor claude-code`,
+      ...(inWorktrees ? [verifyHint] : []),
     ].join('\n');
   }
   const text = document.toString({ lineWidth: 0, blockQuote: 'literal' });
@@ -54,7 +54,7 @@ function newDocument(inWorktrees: boolean): Document {
   return new Document({ ...(inWorktrees ? { workspace: 'worktree' } : {}), tasks: [] });
 }
 
-/** The keys of a task in the file that its item decides. */
+/** The keys of a task entry that come from its item. */
 function entryOf({ dependsOn, id, priority, prompt, source, title }: TaskSpec) {
   return {
     id,

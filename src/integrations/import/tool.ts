@@ -38,7 +38,7 @@ export function toolNamed(program: 'bd' | 'gh', cwd = '.'): Tool {
     });
     if (end.kind === 'exited') return { exitCode: end.exitCode, stdout, stderr };
     if (end.kind === 'could-not-start' && end.reason.includes('ENOENT')) return { exitCode: undefined, stdout, stderr };
-    const reason = 'reason' in end ? end.reason : `${program} ${args[0]} did not come to an end (${end.kind})`;
+    const reason = 'reason' in end ? end.reason : `${program} ${args[0]} did not finish (${end.kind})`;
     throw new SwarmError('TIMEOUT', reason);
   };
 }

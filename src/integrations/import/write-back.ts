@@ -12,10 +12,10 @@ import { type Outline, outlineOf } from './markdown-blocks.ts';
 import { decode, type Item } from './source.ts';
 import type { Tool } from './tool.ts';
 
-/** Marks the item of a completed task as done. The words say what was done; undefined: it was marked before. */
+/** Marks the item of a completed task as done. Returns a message, or undefined if it was already marked. */
 export type WriteBack = (key: string, task: TaskJson) => Promise<string | undefined>;
 
-// How an item is marked as done: once, also after a crash, and never against what a person has done meanwhile.
+// An item is marked only once, even after a crash, and never if a user has changed it in the meantime.
 
 /** An editor that saves by replacing the file can take a tick away with it. */
 const MAX_TICKS = 5;
@@ -26,8 +26,9 @@ export function ticker(path: string, cwd = '.'): WriteBack {
   return async (key, { id, title }) => {
     for (let ticks = 0; ; ticks += 1) {
       if (!tick({ path, cwd, outline }, { key, title }))
-        return ticks === 0 ? undefined : `${id} is completed, and ticked in ${path}`;
-      if (ticks === MAX_TICKS) throw new SwarmError('BAD_INPUT', `another program keeps writing to ${path}`);
+        return ticks === 0 ? undefined : `${id} completed; checked off in ${path}`;
+      if (ticks === MAX_TICKS)
+        throw new SwarmError('BAD_INPUT', `cannot update ${path}: another program keeps overwriting it`);
     }
   };
 }
@@ -55,14 +56,14 @@ function tick({ cwd, outline, path }: ChecklistFile, { key, title }: Pick<Item, 
     const { byteAt, text } = decode(path, readFileSync(file));
     const { boxes, problems } = readKeyed(text, outline);
     const [problem] = problems;
-    if (problem !== undefined) throw new SwarmError('BAD_INPUT', `${path} cannot be read now: ${problem.message}`);
+    if (problem !== undefined) throw new SwarmError('BAD_INPUT', `cannot parse ${path}: ${problem.message}`);
     const box = boxes.get(key);
-    if (box === undefined) throw new SwarmError('BAD_INPUT', `${key} is not in ${path} any more`);
+    if (box === undefined) throw new SwarmError('BAD_INPUT', `${key} is no longer in ${path}`);
     if (box.state !== 'open') return false;
     if (clip(box.text === '' ? key : box.text, MAX_LINE_CHARS) !== title) {
       throw new SwarmError(
         'BAD_INPUT',
-        `${key} in ${path} says something else than its task did; tick it, or give it another id to have it done`,
+        `${key} in ${path} has changed since it was imported; check it off manually, or give it a new id to run it again`,
       );
     }
     writeSync(file, 'x', byteAt(box.at));
@@ -95,16 +96,16 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
     if (issue.state !== 'OPEN') return undefined;
     const reopenedAt = Date.parse(issue.timelineItems.nodes[0]?.createdAt ?? '');
     if (reopenedAt > (endedAt ?? 0)) {
-      throw new SwarmError('BAD_INPUT', `${path}#${key} was opened again after its task had ended, and stays open`);
+      throw new SwarmError('BAD_INPUT', `${path}#${key} was reopened after its task finished; leaving it open`);
     }
-    // Invisible on the page. It is there if an earlier run was ended between the comment and the closing.
+    // Not rendered. It already exists if an earlier import was interrupted between commenting and closing.
     const mark = `<!-- raft-manager: ${id} -->`;
-    const isTold = issue.comments.nodes.some((comment) => comment?.viewerDidAuthor && comment.body.includes(mark));
+    const hasComment = issue.comments.nodes.some((comment) => comment?.viewerDidAuthor && comment.body.includes(mark));
     const target = [`--repo=${path}`, key];
-    const body = `Done as task \`${id}\` of raft-manager.\n\n${mark}`;
-    if (!isTold) await run(gh, ['issue', 'comment', ...target, `--body=${body}`]);
+    const body = `Completed by raft-manager task \`${id}\`.\n\n${mark}`;
+    if (!hasComment) await run(gh, ['issue', 'comment', ...target, `--body=${body}`]);
     await run(gh, ['issue', 'close', ...target, '--reason=completed']);
-    return `${id} is completed, and ${path}#${key} closed`;
+    return `${id} completed; closed ${path}#${key}`;
   };
 }
 
@@ -115,32 +116,32 @@ async function run(gh: Tool, args: readonly string[]): Promise<void> {
 
 const beadSchema = z.object({ status: z.string(), updated_at: z.string().default('') });
 
-/** Closes issues of beads with its own program. */
+/** Closes beads issues with `bd`. */
 export function beadCloser(bd: Tool): WriteBack {
   return async (key, { endedAt, id }) => {
     const shown = await bd(['show', `--id=${key}`, '--json']);
-    const byHand = `close it with "bd close ${key}"`;
-    if (shown.exitCode === undefined) throw new SwarmError('BAD_INPUT', `bd is not installed here; ${byHand}`);
+    const byHand = `close the issue with "bd close ${key}"`;
+    if (shown.exitCode === undefined) throw new SwarmError('BAD_INPUT', `bd is not installed; ${byHand}`);
     const value: unknown = orElse(
       (): unknown => JSON.parse(shown.stdout),
       () => undefined,
     );
-    // From release 2 on, or with BD_JSON_ENVELOPE=1, the answer is in `data`.
+    // From release 2 on, or with BD_JSON_ENVELOPE=1, the result is in `data`.
     const { data = value } = (value ?? {}) as { readonly data?: unknown };
     const bead = beadSchema.safeParse(Array.isArray(data) ? data[0] : data).data;
     if (shown.exitCode !== 0 || bead === undefined) {
-      throw new SwarmError('BAD_INPUT', `bd does not show ${key}: ${firstLine(shown.stderr)}; ${byHand}`);
+      throw new SwarmError('BAD_INPUT', `failed to read ${key} with bd: ${firstLine(shown.stderr)}; ${byHand}`);
     }
     if (bead.status === 'closed') return undefined;
     if (Date.parse(bead.updated_at) > (endedAt ?? 0)) {
       throw new SwarmError(
         'BAD_INPUT',
-        `${key} was changed after its task had ended, and stays open; ${byHand} if it is done`,
+        `${key} was modified after its task finished, and is left open; if it is done, ${byHand}`,
       );
     }
-    const closed = await bd(['close', key, `--reason=task ${id} of raft-manager`]);
+    const closed = await bd(['close', key, `--reason=completed by raft-manager task ${id}`]);
     if (closed.exitCode !== 0) throw new SwarmError('BAD_INPUT', `bd: ${firstLine(closed.stderr)}`);
-    return `${id} is completed, and closed in beads`;
+    return `${id} completed; closed ${key} in beads`;
   };
 }
 

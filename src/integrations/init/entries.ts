@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isObject, type Json, type JsonDocument, type JsonPath } from './json-document.ts';
 
-/** Why something is left as it is. */
-export const YOURS = 'is there already and not from here; --force writes over it';
-export const EDITED = 'was changed or removed since; --force writes it anew';
+/** Reasons why a file or entry is left unchanged. */
+export const YOURS = 'already exists and was not created by init; use --force to overwrite';
+export const EDITED = 'was modified or removed after init; use --force to restore it';
 
 /** One entry in a file that the user owns. */
 export interface Entry {
@@ -21,13 +21,13 @@ export interface Merge {
   readonly made: readonly (readonly string[])[];
   /** Whether an item is one of ours that the user has changed, or written by hand. */
   isLike(item: Json, entry: Entry): boolean;
-  /** Puts back what the user has changed or removed. */
+  /** Restores what the user has changed or removed. */
   readonly force: boolean;
 }
 
 interface Merged {
   readonly document: JsonDocument;
-  /** What stands in it now and is ours. */
+  /** The entries in the document that `init` owns. */
   readonly entries: readonly Entry[];
   /** Objects and lists that were not there before. */
   readonly made: readonly (readonly string[])[];
@@ -56,14 +56,14 @@ export function mergeEntries(original: JsonDocument, merge: Merge): Merged {
     const outcome = place(document, entry, { ...merge, before });
     document = outcome.document;
     if (outcome.isOurs) ours.push(entry);
-    // Remembered as it was written: what people have taken out is not put in again.
+    // Stays in the manifest as written, so that an entry which the user removed is not added again.
     else if (before !== undefined) ours.push(before);
     if (outcome.kept !== undefined) kept.push(outcome.kept);
   }
   return { document, entries: ours, made: madeBy(original, ours), kept };
 }
 
-/** Takes out what still stands there as it was written, and what was made for it and is empty now. */
+/** Removes the entries that are unmodified, and the containers created for them that are now empty. */
 export function takeOutEntries(
   original: JsonDocument,
   { entries, made }: Pick<Merged, 'entries' | 'made'>,

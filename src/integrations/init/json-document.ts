@@ -14,10 +14,10 @@ export type JsonPath = readonly (string | number)[];
 const BOM = '\uFEFF';
 
 /**
- * A person's JSON file, perhaps with comments: what is not changed stays as it is, to the byte. Edits take the file's
- * own indentation and line ends.
+ * A user's JSON file, possibly with comments. Edits preserve all other bytes, and use the file's indentation and line
+ * endings.
  *
- * @throws SwarmError BAD_INPUT with file, line and column when it is no JSON, or not an object.
+ * @throws SwarmError BAD_INPUT with file, line and column when it is not JSON, or not an object.
  */
 export class JsonDocument {
   readonly text: string;
@@ -33,46 +33,46 @@ export class JsonDocument {
     const [first] = errors;
     if (first !== undefined) {
       const what = printParseErrorCode(first.error).replace(/([a-z])([A-Z])/g, '$1 $2');
-      this.#refuse(first.offset, `this is not JSON: ${what.toLowerCase()}`);
+      this.#reject(first.offset, `invalid JSON: ${what.toLowerCase()}`);
     }
-    if (root?.type !== 'object') this.#refuse(root?.offset ?? 0, 'expected an object');
+    if (root?.type !== 'object') this.#reject(root?.offset ?? 0, 'expected an object');
     this.#root = root as Node;
   }
 
-  /** `line:column` of the first comment or surplus comma, for which Claude Code ignores the whole file. */
+  /** `line:column` of the first comment or trailing comma, for which Claude Code ignores the whole file. */
   get firstExtension(): string | undefined {
     const errors: ParseError[] = [];
     parseTree(this.#body, errors, { allowTrailingComma: false, disallowComments: true });
     return errors[0] === undefined ? undefined : this.#placeOf(errors[0].offset);
   }
 
-  /** What stands there; undefined when nothing does. */
+  /** The value at `path`; undefined if there is none. */
   at(path: JsonPath): Json | undefined {
     const node = this.#nodeAt(path);
     // Its objects have no prototype, and would equal nothing.
     return node === undefined ? undefined : structuredClone(getNodeValue(node) as Json);
   }
 
-  /** @throws SwarmError BAD_INPUT when something stands there that is not of that kind. */
+  /** @throws SwarmError BAD_INPUT when the value at `path` is of another kind. */
   expect(path: JsonPath, kind: 'object' | 'array'): void {
     const node = this.#nodeAt(path);
     if (node === undefined || node.type === kind) return;
-    const expected = kind === 'object' ? 'an object' : 'a list';
-    this.#refuse(node.offset, `"${path.join('.')}" should be ${expected}, not ${node.type}`);
+    const expected = kind === 'object' ? 'an object' : 'an array';
+    this.#reject(node.offset, `"${path.join('.')}" must be ${expected}, got ${node.type}`);
   }
 
-  /** With `value` there, and the objects around it. */
+  /** A copy with `value` at `path`. Missing parent objects are created. */
   with(path: JsonPath, value: Json): JsonDocument {
     const there = this.#nodeAt(path);
     if (there !== undefined) return this.#edited(replacement(this.#body, there, value));
     const [parent, key] = [path.slice(0, -1), path.at(-1)];
     const container = this.#nodeAt(parent);
-    if (typeof key !== 'string') throw new TypeError(`there is no item ${key} to replace`);
+    if (typeof key !== 'string') throw new TypeError(`cannot replace item ${key}: it does not exist`);
     if (container === undefined) return this.with(parent, { [key]: value });
     return this.#edited(insertion(this.#body, container, value, key));
   }
 
-  /** With `value` behind the last item of a list, which may not be there yet. */
+  /** A copy with `value` appended to the array at `path`, which is created if it is missing. */
   withItem(path: JsonPath, value: Json): JsonDocument {
     const list = this.#nodeAt(path);
     return list === undefined ? this.with(path, [value]) : this.#edited(insertion(this.#body, list, value));
@@ -106,13 +106,13 @@ export class JsonDocument {
         return type === 'property' && children?.[0]?.value === path[depth];
       });
       const second = same[1];
-      if (second !== undefined) this.#refuse(second.offset, `"${path[depth]}" stands here a second time`);
+      if (second !== undefined) this.#reject(second.offset, `duplicate key "${path[depth]}"`);
     }
     return findNodeAtLocation(this.#root, [...path]);
   }
 
-  #refuse(offset: number, message: string): never {
-    const hint = 'Nothing was written; mend it and try again';
+  #reject(offset: number, message: string): never {
+    const hint = 'Nothing was written; fix the file and try again';
     throw new SwarmError('BAD_INPUT', `${this.#name}:${this.#placeOf(offset)}: ${message}. ${hint}`);
   }
 
@@ -134,7 +134,7 @@ export function isObject(value: Json | undefined): value is { readonly [key: str
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A part of a text and what takes its place. */
+/** A range of a text and its replacement. */
 interface TextEdit {
   readonly offset: number;
   readonly length: number;
@@ -159,13 +159,13 @@ function layoutOf(text: string): Layout {
   };
 }
 
-/** Puts `value` in the place of what stands there. */
+/** Replaces `node` with `value`. */
 function replacement(text: string, node: Node, value: Json): TextEdit[] {
   const { offset, length } = node;
   return [{ offset, length, text: printed(value, marginAt(text, offset), layoutOf(text)) }];
 }
 
-/** Puts `value` behind the last child of an object, under `key`, or of a list. Comments stay where they are. */
+/** Appends `value` to an array, or to an object under `key`. Comments stay where they are. */
 function insertion(text: string, container: Node, value: Json, key?: string): TextEdit[] {
   const layout = layoutOf(text);
   const last = container.children?.at(-1);
@@ -191,7 +191,7 @@ function insertion(text: string, container: Node, value: Json, key?: string): Te
   ];
 }
 
-/** Takes a child out, with its comma and with lines that are empty then. */
+/** Removes a child, its comma, and the lines that this leaves empty. */
 function removal(text: string, container: Node, child: Node): TextEdit[] {
   const end = child.offset + child.length;
   const comma = commaBehind(text, end);
@@ -203,7 +203,7 @@ function removal(text: string, container: Node, child: Node): TextEdit[] {
   return earlier === undefined ? [own] : [{ offset: earlier, length: 1, text: '' }, own];
 }
 
-/** From `start` to `end`, and the whole lines if nothing else is on them. `keep`: a part that is left, if it says anything. */
+/** From `start` to `end`, and the whole lines if nothing else is on them. `keep`: a range to preserve unless it is blank. */
 function lineAround(text: string, start: number, end: number, keep?: readonly [number, number]): TextEdit {
   const lineStart = text.lastIndexOf('\n', start - 1) + 1;
   const newline = text.indexOf('\n', end);
@@ -214,7 +214,7 @@ function lineAround(text: string, start: number, end: number, keep?: readonly [n
   return { offset: from, length: to - from, text: kept };
 }
 
-/** The comma that follows, behind blanks and comments. */
+/** The comma that follows, after whitespace and comments. */
 function commaBehind(text: string, offset: number): number | undefined {
   const at = endOf(BLANKS_AND_COMMENTS, text, offset);
   return text[at] === ',' ? at : undefined;
@@ -230,7 +230,7 @@ function printed(value: Json, margin: string, { indentation, lineEnd }: Layout):
   return JSON.stringify(value, undefined, indentation).replaceAll('\n', `${lineEnd}${margin}`);
 }
 
-/** The blanks at the beginning of the line. */
+/** The indentation of the line. */
 function marginAt(text: string, offset: number): string {
   const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
   return /^[ \t]*/.exec(line)?.[0] ?? '';

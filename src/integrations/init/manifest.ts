@@ -4,7 +4,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import type { Json } from './json-document.ts';
 
-/** Where `init` keeps what it has written, from the top of the repository. It belongs under version control with the rest. */
+/** The record of what `init` wrote, relative to the repository root. It is committed with the other files. */
 export const MANIFEST_PATH = '.claude/raft-manager.json';
 
 const jsonSchema: z.ZodType<Json> = z.json();
@@ -14,7 +14,7 @@ const entrySchema = z.strictObject({ path: pathSchema, as: z.enum(['property', '
 const writingFields = {
   /** Of the file as it was written; line ends do not count, as git may change them. */
   fingerprint: z.string(),
-  /** What stood there before, null: nothing did. Absent once the user has edited the file, too. */
+  /** The previous content; null if the file did not exist. Absent once the user has edited the file, too. */
   before: z.string().nullable().exactOptional(),
 };
 const fileSchema = z.discriminatedUnion('kind', [
@@ -39,12 +39,12 @@ const manifestSchema = z.strictObject({
   files: z.record(z.string(), fileSchema),
 });
 
-/** What `init` has written into a repository, so that it can tell it from what people have. */
+/** What `init` has written into a repository, to distinguish it from what users wrote. */
 export type Manifest = Readonly<z.output<typeof manifestSchema>>;
 export type Writing = Manifest['files'][string];
 export type MergedWriting = Extract<Writing, { readonly kind: 'merged' }>;
 
-export const ABOUT = 'What "raft-manager init" has written here; "raft-manager init --undo" takes it out again.';
+export const ABOUT = 'Files and entries written by "raft-manager init". Run "raft-manager init --undo" to remove them.';
 
 /** @throws SwarmError DATA_DAMAGED */
 export function parseManifest(text: string): Manifest {
@@ -52,8 +52,9 @@ export function parseManifest(text: string): Manifest {
   if (parsed.success) return parsed.data;
   const [problem] = parsed.error.issues;
   const where = problem === undefined ? '' : `: ${problem.path.join('.')} ${problem.message}`;
-  const hint = 'Bring it back from version control, or remove it: then all that is there counts as yours';
-  throw new SwarmError('DATA_DAMAGED', `${MANIFEST_PATH} cannot be read${where}. ${hint}`);
+  const hint =
+    'Restore it from version control, or delete it; init then treats all existing files and entries as yours';
+  throw new SwarmError('DATA_DAMAGED', `${MANIFEST_PATH} is corrupt${where}. ${hint}`);
 }
 
 export function printManifest(manifest: Manifest): string {
@@ -64,7 +65,7 @@ export function fingerprintOf(text: string): string {
   return createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('hex');
 }
 
-/** What stands in the note while the files are being written: the next `init` completes them. */
+/** The manifest while the files are being written. After an interruption, the next `init` completes them. */
 export function draftOf(note: string): string {
   return printManifest({ ...parseManifest(note), complete: false });
 }

@@ -48,13 +48,13 @@ export interface Change {
 
 export interface Plan {
   readonly changes: readonly Change[];
-  /** The note of what is written; it goes with the changes. */
+  /** The change to the manifest, which is applied with the others. */
   readonly note: Change | undefined;
   /** What is left as it is, and why. */
   readonly kept: readonly { readonly path: string; readonly why: string }[];
 }
 
-const FOREIGN = 'names files or entries that "init" never writes; they are left as they are';
+const FOREIGN = 'lists files or entries that "init" never writes; they were left unchanged';
 
 /** What each file becomes, and what is noted of it. */
 interface Outcome {
@@ -66,7 +66,7 @@ interface Outcome {
 /**
  * Decides what to write so that the repository is as wished, and nothing of what people have written is lost.
  *
- * @throws SwarmError BAD_INPUT for a file that is no JSON; DATA_DAMAGED for a manifest that is none.
+ * @throws SwarmError BAD_INPUT for invalid JSON; DATA_DAMAGED for a corrupt manifest.
  */
 export function planInit(wish: Wish, texts: Texts, { force }: { readonly force: boolean }): Plan {
   const noted = manifestIn(texts);
@@ -106,7 +106,7 @@ export function planInit(wish: Wish, texts: Texts, { force }: { readonly force: 
  * `mayPutBack`: whether a text that `init --force` replaced may stand in that file again. Such a text is known from the
  * manifest alone, and may name commands.
  *
- * @throws SwarmError BAD_INPUT when one may not; DATA_DAMAGED for a manifest that is none.
+ * @throws SwarmError BAD_INPUT when one may not; DATA_DAMAGED for a corrupt manifest.
  */
 export function planUndo(wish: Wish, texts: Texts, mayPutBack: (path: string, text: string) => boolean): Plan {
   const noted = manifestIn(texts);
@@ -147,10 +147,10 @@ function writingOf(path: string, noted: Manifest | undefined, wish: Wish): Writi
 }
 
 function refuseToPutBack(path: string): never {
-  const hint = `look at it with "raft-manager init --undo --force --dry-run", then leave out --dry-run`;
+  const hint = `review it with "raft-manager init --undo --force --dry-run", then run that without --dry-run`;
   throw new SwarmError(
     'BAD_INPUT',
-    `${path} would get back a text that only ${MANIFEST_PATH} knows, and that may run commands: ${hint}. Nothing was written`,
+    `cannot restore ${path}: its previous content comes only from ${MANIFEST_PATH} and may run commands; ${hint}. Nothing was written`,
   );
 }
 
@@ -214,7 +214,7 @@ interface TakenBack {
 function takenBack(path: string, text: string, writing: Writing): TakenBack {
   if (writing.kind === 'merged') return withoutEntries(path, text, writing);
   if (fingerprintOf(text) !== writing.fingerprint) {
-    return { after: text, kept: ['was changed since, and is left'] };
+    return { after: text, kept: ['was modified after init; not removed'] };
   }
   const { before } = writing;
   return typeof before === 'string' ? { after: before, replaced: before } : { after: undefined };

@@ -26,12 +26,12 @@ export function preCommitOf(top: string): string {
   const common = answerOf(['rev-parse', '--path-format=absolute', '--git-common-dir'], { cwd: top });
   const hooks = answerOf(['rev-parse', '--git-path', 'hooks'], { cwd: top, hooks: 'configured' });
   if (common === undefined || hooks === undefined) {
-    throw new SwarmError('BAD_INPUT', `${top} is no git repository: --pre-commit has nothing to add the guard to`);
+    throw new SwarmError('BAD_INPUT', `${top} is not a git repository; --pre-commit requires one`);
   }
   const folder = resolve(top, hooks);
   if (isWithin(common, folder) || isWithin(top, folder)) return hookIn({ common, top }, join(folder, 'pre-commit'));
-  const hint = 'add "raft-manager guard --staged" to the hook there yourself, if all of them shall have it';
-  throw new SwarmError('BAD_INPUT', `core.hooksPath names ${folder}, which other repositories may use, too; ${hint}`);
+  const hint = 'to use the guard in all of them, add "raft-manager guard --staged" to that hook manually';
+  throw new SwarmError('BAD_INPUT', `core.hooksPath is ${folder}, which other repositories may share; ${hint}`);
 }
 
 /** Links in git's own folder are followed: no clone brings any, so a person has made them. */
@@ -52,7 +52,7 @@ function hookIn(place: { readonly common: string; readonly top: string }, hook: 
 export function placeIn(top: string, path: string): string {
   const place = resolve(top, path);
   if (!isWithin(top, place)) {
-    throw new SwarmError('BAD_INPUT', `${place} is not in ${top}. Nothing was written`);
+    throw new SwarmError('BAD_INPUT', `${place} is outside ${top}. Nothing was written`);
   }
   const link = linkOn(top, place);
   if (link === undefined) return place;
@@ -74,7 +74,7 @@ function linkOn(folder: string, path: string): string | undefined {
 export function textOf(path: string): string | undefined {
   const kind = statSync(path, { throwIfNoEntry: false });
   if (kind === undefined) return undefined;
-  if (!kind.isFile()) throw new SwarmError('BAD_INPUT', `${path} is not a file. Nothing was written`);
+  if (!kind.isFile()) throw new SwarmError('BAD_INPUT', `${path} is not a regular file. Nothing was written`);
   const bytes = readFileSync(path);
   return bytes.toString(isUtf16(bytes) ? 'utf16le' : 'utf8');
 }
@@ -90,7 +90,7 @@ export interface FileChange extends Change {
   readonly mode?: number;
 }
 
-/** Carries out all changes, or none. @throws whatever the file system refuses. */
+/** Applies all changes, or none. @throws the error of the file system. */
 export function applyAll(changes: readonly FileChange[]): void {
   for (const { path } of changes) checkWritable(path);
   const done: FileChange[] = [];
@@ -152,7 +152,7 @@ function checkWritable(path: string): void {
   accessSync(there, constants.W_OK);
 }
 
-/** What git says; undefined when there is no repository, or no git. */
+/** The output of git; undefined when there is no repository, or no git. */
 function answerOf(args: readonly string[], options: GitOptions): string | undefined {
   return orElse(() => git(args, options).trim(), ifSwarmError);
 }

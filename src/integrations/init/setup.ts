@@ -98,12 +98,14 @@ async function checkHook({ hook }: Calls, top: string): Promise<readonly string[
   return [`Claude Code cannot run \`${hook}\` (${why || end.kind}): install raft-manager with "npm install --global"`];
 }
 
-/** Warnings about files that Claude Code does not read, although they are as wished. */
+/** Warnings about files that Claude Code ignores because they are not strict JSON. */
 function ignoredFiles(top: string): readonly string[] {
   return ['.claude/settings.json', '.mcp.json'].flatMap((path) => {
     const place = new JsonDocument(path, textOf(placeIn(top, path)) ?? '').firstExtension;
     if (place === undefined) return [];
-    return [`${path}:${place}: Claude Code ignores the whole file because of this comment or comma; remove it`];
+    return [
+      `${path}:${place}: Claude Code ignores the whole file because of this comment or trailing comma; remove it`,
+    ];
   });
 }
 
@@ -150,7 +152,7 @@ function at(top: string, change: FileChange): FileChange {
 /** The hook belongs to this clone, so it is not in the manifest that all clones share. */
 function guardChange(top: string, { preCommit, undo }: InitOptions): FileChange | undefined {
   if (!preCommit && !undo) return undefined;
-  // Without a repository, or with hooks that are not its own, none was ever written that could be taken out.
+  // Without a repository, or with hooks that are not its own, no guard can have been installed.
   const path = undo
     ? orElse(
         () => preCommitOf(top),

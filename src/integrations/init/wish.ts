@@ -76,7 +76,7 @@ export function wishForClaudeCode({ calls = ON_PATH, extent = 'all', version }: 
   };
 }
 
-/** Works in the worktrees of a run. In a session of Claude Code people have coders of their own. */
+/** Used only in the worktrees of a run. In Claude Code sessions, users have their own coding agents. */
 const ONLY_FOR_RUNS = 'coder.md';
 
 function agentFiles(): (readonly [string, OwnFile])[] {
@@ -97,7 +97,7 @@ function hookEntries({ hook: command }: Calls): Entry[] {
   );
 }
 
-/** Of any release: the events, matchers and timeouts may have been others. */
+/** Whether any release can have written this hook: events, matchers and timeouts differ between releases. */
 function isWrittenHook({ path, as, value }: Entry): boolean {
   return as === 'item' && path.length === 2 && path[0] === 'hooks' && hookGroup.safeParse(value).success;
 }
@@ -119,7 +119,7 @@ const SERVER_ARGS: Readonly<Record<Extent, readonly string[]>> = {
 /** The agent of the extent `some`. */
 const FIRST_AGENT = '.claude/agents/raft-manager.md';
 
-/** What an earlier run has written, or the agents that are there ask for; undefined in a repository that is new to it. */
+/** The extent of an earlier `init`, or that the installed agents require; undefined if there is neither. */
 export function extentIn(texts: (path: string) => string | undefined): Extent | undefined {
   if (agentFiles().some(([path]) => path !== FIRST_AGENT && texts(path) !== undefined)) return 'all';
   if (texts(MANIFEST_PATH) === undefined) return undefined;

@@ -31,7 +31,7 @@ describe('a task file that cannot be worked through', () => {
     {
       why: 'wrong YAML',
       file: 'tasks:\n  - id: a\n    run: "echo\n  - b: [\n',
-      told: /tasks\.yaml:3:10: this quote is not closed/,
+      told: /tasks\.yaml:3:10: unclosed quote/,
     },
     {
       why: 'unknown key',
@@ -100,7 +100,7 @@ describe('options that cannot be met', () => {
     {
       why: 'an agent file without name',
       args: ['--agent-file', 'nameless.md'],
-      told: /nameless\.md:2:1: an agent needs a `name`.*; add `name: …`/,
+      told: /nameless\.md:2:1: the required key `name` is missing; add `name: …`/,
     },
     {
       why: 'a file that is no agent',

@@ -55,12 +55,12 @@ test('without a swarm, a list becomes a task file, and the refusal says so', asy
   const list = project.write('TODO.md', '- [ ] Fix the login\n');
   const refused = await project.run(['task', 'import', 'markdown', list]);
   expect(refused).toMatchObject({ exitCode: 3, stdout: '' });
-  expect(refused.stderr).toContain('add --to plan.yaml, and then "raft-manager run plan.yaml --executor claude-code"');
+  expect(refused.stderr).toContain('add --to plan.yaml, then run "raft-manager run plan.yaml --executor claude-code"');
   expect(await ok(project, ['task', 'import', 'markdown', list, '--dry-run'])).toContain('fix-the-login  new');
   expect(await ok(project, ['task', 'import', 'markdown', list, '--to', 'plan.yaml'])).toContain('TODO.md: 1 added');
   expect(project.read('plan.yaml')).toContain('source: TODO.md#fix-the-login');
   const done = project.write('DONE.md', '- [x] Fix the login\n');
-  expect(await ok(project, ['task', 'import', 'markdown', done, '--to', 'empty.yaml'])).toBe('DONE.md: 1 done before');
+  expect(await ok(project, ['task', 'import', 'markdown', done, '--to', 'empty.yaml'])).toBe('DONE.md: 1 already done');
   expect(project.read('empty.yaml')).toBe('');
 });
 

@@ -57,7 +57,7 @@ test('init makes a repository ready, again changes nothing, and undo leaves no t
   const first = await run(['init', '--pre-commit'], { cwd: join(folder, 'deep/below') });
   expect(first).toMatchObject({ exitCode: 0, stderr: '' });
   expect(first.stdout).toMatch(/changed {2}\.claude\/settings\.json\n.*created {2}\.git\/hooks\/pre-commit/s);
-  expect(first.stdout).toContain('Next: start Claude Code here anew');
+  expect(first.stdout).toContain('Next: restart Claude Code in this directory');
   expect(await run(['agents', 'lint', '.claude/agents'])).toMatchObject({ exitCode: 0 });
   expect(await run(['init', '--pre-commit'])).toMatchObject({ exitCode: 0, stdout: 'nothing to change\n' });
   expect(JSON.parse((await run(['init', '--json'])).stdout)).toMatchObject({
@@ -122,7 +122,7 @@ describe('nothing is written, and the message says why, where', () => {
       why: 'a file is no JSON',
       prepare: ({ write }: Project) => write('.mcp.json', '{\n  "mcpServers": }\n'),
       args: [],
-      says: /^raft-manager: \.mcp\.json:2:17: this is not JSON: value expected\. Nothing was written/,
+      says: /^raft-manager: \.mcp\.json:2:17: invalid JSON: value expected\. Nothing was written/,
     },
     {
       why: 'a link leads out of the repository',
@@ -140,7 +140,7 @@ describe('nothing is written, and the message says why, where', () => {
       why: 'the hook is a program',
       prepare: ({ write }: Project) => write('.git/hooks/pre-commit', '#!/usr/bin/env node\n'),
       args: ['--pre-commit'],
-      says: /pre-commit is no shell script; call "raft-manager guard --staged" from it/,
+      says: /pre-commit is not a shell script; call "raft-manager guard --staged" from it/,
     },
   ])('$why', async ({ prepare, args, says }) => {
     const repository = openRepository();
@@ -156,7 +156,7 @@ describe('nothing is written, and the message says why, where', () => {
   test('there is no repository, and a guard is asked for', async () => {
     const project = openProject();
     const ended = await project.run(['init', '--pre-commit']);
-    expect(ended).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/is no git repository/) });
+    expect(ended).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/is not a git repository/) });
     expect(existsSync(join(project.folder, '.mcp.json'))).toBe(false);
     expect(await project.run(['init'])).toMatchObject({ exitCode: 0 });
     expect(JSON.parse(readFileSync(join(project.folder, '.mcp.json'), 'utf8'))).toHaveProperty('mcpServers');

@@ -152,7 +152,7 @@ describe('a manifest that came with a repository', () => {
     const files = { [path]: text, [MANIFEST_PATH]: manifest({ [path]: writing }) };
     const { contents, init, read } = openRepository({ files });
     const before = contents();
-    expect(() => init({ undo: true })).toThrow(/only \.claude\/raft-manager\.json knows.*Nothing was written/);
+    expect(() => init({ undo: true })).toThrow(/only from \.claude\/raft-manager\.json.*Nothing was written/);
     expect(contents()).toEqual(before);
     init({ undo: true, force: true });
     expect(read(path)).toBe(writing.before);

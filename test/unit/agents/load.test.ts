@@ -27,7 +27,7 @@ test('the first error is thrown with its place; remarks before it do not hide it
   const path = write('bad.md', '\n---\nname: x\ntools: 5\n---\n');
   await expect(loadAgentFile(path)).rejects.toMatchObject({
     code: 'BAD_INPUT',
-    message: expect.stringContaining(`${path}:4:8: \`tools\` is expected to be`),
+    message: expect.stringContaining(`${path}:4:8: \`tools\`: expected`),
     details: { file: path },
   });
 });

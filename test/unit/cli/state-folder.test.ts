@@ -72,7 +72,7 @@ test('every command that needs a running swarm says at once that none is up, and
   const names = commandsOf(await createProgram()).filter((name) => !OTHERS.test(name) && !WITHOUT_A_SWARM.test(name));
   const ends = await Promise.all(names.map(async (name) => [name, await endOf(name)] as const));
   const refusal =
-    /^3 no swarm is running in \S+\/state\/swarm($|; start it with "raft-manager up"($|\. Or do without: ))/;
+    /^3 no swarm is running in \S+\/state\/swarm($|; start it with "raft-manager up"($|\. To import without a swarm, ))/;
   expect(ends.filter(([, end]) => !refusal.test(end))).toEqual([]);
 });
 

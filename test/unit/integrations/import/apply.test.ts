@@ -114,9 +114,9 @@ test('pruning lets the tasks go on that depended on an item which a person has t
   await importInto(swarm, '- [ ] T001 A\n- [ ] T002 B\n- [ ] T003 C\n- [ ] T004 D\n');
   const plan = await applyImport(swarm.client, read('- [x] T001 A\n- [x] T002 B\n- [ ] T003 C\n'));
   expect(plan.gone).toEqual([
-    { id: 'T001', why: 'is done at its source' },
-    { id: 'T002', why: 'is done at its source' },
-    { id: 'T004', why: 'is gone from its source' },
+    { id: 'T001', why: 'is done at the source' },
+    { id: 'T002', why: 'is done at the source' },
+    { id: 'T004', why: 'was removed from the source' },
   ]);
   expect(await endGone(swarm.client, plan)).toEqual({ completed: ['T001', 'T002'], cancelled: ['T004'], kept: [] });
   expect([...swarm.log.machine.tasks.values()].map(({ phase }) => phase.state)).toEqual([

@@ -35,7 +35,7 @@ test('an issue becomes a prompt with its design and criteria, and the most urgen
     'bd-a1 low',
   ]);
   expect(items[0]?.prompt).toBe(
-    'Do bd-a3\n\nOf all users.\n\nDesign:\nAs before.\n\nAcceptance criteria:\nTests pass.\n\nThis is issue bd-a3 of beads. Do this issue alone, and do not change it in beads.',
+    'Do bd-a3\n\nOf all users.\n\nDesign:\nAs before.\n\nAcceptance criteria:\nTests pass.\n\nThis is beads issue bd-a3. Work only on this issue, and do not update it in beads.',
   );
 });
 
@@ -61,14 +61,14 @@ test.each([
 });
 
 test.each([
-  { why: 'being worked on', one: line('a', { status: 'in_progress' }), told: 'is being worked on' },
-  { why: 'put on ice', one: line('a', { status: 'deferred' }), told: 'has the status deferred' },
+  { why: 'being worked on', one: line('a', { status: 'in_progress' }), told: 'is in progress' },
+  { why: 'put on ice', one: line('a', { status: 'deferred' }), told: 'has status deferred' },
   { why: 'deferred', one: line('a', { defer_until: '2026-07-01T00:00:00Z' }), told: 'is deferred until 2026-07-01' },
   { why: 'only if another one fails', one: line('a', { needs: ['conditional-blocks b'] }), told: 'only if b fails' },
   {
     why: 'behind a gate',
     one: line('a', { needs: ['blocks gate-1'] }),
-    told: 'waits for gate-1, which is not in this',
+    told: 'depends on gate-1, which is not in this',
   },
 ])('is left out as in "bd ready": $why', ({ one, told }) => {
   const { items, leftOut } = read(one, line('b'));
@@ -93,13 +93,13 @@ test('closed issues are done; messages, memories and deleted issues are none', (
 });
 
 test.each([
-  { why: 'cut off', text: `${line('a')}{"id":"b","ti`, told: 'this line is not JSON' },
-  { why: 'a merge conflict', text: `<<<<<<< HEAD\n${line('a')}`, told: 'this line is a merge conflict' },
-  { why: 'twice', text: line('a') + line('a'), told: '`a` is on line 1 already' },
-  { why: 'without a title', text: '{"id":"a"}\n', told: 'this issue is not valid: title' },
-  { why: 'a priority that there is not', text: line('a', { priority: 9 }), told: 'this issue is not valid: priority' },
-  { why: 'the output of "bd list --json"', text: '[{"id":"a"}]', told: 'this is a JSON array' },
-  { why: 'empty', text: '\n', told: 'no issue is in this file' },
+  { why: 'cut off', text: `${line('a')}{"id":"b","ti`, told: 'invalid JSON' },
+  { why: 'a merge conflict', text: `<<<<<<< HEAD\n${line('a')}`, told: 'unresolved merge conflict' },
+  { why: 'twice', text: line('a') + line('a'), told: 'duplicate issue `a`, first seen on line 1' },
+  { why: 'without a title', text: '{"id":"a"}\n', told: 'invalid issue: title' },
+  { why: 'a priority that there is not', text: line('a', { priority: 9 }), told: 'invalid issue: priority' },
+  { why: 'the output of "bd list --json"', text: '[{"id":"a"}]', told: 'got a JSON array' },
+  { why: 'empty', text: '\n', told: 'no issues found' },
 ])('refuses a file with the cause: $why', ({ text, told }) => {
   expect(itemsOfBeads(text, NOW).problems.map(({ message }) => message)).toEqual([expect.stringContaining(told)]);
 });

@@ -152,7 +152,7 @@ describe('lists as people write them', () => {
       '## Bugs\n\n- [ ] Fix the login\n  It fails for `ü`:\n\n  ```\n  - [ ] no item\n  ```\n  - for all\n\nNo more of it.\n';
     const { items } = itemsOfChecklist(text, { origin: 'TODO.md' });
     expect(items.map(({ prompt }) => prompt)).toEqual([
-      'Fix the login\nIt fails for `ü`:\n\n```\n- [ ] no item\n```\n- for all\n\nThis is an item of TODO.md, under "Bugs". Do this item alone, and do not edit the list.',
+      'Fix the login\nIt fails for `ü`:\n\n```\n- [ ] no item\n```\n- for all\n\nThis is an item of TODO.md, under "Bugs". Work only on this item, and do not edit the checklist.',
     ]);
   });
 });
@@ -190,8 +190,8 @@ describe('ids', () => {
 
 test.each([
   { why: 'no list', text: '# Plan\n', told: 'no checklist items found' },
-  { why: 'an id twice', text: '- [ ] T001 a\n- [x] T001 b\n', told: '`T001` is also on line 2' },
-  { why: 'a text twice', text: '- [ ] Same\n- [ ] Same\n', told: 'or give it a name: `<!-- id: NAME -->`' },
+  { why: 'an id twice', text: '- [ ] T001 a\n- [x] T001 b\n', told: 'duplicate item `T001`, also on line 2' },
+  { why: 'a text twice', text: '- [ ] Same\n- [ ] Same\n', told: 'or add an id: `<!-- id: NAME -->`' },
   { why: 'an unknown dependency', text: '- [ ] T001 a (depends on T007)\n', told: '`T007`, which is not in this file' },
   { why: 'empty brackets', text: '- [] a\n', told: 'has empty brackets; use `[ ]`' },
   { why: 'a no-break space', text: '- [\u00A0] a\n', told: 'a no-break space between its brackets' },

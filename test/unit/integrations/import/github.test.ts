@@ -38,7 +38,7 @@ test('issues of people who may not write to the repository are imported only whe
   expect(leftOut).toEqual(
     Object.entries({ 6: 'none', 7: 'read' }).map(([key, login]) => ({
       key,
-      why: `is by ${login}, who may not write to the repository; read it first`,
+      why: `was opened by ${login}, who has no write access to the repository; review it first`,
       remedy: 'raft-manager task import github 6 7',
     })),
   );
@@ -75,10 +75,10 @@ test.each([
   { why: 'the response is not JSON', end: { exitCode: 0, stdout: '<html>', stderr: '' } },
 ])('an author whose permission is unknown is not trusted: $why', async ({ end }) => {
   const { items, leftOut } = await read(withPermission(end));
-  const cause = end.stderr || 'the response has no permission';
+  const cause = end.stderr || 'the response has no permission field';
   expect(items).toEqual([]);
   expect(leftOut.map(({ why }) => why)).toEqual([
-    `is by write, whose permission could not be determined (${cause}); read it first`,
+    `was opened by write, whose permission could not be determined (${cause}); review it first`,
   ]);
   const named = await read(withPermission(end), { numbers: [1] });
   expect(named.items[0]?.prompt.split('\n\n')[1]).toBe('Fix it.');
@@ -97,7 +97,7 @@ test('an issue with an open pull request is not given to a second agent', async 
     ]),
   );
   expect(items.map(({ key }) => key)).toEqual(['2']);
-  expect(leftOut).toEqual([expect.objectContaining({ key: '1', why: 'has the open pull request #7' })]);
+  expect(leftOut).toEqual([expect.objectContaining({ key: '1', why: 'has an open pull request, #7' })]);
 });
 
 test('never asks for comments, asks for 50 issues at once, and passes on what was chosen', async () => {
@@ -131,7 +131,7 @@ test('imports without parents and blockers where GitHub refuses them, and says s
       : gh(args, input);
   const { items, warnings } = await read(old);
   expect(items).toHaveLength(1);
-  expect(warnings[0]).toBe('GitHub refused parents and blockers, so the issues do not wait for each other');
+  expect(warnings[0]).toBe('failed to query sub-issues and blockers; the issues are imported without dependencies');
 });
 
 test.each([
@@ -158,7 +158,7 @@ test.each([
   {
     why: 'a rate limit',
     end: failed('API rate limit exceeded for user ID 1.'),
-    told: /^the rate limit of GitHub is used up/,
+    told: /^GitHub rate limit exceeded/,
   },
   { why: 'anything else', end: failed('something\nmore'), told: /^gh: something$/ },
 ])('says in one line what is wrong: $why', async ({ end, told }) => {
@@ -166,6 +166,8 @@ test.each([
 });
 
 test('says which of the named issues is none', async () => {
-  await expect(read(ghWith([{ number: 1 }]), { numbers: [1, 9] })).rejects.toThrow(/^acme\/app has no issue 9/);
-  await expect(read(ghWith([]), { numbers: [1], repo: '--web' })).rejects.toThrow(/write --repo OWNER\/NAME$/);
+  await expect(read(ghWith([{ number: 1 }]), { numbers: [1, 9] })).rejects.toThrow(
+    /^issue 9 does not exist in acme\/app/,
+  );
+  await expect(read(ghWith([]), { numbers: [1], repo: '--web' })).rejects.toThrow(/expected --repo OWNER\/NAME$/);
 });

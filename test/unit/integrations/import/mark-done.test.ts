@@ -25,7 +25,7 @@ test.each([
   { why: 'UTF-16, big end first', encode: (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16() },
 ])('ticks a box and changes nothing else: $why', async ({ encode }) => {
   const path = fileWith(encode(LIST));
-  expect(await ticker(path)('T002', task)).toBe(`T002 is completed, and ticked in ${path}`);
+  expect(await ticker(path)('T002', task)).toBe(`T002 completed; checked off in ${path}`);
   expect(readFileSync(path)).toEqual(encode(LIST.replace('[ ] T002', '[x] T002')));
   expect(await ticker(path)('T002', task)).toBeUndefined();
 });
@@ -50,9 +50,9 @@ test('notices an edit between two items', async () => {
 });
 
 test.each([
-  { why: 'it says something else now', list: '- [ ] T002 Lösche es\n', told: /says something else than its task did/ },
-  { why: 'it is gone', list: '- [ ] T001 Baue es\n', told: /T002 is not in .* any more$/ },
-  { why: 'it is there twice', list: `${LIST}- [ ] T002 x\n`, told: /cannot be read now/ },
+  { why: 'it says something else now', list: '- [ ] T002 Lösche es\n', told: /has changed since it was imported/ },
+  { why: 'it is gone', list: '- [ ] T001 Baue es\n', told: /T002 is no longer in .*tasks\.md$/ },
+  { why: 'it is there twice', list: `${LIST}- [ ] T002 x\n`, told: /cannot parse .*: duplicate item/ },
 ])('does not tick an item when $why', async ({ list, told }) => {
   const path = fileWith(Buffer.from(list));
   await expect(ticker(path)('T002', task)).rejects.toThrow(told);
@@ -80,17 +80,17 @@ test('comments on an issue and closes it once, also after a crash between the tw
   const { comments, facts, gh } = issue({ diesAt: 'close' });
   await expect(issueCloser(gh, undefined)('12', task)).rejects.toThrow('killed');
   facts.diesAt = undefined;
-  expect(await issueCloser(gh, undefined)('12', task)).toBe('T002 is completed, and acme/app#12 closed');
+  expect(await issueCloser(gh, undefined)('12', task)).toBe('T002 completed; closed acme/app#12');
   expect(await issueCloser(gh, undefined)('12', task)).toBeUndefined();
   expect({ state: facts.state, comments }).toEqual({
     state: 'CLOSED',
-    comments: ['Done as task `T002` of raft-manager.\n\n<!-- raft-manager: T002 -->'],
+    comments: ['Completed by raft-manager task `T002`.\n\n<!-- raft-manager: T002 -->'],
   });
 });
 
 test('leaves an issue open that a person has opened again', async () => {
   const later = issue({ reopenedAt: '2026-06-01T13:00:00Z' });
-  await expect(issueCloser(later.gh, undefined)('12', task)).rejects.toThrow(/was opened again.*stays open$/);
+  await expect(issueCloser(later.gh, undefined)('12', task)).rejects.toThrow(/was reopened.*leaving it open$/);
   expect(later.comments).toEqual([]);
   const earlier = issue({ reopenedAt: '2026-05-01T13:00:00Z' });
   expect(await issueCloser(earlier.gh, undefined)('12', task)).toContain('closed');
@@ -101,7 +101,7 @@ test.each([
     why: 'an open one is closed',
     shown: { status: 'open' },
     calls: 2,
-    words: 'T002 is completed, and closed in beads',
+    words: 'T002 completed; closed bd-a1 in beads',
   },
   { why: 'a closed one stays as it is', shown: { status: 'closed' }, calls: 1, words: undefined },
 ])('issues of beads: $why', async ({ calls, shown, words }) => {
@@ -111,20 +111,26 @@ test.each([
     return succeeded({ schema_version: 1, data: [{ ...shown, updated_at: '2026-05-01T00:00:00Z' }] });
   };
   expect(await beadCloser(bd)('bd-a1', task)).toBe(words);
-  expect(seen).toEqual(['show --id=bd-a1 --json', 'close bd-a1 --reason=task T002 of raft-manager'].slice(0, calls));
+  expect(seen).toEqual(
+    ['show --id=bd-a1 --json', 'close bd-a1 --reason=completed by raft-manager task T002'].slice(0, calls),
+  );
 });
 
 test.each([
   {
     why: 'bd is missing',
     end: { ...failed(''), exitCode: undefined },
-    told: /^bd is not installed here; close it with "bd close bd-a1"$/,
+    told: /^bd is not installed; close the issue with "bd close bd-a1"$/,
   },
-  { why: 'bd fails', end: failed('no database'), told: /^bd does not show bd-a1: no database; close it with/ },
+  {
+    why: 'bd fails',
+    end: failed('no database'),
+    told: /^failed to read bd-a1 with bd: no database; close the issue with/,
+  },
   {
     why: 'it was changed since',
     end: succeeded([{ status: 'open', updated_at: '2026-06-01T13:00:00Z' }]),
-    told: /^bd-a1 was changed after its task had ended/,
+    told: /^bd-a1 was modified after its task finished/,
   },
 ])('says what to do when $why', async ({ end, told }) => {
   await expect(beadCloser(async () => end)('bd-a1', task)).rejects.toThrow(told);

@@ -81,7 +81,7 @@ describe('init', () => {
     },
   ])('leaves $why, says so, and takes it with --force until it is undone', ({ path, text, theirs }) => {
     const { files, plan } = init({ [path]: text });
-    expect(plan.kept).toMatchObject([{ path, why: expect.stringMatching(/not from here; --force/) }]);
+    expect(plan.kept).toMatchObject([{ path, why: expect.stringMatching(/not created by init; use --force/) }]);
     expect(files[path]).toContain(theirs);
     const forced = init(files, { force: true });
     expect(forced.files[path]).not.toBe(files[path]);
@@ -89,7 +89,7 @@ describe('init', () => {
     expect(init({ [path]: text }, { force: true }).files[path]).toBe(forced.files[path]);
     const replaced = init({ [path]: text }, { force: true }).files;
     expect(undo(replaced, { trusts: true }).files).toEqual({ [path]: text });
-    expect(() => undo(replaced)).toThrow(/a text that only \.claude\/raft-manager\.json knows.* --dry-run/);
+    expect(() => undo(replaced)).toThrow(/comes only from \.claude\/raft-manager\.json.* --dry-run/);
   });
 
   test('neither brings back what a person has removed nor overwrites what a person has changed', () => {
@@ -173,7 +173,7 @@ describe('init', () => {
     {
       why: 'a comma too many',
       text: '{\n  "a": 1,,\n}',
-      message: /^\.claude\/settings\.json:2:10: this is not JSON: property name expected/,
+      message: /^\.claude\/settings\.json:2:10: invalid JSON: property name expected/,
     },
     {
       why: 'not an object',
@@ -183,24 +183,24 @@ describe('init', () => {
     {
       why: 'hooks that are a list',
       text: '{\n "hooks": []}',
-      message: /:2:11: "hooks" should be an object, not array/,
+      message: /:2:11: "hooks" must be an object, got array/,
     },
     {
       why: 'an event that is none',
       text: '{"hooks": {"PreToolUse": "x"}}',
-      message: /"hooks\.PreToolUse" should be a list, not string/,
+      message: /"hooks\.PreToolUse" must be an array, got string/,
     },
     {
       why: 'a key twice',
       text: '{"hooks": {},\n"hooks": {}}',
-      message: /:2:1: "hooks" stands here a second time/,
+      message: /:2:1: duplicate key "hooks"/,
     },
   ])('refuses $why with its place', ({ text, message }) => {
     expect(() => init({ [SETTINGS]: text })).toThrow(message);
   });
 
   test('refuses a note of its own that it cannot read', () => {
-    expect(() => init({ [MANIFEST]: '{}' })).toThrow(/raft-manager\.json cannot be read.*version control/);
+    expect(() => init({ [MANIFEST]: '{}' })).toThrow(/raft-manager\.json is corrupt.*version control/);
   });
 });
 

@@ -21,10 +21,21 @@ describe('the guard in a pre-commit hook', () => {
     expect(withoutGuard(guarded)).toBeUndefined();
   });
 
+  test('recognises the block of an earlier release', () => {
+    const block = `# >>> raft-manager: refuses staged files that another one has reserved; "raft-manager init --undo" takes this out
+if command -v raft-manager > /dev/null; then raft-manager guard --staged || exit 1; fi
+# <<< raft-manager
+`;
+    expect(withoutGuard(`#!/bin/sh\n${block}`)).toBeUndefined();
+    const edited = `#!/bin/sh\n${block}npm test\n`;
+    expect(withoutGuard(edited)).toBe('#!/bin/sh\nnpm test\n');
+    expect(withGuard('pre-commit', edited)).toBe(withGuard('pre-commit', '#!/bin/sh\nnpm test\n'));
+  });
+
   test('is not put into a program', () => {
     const hook = '#!/usr/bin/env python3\nprint()\n';
     expect(() => withGuard('.git/hooks/pre-commit', hook)).toThrow(
-      /pre-commit is no shell script; call "raft-manager guard/,
+      /pre-commit is not a shell script; call "raft-manager guard/,
     );
     expect(withoutGuard(hook)).toBe(hook);
   });

@@ -185,22 +185,22 @@ describe('syntax', () => {
     {
       why: 'a colon in a plain value',
       text: taskA('run: echo a: b'),
-      told: '3:10: a second `: ` on a line begins a map inside the value; quote the value if it holds `: `, or use `key: |`',
+      told: '3:10: a second `: ` on the line starts a nested map; quote the value if it contains `: `, or use `key: |`',
     },
     {
       why: 'a key that is indented too deep',
       text: 'tasks:\n  - id: a\n     run: x\n',
-      told: '3:6: this key is indented deeper than the one above, which has a value; align the keys of one map, or use `key: |` for text of several lines',
+      told: '3:6: this key is indented more than the previous key, which already has a value; align the keys of each map, or use `key: |` for multi-line text',
     },
     {
       why: 'an open quote',
       text: `${taskA('run: "say \\"x\\"')}\n  - id: b\n    run: y\n`,
-      told: '3:10: this quote is not closed; end the value with "',
+      told: '3:10: unclosed quote; end the value with "',
     },
     {
       why: 'an open single quote',
       text: `${taskA("run: 'it''s")}\n  - id: b\n    run: y\n`,
-      told: "3:10: this quote is not closed; end the value with '",
+      told: "3:10: unclosed quote; end the value with '",
     },
     {
       why: 'a tab',
@@ -210,42 +210,42 @@ describe('syntax', () => {
     {
       why: 'a Markdown code fence around the file',
       text: `\`\`\`yaml\n${taskA('run: x')}\n\`\`\``,
-      told: '1:1: the file begins with a Markdown code fence; remove the lines with ```',
+      told: '1:1: the file starts with a Markdown code fence; remove the lines with ```',
     },
     {
       why: 'line ends without a line feed',
       text: taskA('run: x').replaceAll('\n', '\r'),
-      told: '1:7: the lines end with a carriage return only; save the file with Unix or Windows line ends',
+      told: '1:7: CR line endings are not supported; save the file with LF or CRLF line endings',
     },
     {
       why: 'a comment before JSON',
       text: '// today\n{"tasks": [{"id": "a", "run": "x"}]}',
-      told: '1:1: JSON has no comments; remove it, or write the file as YAML with `#`',
+      told: '1:1: JSON does not allow comments; remove the comment, or use YAML with `#` comments',
     },
     {
       why: 'a comment inside JSON',
       text: '{"tasks": [\n  /* first */ {"id": "a", "run": "x"}]}',
-      told: '2:3: JSON has no comments; remove it, or write the file as YAML with `#`',
+      told: '2:3: JSON does not allow comments; remove the comment, or use YAML with `#` comments',
     },
     {
       why: 'a no-break space after a colon',
       text: taskA('run:\u00a0make'),
-      told: '3:9: the character U+00A0 looks like a space, but is not one in YAML; type an ordinary space there',
+      told: '3:9: the character U+00A0 looks like a space, but is not whitespace in YAML; replace it with a regular space',
     },
     {
       why: 'a tag that wants to run something',
       text: taskA('run: !!js/function x'),
-      told: '3:10: Unresolved tag: tag:yaml.org,2002:js/function; remove the tag, or quote a value that begins with `!`',
+      told: '3:10: Unresolved tag: tag:yaml.org,2002:js/function; remove the tag, or quote a value that starts with `!`',
     },
     {
       why: 'a second document',
       text: `${taskA('run: x')}\n---\ntasks: []`,
-      told: '4:1: a second YAML document begins here; put everything into one document, without `---` or `...` between',
+      told: '4:1: unexpected second YAML document; use a single document, without `---` or `...` separators',
     },
     {
       why: 'an alias, which could grow without end',
       text: taskA('run: &x y', 'prompt: *x'),
-      told: '4:13: `*x` is a YAML alias; write the value out',
+      told: '4:13: `*x` is a YAML alias; replace the alias with its value',
     },
     {
       why: 'a key given twice',
@@ -255,7 +255,7 @@ describe('syntax', () => {
     {
       why: 'a NUL character',
       text: 'tasks:\n\n  - id: a\0',
-      told: '3:10: a NUL character: this is not a text file; remove it, or save the file as UTF-8 text',
+      told: '3:10: unexpected NUL character: not a text file; remove it, or save the file as UTF-8 text',
     },
   ])('$why', ({ text, told }) => {
     expect(faults(text)[0]).toBe(told);
@@ -274,7 +274,7 @@ describe('syntax', () => {
       text: Array.from({ length: 3_000 }, (_, level) => `${' '.repeat(level)}a:\n`).join(''),
     },
   ])('nesting by $why is refused before it can end the process', ({ text }) => {
-    expect(faults(text)).toEqual([expect.stringContaining('nested more than 32 deep; flatten them')]);
+    expect(faults(text)).toEqual([expect.stringContaining('nested more than 32 levels deep; reduce the nesting')]);
   });
 });
 

@@ -1,0 +1,28 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { eventually, MAIN, openProject } from '../../support/process/harness.ts';
+
+test.each([
+  { why: 'Enter installs the basic tools', keys: '\r', args: ['mcp', '--tools', 'work'] },
+  { why: '"a" installs all tools', keys: 'a\r', args: ['mcp'] },
+  { why: '"n" writes nothing', keys: 'n\r', args: undefined },
+  { why: 'Ctrl-C writes nothing', keys: '\u0003', args: undefined },
+  { why: 'Ctrl-D writes nothing', keys: '\u0004', args: undefined },
+])('init in a terminal: $why', async ({ keys, args }) => {
+  const { env, folder, read } = openProject({ NODE: process.execPath, MAIN, TERM: 'xterm' });
+  const command = 'stty cols 120 rows 40; exec "$NODE" "$MAIN" init';
+  const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: folder, env });
+  const closed = once(terminal, 'close');
+  let screen = '';
+  terminal.stdout.setEncoding('utf8').on('data', (text: string) => {
+    screen += text;
+  });
+  await eventually('the question', () => screen.includes('Continue?'));
+  terminal.stdin.write(keys);
+  expect(await closed).toEqual([0, null]);
+  expect(JSON.parse(read('.mcp.json') || '{}').mcpServers?.['raft-manager'].args).toEqual(args);
+  expect(screen.includes('nothing was written')).toBe(args === undefined);
+  // The cursor is visible again.
+  expect(screen.lastIndexOf('\u001B[?25h')).toBeGreaterThan(screen.lastIndexOf('\u001B[?25l'));
+});
