@@ -14,11 +14,13 @@ const QUESTION = 'Continue? [Y]es / [a]ll (adds four specialist agents and all t
 
 interface Terminal {
   readonly stdin: Readable;
-  readonly stdout: Writable;
+  readonly stdout: Writable & { columns?: number };
 }
 
 /** Asks what to install. Undefined on "no", Ctrl-C, Escape, Ctrl-D and end of input. */
 export async function askExtent(terminal: Terminal): Promise<Extent | undefined> {
+  // A pseudo-terminal without a size reports 0, and the library would wrap after every character.
+  if (terminal.stdout.columns === 0) terminal.stdout.columns = 80;
   terminal.stdout.write(OFFER);
   for (;;) {
     const answer = (await readAnswer(terminal))?.trim().toLowerCase() ?? 'no';

@@ -352,7 +352,7 @@ export const MAX_TASK_FILE_BYTES = 4 * MIB;
 /** A list of work to import is read as a whole: exports of issue trackers contain all comments. */
 export const MAX_IMPORT_BYTES = 64 * MIB;
 
-/** A Markdown checklist is parsed in seconds at these sizes: 25 lines for each task of the largest submission. */
+/** Bounds the time to parse a Markdown checklist, and allows 25 lines for each task of the largest submission. */
 export const MAX_CHECKLIST_LINES = 50_000;
 export const MAX_CHECKLIST_CHARS = 8 * MIB;
 

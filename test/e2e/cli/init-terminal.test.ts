@@ -7,11 +7,12 @@ test.each([
   { why: 'Enter installs the basic tools', keys: '\r', args: ['mcp', '--tools', 'work'] },
   { why: '"a" installs all tools', keys: 'a\r', args: ['mcp'] },
   { why: '"n" writes nothing', keys: 'n\r', args: undefined },
+  { why: 'the question is readable without a window size', keys: 'n\r', args: undefined, columns: 0 },
   { why: 'Ctrl-C writes nothing', keys: '\u0003', args: undefined },
   { why: 'Ctrl-D writes nothing', keys: '\u0004', args: undefined },
-])('init in a terminal: $why', async ({ keys, args }) => {
+])('init in a terminal: $why', async ({ keys, args, columns = 120 }) => {
   const { env, folder, read } = openProject({ NODE: process.execPath, MAIN, TERM: 'xterm' });
-  const command = 'stty cols 120 rows 40; exec "$NODE" "$MAIN" init';
+  const command = `stty cols ${columns} rows 40; exec "$NODE" "$MAIN" init`;
   const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: folder, env });
   const closed = once(terminal, 'close');
   let screen = '';
