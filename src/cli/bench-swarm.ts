@@ -60,8 +60,8 @@ export async function withFreshSwarm<T>(
   const project = await takeOverProject({ dir: options.dir });
   const { state } = project;
   if (hasLiveNode(standingSwarm(project))) {
-    const advice = 'stop it for true figures, or measure it with --here';
-    process.stderr.write(`raft-manager: the swarm of this project is up and shares the machine; ${advice}\n`);
+    const advice = 'stop it for accurate results, or benchmark it with --here';
+    process.stderr.write(`raft-manager: this project's swarm is running on the same machine; ${advice}\n`);
   }
   const isNew = !existsSync(state);
   prepareStateFolder(state);
@@ -129,7 +129,7 @@ async function settledStatus(folder: SwarmFolder): Promise<ClusterStatus> {
     if (status.quorum && isSettled) return status;
     await delay(POLL_MS);
   }
-  throw new SwarmError('NO_QUORUM', `the instances did not come up within ${READY_TIMEOUT_MS / 1_000} s`);
+  throw new SwarmError('NO_QUORUM', `timed out after ${READY_TIMEOUT_MS / 1_000} s waiting for the instances to start`);
 }
 
 async function failOver(folder: SwarmFolder): Promise<Interruption> {

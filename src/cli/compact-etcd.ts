@@ -7,11 +7,11 @@ export interface CompactOptions {
   readonly compactEtcd?: Millis;
 }
 
-const EXPECTED = 'off, or a time of at least 1s with its unit, such as 30m or 1h';
+const EXPECTED = '"off", or a duration of at least 1s with a unit, such as 30m or 1h';
 
 export function compactOption(): Option {
   const description =
-    "compact etcd's history that is older than this, also that of other programs; off: leave it to etcd (default: as before, at first RAFT_MANAGER_COMPACT_ETCD or off)";
+    'compact etcd history older than this, including that of other applications; "off" leaves compaction to etcd (default: the stored setting; initially RAFT_MANAGER_COMPACT_ETCD, or off)';
   return new Option('--compact-etcd <time>', description).argParser((text) => {
     const retentionMs = parseRetention(text);
     if (retentionMs === undefined) throw new InvalidArgumentError(`expected ${EXPECTED}`);
@@ -39,10 +39,10 @@ export function chooseRetention(
 ): Millis | undefined {
   if (engine === undefined) {
     if (compactEtcd === undefined || compactEtcd === 0) return undefined;
-    throw new SwarmError('BAD_INPUT', '--compact-etcd is for a swarm whose log is in etcd (--engine); leave it out');
+    throw new SwarmError('BAD_INPUT', '--compact-etcd requires a swarm that stores its log in etcd (--engine)');
   }
   if (compactEtcd !== undefined || !isNew || text === '') return compactEtcd;
   const retentionMs = parseRetention(text);
   if (retentionMs !== undefined) return retentionMs;
-  throw new SwarmError('BAD_INPUT', `RAFT_MANAGER_COMPACT_ETCD is "${text}"; expected ${EXPECTED}`);
+  throw new SwarmError('BAD_INPUT', `invalid RAFT_MANAGER_COMPACT_ETCD "${text}": expected ${EXPECTED}`);
 }

@@ -50,46 +50,43 @@ export function foundingOptions(): Option[] {
   return [
     new Option(
       '--agents <n>',
-      `instances: 3 survive the loss of one, 5 of two (default: ${DEFAULT_INSTANCES})`,
+      `number of instances; 3 tolerate one failure, 5 tolerate two (default: ${DEFAULT_INSTANCES})`,
     ).argParser(parseInteger(1, MAX_LOCAL_INSTANCES)),
     new Option(
       '--agent-file <file>',
-      "agent markdown; may be given several times (default: the package's raft-manager, or coder for worktrees)",
+      'agent file; repeatable (default: the built-in raft-manager agent, or coder for worktrees)',
     ).argParser(collect),
     ...executorOptions(),
     new Option(
       '--worker <executor=n>',
-      'instances with this executor, instead of --agents and --executor; may be given several times',
+      'start n instances with this executor, instead of --agents and --executor; repeatable',
     ).argParser(parseWorkers),
     ...budgetOptions(),
     engineOption(),
     compactOption(),
-    new Option(
-      '--host <address>',
-      'address of this machine at which members elsewhere reach the instances (default: only this machine does)',
-    ),
+    new Option('--host <address>', 'address to listen on for members on other machines (default: loopback only)'),
     new Option(
       '--advertise <host[:port]>',
-      'what members elsewhere are told instead, behind NAT or in a container; the first of consecutive ports',
+      'address to advertise to other members, for NAT or containers; instances use consecutive ports from this one',
     ),
-    new Option('--port <port>', 'first of consecutive ports; 0 for any free ones')
+    new Option('--port <port>', 'first of the consecutive ports to listen on; 0 selects free ports')
       .argParser(parseInteger(0, 65_535))
       .default(FOUNDING_DEFAULTS.port),
-    new Option('--lease <time>', 'how long a silent worker keeps its task')
+    new Option('--lease <time>', 'how long an unresponsive worker keeps its task')
       .argParser(parseTime)
       .default(FOUNDING_DEFAULTS.lease, '5m'),
     new Option(
       '--verify-every <time>',
-      'how often the instances are compared with each other; off: never (default: 1m)',
+      'interval between consistency checks of the instances, or "off" (default: 1m)',
     ).argParser(parseTimeOrOff),
-    new Option('--require-hooks', 'refuse to work without the hooks of the agent files'),
+    new Option('--require-hooks', 'fail if the hooks of the agent files are not allowed to run'),
   ];
 }
 
 /** `codex=2` adds two instances to those that were named before. */
 function parseWorkers(text: string, earlier: readonly ExecutorName[] | undefined): readonly ExecutorName[] {
   const [, name = '', count = ''] = /^(.+)=(\d+)$/s.exec(text) ?? [];
-  if (name === '') throw new InvalidArgumentError('expected an executor and a number, for example codex=2');
+  if (name === '') throw new InvalidArgumentError('expected EXECUTOR=COUNT, such as codex=2');
   const executor = parseExecutor(name);
   return [...(earlier ?? []), ...Array.from({ length: parseInteger(1, MAX_LOCAL_INSTANCES)(count) }, () => executor)];
 }
@@ -154,9 +151,9 @@ export async function workforceFrom(options: FoundingOptions): Promise<Workforce
 /** @throws SwarmError BAD_INPUT for options that contradict each other. */
 function checkWorkers({ agents, executor, worker }: FoundingOptions): void {
   if (worker === undefined) return;
-  if (executor !== undefined) throw new SwarmError('BAD_INPUT', 'use --worker or --executor, not both');
+  if (executor !== undefined) throw new SwarmError('BAD_INPUT', '--worker and --executor cannot be used together');
   if (agents === undefined || agents === worker.length) return;
-  throw new SwarmError('BAD_INPUT', `--worker adds up to ${worker.length} instances, and --agents says ${agents}`);
+  throw new SwarmError('BAD_INPUT', `--worker specifies ${worker.length} instances, but --agents specifies ${agents}`);
 }
 
 async function loadDefinitions(files: readonly string[]): Promise<readonly AgentDefinition[]> {
@@ -175,7 +172,7 @@ async function announceHooks(definitions: readonly AgentDefinition[], options: F
     const policy = await decideHooks(definition, options.requireHooks === true);
     if (policy.kind === 'allowed') continue;
     if (policy.required) throw new SwarmError('HOOK_DENIED', policy.reason);
-    process.stderr.write(`raft-manager: tasks run without hooks: ${policy.reason}\n`);
+    process.stderr.write(`raft-manager: running tasks without hooks: ${policy.reason}\n`);
   }
 }
 
@@ -195,11 +192,11 @@ export async function executorIn({ extra, name, source }: AgentDefinition): Prom
   if (executor === undefined || executor === null) return undefined;
   if (typeof executor !== 'string' || !isExecutorName(executor)) {
     const known = EXECUTOR_NAMES.join(', ');
-    const message = `${source.path}: the executor ${JSON.stringify(executor)} is not known; use ${known}, or "exec: COMMAND"`;
+    const message = `${source.path}: unknown executor ${JSON.stringify(executor)}; expected ${known}, or "exec: COMMAND"`;
     throw new SwarmError('BAD_INPUT', message);
   }
   if (!executor.startsWith('exec:')) return executor;
-  await requirePermission(source, `${name} wants its tasks done by a command of its file, "${executor}"`);
+  await requirePermission(source, `agent ${name} specifies a custom executor, "${executor}"`);
   return executor;
 }
 
@@ -217,7 +214,7 @@ export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaul
     for (const step of ['setup', 'verify'] as const) {
       const command = extra[step];
       if (typeof command !== 'string' || command.trim() === '' || steps[step] !== undefined) continue;
-      await requirePermission(source, `${name} names a command as "${step}", "${command}"`);
+      await requirePermission(source, `agent ${name} specifies a ${step} command, "${command}"`);
       steps[step] = command;
     }
   }
@@ -227,5 +224,5 @@ export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaul
 async function requirePermission(source: AgentDefinition['source'], what: string): Promise<void> {
   const { openTrustStore } = await import('../swarm/worker/hook-policy.ts');
   if (openTrustStore().check(source) === 'allowed') return;
-  throw new SwarmError('HOOK_DENIED', `${what}; to let it run: raft-manager hooks allow ${shellWord(source.path)}`);
+  throw new SwarmError('HOOK_DENIED', `${what}; to allow it, run: raft-manager hooks allow ${shellWord(source.path)}`);
 }

@@ -21,18 +21,18 @@ export interface ReachOptions extends PlaceOptions {
 
 export const dirOption = (): Option =>
   new Option(
-    '--dir <folder>',
-    'state folder, or that of one swarm (default: RAFT_MANAGER_DIR, or .raft-manager of this project)',
+    '--dir <dir>',
+    'state directory, or the directory of one swarm (default: RAFT_MANAGER_DIR, or .raft-manager in this project)',
   );
 
-export const jsonOption = (): Option => new Option('--json', 'print JSON and nothing else on stdout');
+export const jsonOption = (): Option => new Option('--json', 'print only JSON on stdout');
 
 const timeoutOption = (): Option =>
   new Option('--timeout <time>', 'how long to wait for the swarm, e.g. 5s').argParser(parseTime).default(10_000, '10s');
 
 export function engineOption(): Option {
   const description =
-    'keep the log in this etcd instead of files of the instances, e.g. etcd://host:2379 (default: RAFT_MANAGER_ENGINE)';
+    'store the log in etcd instead of local files, e.g. etcd://host:2379 (default: RAFT_MANAGER_ENGINE)';
   return new Option('--engine <url>', description).argParser((text) => {
     try {
       return parseEngine(text).engine;
@@ -55,7 +55,7 @@ export function withExamples(command: Command, ...examples: readonly string[]): 
 }
 
 export function retriesOption(): Option {
-  const description = `extra attempts after a failure, for tasks without their own (default: ${DEFAULT_ATTEMPTS - 1}); 0 for what must not run twice`;
+  const description = `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${DEFAULT_ATTEMPTS - 1})`;
   return new Option('--retries <n>', description).argParser(parseInteger(0, MAX_ATTEMPTS - 1));
 }
 
@@ -73,7 +73,7 @@ export function withReach(command: Command, ...examples: readonly string[]): Com
 export function parseTime(text: string): number {
   const milliseconds = parseDuration(/^\d/.test(text) && !Number.isNaN(Number(text)) ? Number(text) : text);
   if (milliseconds === undefined || milliseconds < 1) {
-    throw new InvalidArgumentError('expected a time such as 500ms, 30s, 5m or 1h');
+    throw new InvalidArgumentError('expected a duration such as 500ms, 30s, 5m or 1h');
   }
   return milliseconds;
 }
@@ -88,7 +88,7 @@ export function parseInteger(min: number, max: number): (text: string) => number
   return (text) => {
     const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
     if (!(value >= min && value <= max)) {
-      throw new InvalidArgumentError(`expected a whole number from ${min} to ${max}`);
+      throw new InvalidArgumentError(`expected an integer from ${min} to ${max}`);
     }
     return value;
   };
@@ -117,22 +117,25 @@ export function executorOptions(): Option[] {
   return [
     new Option(
       '--executor <kind>',
-      'who does the work: command runs the run: of tasks, the others do prompts too, as does "exec: COMMAND" (default: command)',
+      'how tasks are executed: "command" runs only shell commands; the other choices, and "exec: COMMAND" for a custom agent, also run prompts (default: from the agent file, or command)',
     )
       .choices(EXECUTOR_NAMES)
       .argParser(parseExecutor),
     new Option(
       '--model <model>',
-      'alias or id, for tasks that name none (default: what the agent file says)',
+      'model alias or id for tasks that do not specify one (default: from the agent file)',
     ).argParser(parseModel),
-    new Option('--max-turns <n>', 'exchanges with the model in one attempt').argParser(parseInteger(1, MAX_TURNS)),
+    new Option('--max-turns <n>', 'maximum number of model turns per attempt').argParser(parseInteger(1, MAX_TURNS)),
   ];
 }
 
 export function budgetOptions(): Option[] {
   return [
-    new Option('--budget-usd <amount>', 'no new work once all tasks together have cost so much').argParser(parseUsd),
-    new Option('--budget-tokens <n>', 'no new work once all tasks together have used up so much').argParser(
+    new Option(
+      '--budget-usd <amount>',
+      'stop scheduling when the total cost of all tasks reaches this amount',
+    ).argParser(parseUsd),
+    new Option('--budget-tokens <n>', 'stop scheduling when all tasks together have used this many tokens').argParser(
       parseInteger(1, MAX_USAGE),
     ),
   ];
@@ -146,7 +149,7 @@ export function budgetOf({ budgetTokens, budgetUsd }: BudgetOptions): UsageLimit
 export function parseUsd(text: string): number {
   const micros = /^\d{1,7}(\.\d{1,6})?$/.test(text) ? microsOf(Number(text)) : 0;
   if (micros < 1 || micros > MAX_USAGE) {
-    throw new InvalidArgumentError('expected an amount of dollars such as 5 or 0.25');
+    throw new InvalidArgumentError('expected an amount in US dollars such as 5 or 0.25');
   }
   return micros;
 }
@@ -160,7 +163,7 @@ export function parseExecutor(text: string): ExecutorName {
 /** The name of a model, which the executor's command line cannot take for an option. */
 function parseModel(text: string): string {
   if (/^[A-Za-z0-9][\w.:@/[\]-]{0,127}$/.test(text)) return text;
-  throw new InvalidArgumentError('expected the name of a model, such as sonnet');
+  throw new InvalidArgumentError('expected a model name such as sonnet');
 }
 
 /**

@@ -16,162 +16,162 @@ interface ListedCommand {
 const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   run: {
     group: 'Work:',
-    summary: 'start a local swarm, elect a coordinator, work through a task file, report, stop',
+    summary: 'run a task file on a temporary local swarm and print a report',
     takes: '[options] [file]',
     load: async () => (await import('./commands/run.ts')).defineRun,
   },
   review: {
-    summary: 'decide on what waits for a person: approve, answer, retry or drop, one task at a time',
+    summary: 'approve, answer, retry or drop tasks that need review',
     takes: '[options]',
     load: async () => (await import('./commands/review.ts')).defineReview,
   },
   up: {
-    summary: 'start this project’s swarm as a service of this machine; restarted instances keep their identity',
+    summary: "start this project's swarm in the background",
     takes: '[options]',
     load: async () => (await import('./commands/up.ts')).defineUp,
   },
   down: {
-    summary: 'stop this project’s swarm; its task log stays on disk for the next "up"',
+    summary: 'stop the background swarm and keep its data',
     takes: '[options]',
     load: async () => (await import('./commands/down.ts')).defineDown,
   },
   status: {
-    summary: 'nodes, roles, term, coordinator, lag, health, and how many tasks are where',
+    summary: 'show nodes, roles, term, coordinator, lag and task counts',
     takes: '[options]',
     load: async () => (await import('./commands/status.ts')).defineStatus,
   },
   cost: {
-    summary: 'what models have cost in this project, by day, agent, model and task',
+    summary: 'show model costs by day, agent, model and task',
     takes: '[options]',
     load: async () => (await import('./commands/cost.ts')).defineCost,
   },
   board: {
-    summary: 'the swarm at work, as a page in your browser: who needs you, what agents do and change',
+    summary: 'open a live dashboard of tasks, agents and changes in the browser',
     takes: '[options]',
     load: async () => (await import('./commands/board.ts')).defineBoard,
   },
   task: {
-    summary: 'the task log: add, list, show, claim, complete, …',
+    summary: 'add, list, claim and manage tasks',
     load: async () => (await import('./commands/task.ts')).defineTask,
   },
   reserve: {
-    summary: 'reserve paths of the repository (globs), or "merge"; prints the reservation with its fence',
+    summary: 'reserve repository paths (globs) or "merge", and print the fence',
     takes: '[options] [paths...]',
     load: async () => (await import('./commands/reserve.ts')).defineReserve,
   },
   release: {
-    summary: 'give a reservation back',
+    summary: 'release a reservation',
     takes: '[options] <reservation>',
     load: async () => (await import('./commands/reserve.ts')).defineRelease,
   },
   init: {
     group: 'Claude Code:',
-    summary: 'make Claude Code in this repository a member of its swarm: agents, MCP server, hooks',
+    summary: 'set up agents, the MCP server and hooks for Claude Code in this repository',
     takes: '[options]',
     load: async () => (await import('./commands/init.ts')).defineInit,
   },
   mcp: {
-    summary: 'serve the Model Context Protocol on stdin and stdout: the swarm as tools of a model',
+    summary: 'run the Model Context Protocol server on stdin and stdout',
     takes: '[options]',
     load: async () => (await import('./commands/mcp.ts')).defineMcp,
   },
   agents: {
-    summary: 'agent files: what was found, and what is wrong with them',
+    summary: 'list and validate agent files',
     load: async () => (await import('./commands/agents.ts')).defineAgents,
   },
   hooks: {
-    summary: 'hooks of agent files: whose may run on this machine',
+    summary: 'allow, deny or run the hooks of agent files',
     load: async () => (await import('./commands/hooks.ts')).defineHooks,
   },
   guard: {
-    summary: 'refuse paths that another one has reserved; for hooks of git',
+    summary: 'reject paths that are reserved by someone else (for git hooks)',
     takes: '[options] [paths...]',
     load: async () => (await import('./commands/guard.ts')).defineGuard,
   },
   agent: {
     group: 'Swarm:',
-    summary: 'bring one instance of an agent file into a running swarm, as a learner',
+    summary: 'start one instance of an agent and join a running swarm as a learner',
     takes: '[options] <file>',
     load: async () => (await import('./commands/agent.ts')).defineAgent,
   },
   swarm: {
-    summary: 'brakes: pause and resume the handing out of work',
+    summary: 'pause or resume scheduling, and set budgets',
     load: async () => (await import('./commands/swarm.ts')).defineSwarm,
   },
   'why-slow': {
-    summary: 'what tasks wait for, and which agent, node, disk or hook is slower than the others',
+    summary: 'show what tasks are waiting for, and find slow agents, nodes, disks and hooks',
     takes: '[options]',
     load: async () => (await import('./commands/why-slow.ts')).defineWhySlow,
   },
   bench: {
-    summary: 'measure how fast a swarm is: one made for it, or the running one; compare results',
+    summary: 'benchmark a temporary or running swarm, and compare results',
     takes: '[options]',
     load: async () => (await import('./commands/bench.ts')).defineBench,
   },
   log: {
-    summary: 'the replicated log, one entry a line',
+    summary: 'print the replicated log, one entry per line',
     takes: '[options]',
     load: async () => (await import('./commands/log.ts')).defineLog,
   },
   members: {
-    summary: 'who belongs to the swarm: list them, let them in and out, let them vote or only learn',
+    summary: 'list, add, remove, promote and demote members',
     load: async () => (await import('./commands/members.ts')).defineMembers,
   },
   quorum: {
-    summary: 'watch the voters, plan who should vote, and carry it out, once or continuously',
+    summary: 'monitor voters, and plan and apply changes to the voter set',
     load: async () => (await import('./commands/quorum.ts')).defineQuorum,
   },
   transfer: {
-    summary: 'make another voter the coordinator (default: the one furthest along)',
+    summary: 'transfer leadership to another voter (default: the most up-to-date one)',
     takes: '[options] [node]',
     load: async () => (await import('./commands/members.ts')).defineTransfer,
   },
   security: {
-    summary: 'who may get in: certificates of members, tokens of newcomers and clients',
+    summary: 'manage certificates, tokens and the audit log',
     load: async () => (await import('./commands/security.ts')).defineSecurity,
   },
   crdt: {
-    summary: 'documents that the instances share outside the log, and that work without a quorum',
+    summary: 'read and edit shared documents, which are available without a quorum',
     load: async () => (await import('./commands/crdt.ts')).defineCrdt,
   },
   verify: {
     group: 'Repair:',
-    summary: 'compare the state of all nodes at one and the same index',
+    summary: 'compare the state of all nodes at the same log index',
     takes: '[options]',
     load: async () => (await import('./commands/verify.ts')).defineVerify,
   },
   doctor: {
-    summary: 'check what this project keeps on the disk, and say what is wrong and what to do',
+    summary: 'check the state directory for problems and suggest fixes',
     takes: '[options] [dir]',
     load: async () => (await import('./commands/doctor.ts')).defineDoctor,
   },
   worktrees: {
-    summary: 'what runs have left in git worktrees: list it, remove what is merged',
+    summary: 'list the git worktrees of runs, and remove merged ones',
     load: async () => (await import('./commands/worktrees.ts')).defineWorktrees,
   },
   snapshot: {
-    summary: 'let nodes write a snapshot of their state now (default: every node in reach)',
+    summary: 'take a snapshot now (default: on every reachable node)',
     takes: '[options] [node]',
     load: async () => (await import('./commands/snapshot.ts')).defineSnapshot,
   },
   backup: {
-    summary: 'write all that the swarm knows to one file, while it works',
+    summary: 'back up a running swarm to a file',
     takes: '[options] <file>',
     load: async () => (await import('./commands/backup.ts')).defineBackup,
   },
   restore: {
-    summary: 'make a new swarm here that begins with what is in a backup; "up" starts it',
+    summary: 'create a new swarm from a backup; start it with "up"',
     takes: '[options] <file>',
     load: async () => (await import('./commands/backup.ts')).defineRestore,
   },
   recover: {
-    summary: 'found the swarm anew from what is left, when a majority of its voters is lost for good',
+    summary: 'rebuild the swarm from surviving data after permanent quorum loss',
     takes: '[options]',
     load: async () => (await import('./commands/recover.ts')).defineRecover,
   },
   // Started by the supervisor of a swarm, never by hand.
   node: {
-    summary: 'one instance of a swarm; its supervisor starts it',
+    summary: 'run one instance of a swarm (started by the supervisor)',
     load: async () => (await import('./commands/node.ts')).defineNode,
   },
 };
@@ -179,9 +179,9 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
 /** The command line. With `args` only the command that they call is complete; without, every command is. */
 export async function createProgram(args?: readonly string[]): Promise<Command> {
   const program = new Command('raft-manager')
-    .description('A swarm of agents that elects one coordinator and works through a replicated task log.')
+    .description('Coordinate a swarm of agents through leader election and a replicated task log.')
     .version(packageVersion())
-    .showHelpAfterError('(add --help for what it takes)')
+    .showHelpAfterError('(use --help for usage)')
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(printable(text)) })
     .addHelpText(
@@ -189,11 +189,11 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
       `
 Examples:
   raft-manager run - <<< 'tasks: [{id: hello, run: echo hello}]'
-  raft-manager run tasks.yaml                   start a swarm, work through the file, report, stop
-  raft-manager up --agents 3                    the same swarm as a service of this machine
-  raft-manager status                           who coordinates, who works, what is left
+  raft-manager run tasks.yaml     run a task file on a temporary swarm
+  raft-manager up --agents 3      start a background swarm
+  raft-manager status             show the coordinator, nodes and tasks
 
-Exit codes: 0 ok, 1 the work failed, 2 the input or usage is wrong, 3 no quorum or no swarm.`,
+Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no swarm.`,
     );
   // Suggestions and the scripts that ask for them need every command.
   const completes = ['complete', 'completion'].includes(args?.[0] ?? '');
@@ -207,7 +207,8 @@ Exit codes: 0 ok, 1 the work failed, 2 the input or usage is wrong, 3 no quorum 
   }
   program.commandsGroup('Shell:').helpCommand(true);
   if (completes) (await import('./completion.ts')).addCompletion(program);
-  else program.command('completion').arguments('<shell>').description('print a script that completes commands: zsh, …');
+  else
+    program.command('completion').arguments('<shell>').description('print a completion script for bash, zsh or fish');
   const completion = program.commands.find((command) => command.name() === 'completion');
   completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  source <(raft-manager completion bash)');
   return inherit(program);

@@ -35,39 +35,40 @@ import { printResult } from '../reach.ts';
 /** One instance in this terminal, as a member of a swarm that runs already, here or on another machine. */
 export function defineAgent(command: Command): void {
   command
-    .argument('<file>', 'agent markdown')
+    .argument('<file>', 'agent file')
     .option(
       '--join <url>',
-      'address of any of its nodes, e.g. ws://localhost:7101; may be given several times (default: the swarm of this project)',
+      "address of any node in the swarm, e.g. ws://localhost:7101; repeatable (default: this project's swarm)",
       collect,
     )
-    .option('--name <name>', 'what to call it (default: as its file does)')
-    .option('--token <token>', 'what "raft-manager security token" has printed where the swarm was made')
+    .option('--name <name>', 'instance name (default: the name in the agent file)')
+    .option('--token <token>', 'join token from "raft-manager security token"')
     .option(
       '--token-file <file>',
-      "file with the swarm's token (default: RAFT_MANAGER_TOKEN, or that of this project's swarm)",
+      "read the token from this file (default: RAFT_MANAGER_TOKEN, or the token of this project's swarm)",
     )
     .option(
       '--listen <host:port>',
-      'where the other members reach it; port 0 for any free one (default: as before, at first 127.0.0.1:0)',
+      'address to listen on; port 0 selects a free port (default: the stored address; initially 127.0.0.1:0)',
     )
     .option(
       '--advertise <host[:port]>',
-      'what the other members are told instead, behind NAT or in a container (default: as before, at first what it listens on)',
+      'address to advertise to other members, for NAT or containers (default: the stored address; initially the listen address)',
     )
     .addOption(engineOption())
     .addOption(compactOption())
-    .option('--voter', 'let it vote as soon as it has caught up')
+    .option('--voter', 'promote the instance to a voter once it has caught up')
     .option(
       '--domain <label>',
-      'what is likely to fail together with it, for the quorum manager (default: RAFT_MANAGER_DOMAIN, or the name of the host)',
+      'failure domain for the quorum manager (default: RAFT_MANAGER_DOMAIN, or the host name)',
     )
-    .option('--require-hooks', 'refuse to work without the hooks of the agent file')
+    .option('--require-hooks', 'fail if the hooks of the agent file are not allowed to run')
     .addHelpText(
       'after',
       `
-It keeps its data in the state folder and comes back as the same member, under the same --name. Ctrl-C hands back its work and stops
-it; "raft-manager members remove" takes it out of the swarm for good.`,
+The instance stores its data in the state directory, and rejoins as the same
+member when it is restarted with the same --name. Ctrl-C releases its tasks and
+stops it; "raft-manager members remove" removes it from the swarm permanently.`,
     );
   withPlace(
     command,
@@ -166,7 +167,7 @@ async function work(folder: SwarmFolder, name: NodeId, options: AgentOptions, in
   // The rest of the instance is still at work, and would keep the process alive.
   if (how instanceof Error) endFor(how);
   if (how === 'removed') tell({ event: 'removed', id }, `${id} was removed from the swarm`);
-  else tell({ event: 'stopping', id }, `${id} hands back its work and stops`);
+  else tell({ event: 'stopping', id }, `${id} is releasing its tasks and stopping`);
   if (how === 'stopped') await running.instance.drain();
   await running.stop('hand-over');
 }
@@ -184,12 +185,15 @@ function planJoin(definition: AgentDefinition, options: AgentOptions): JoinPlan 
   const { advertise, executor, listen, maxTurns, model } = options;
   const name = options.name ?? idStem(definition.name).slice(0, 48);
   if (!NAME_PATTERN.test(name)) {
-    throw new SwarmError('BAD_INPUT', '--name takes 1 to 48 letters, digits, dots, underscores or dashes');
+    throw new SwarmError('BAD_INPUT', 'invalid --name: expected 1 to 48 letters, digits, dots, underscores or dashes');
   }
   const seeds = options.join ?? [];
   const strange = seeds.find((url) => !ADDRESS_PATTERN.test(url));
   if (strange !== undefined) {
-    throw new SwarmError('BAD_INPUT', `--join takes an address such as ws://localhost:7101, not ${strange}`);
+    throw new SwarmError(
+      'BAD_INPUT',
+      `invalid --join: expected an address such as ws://localhost:7101, got ${strange}`,
+    );
   }
   checkReachable(options);
   if (advertise !== undefined) parseAdvertised(advertise);
@@ -208,7 +212,7 @@ function planJoin(definition: AgentDefinition, options: AgentOptions): JoinPlan 
 function listenOf(text: string): { readonly host: string; readonly port: number } {
   const { host = '', port = '' } = LISTEN_PATTERN.exec(text)?.groups ?? {};
   if (host === '' || Number(port) > 65_535) {
-    throw new SwarmError('BAD_INPUT', `--listen takes host:port, such as 127.0.0.1:7200, not ${text}`);
+    throw new SwarmError('BAD_INPUT', `invalid --listen: expected host:port such as 127.0.0.1:7200, got ${text}`);
   }
   return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
 }
@@ -216,7 +220,7 @@ function listenOf(text: string): { readonly host: string; readonly port: number 
 /** Checked first, so that no join token is spent on an instance that could not start. */
 function checkReachable({ advertise, listen = '' }: AgentOptions): void {
   if (advertise !== undefined || !/^(0\.0\.0\.0|\[::\]):/.test(listen)) return;
-  const message = `--listen ${listen} means every address of this machine, and others cannot dial that; say with --advertise what they dial`;
+  const message = `--listen ${listen} is a wildcard address that other members cannot connect to; specify a reachable address with --advertise`;
   throw new SwarmError('BAD_INPUT', message);
 }
 

@@ -16,15 +16,18 @@ import { type Column, plain } from '../view/table.ts';
 export function defineAgents(agents: Command): void {
   agents
     .command('list')
-    .description('every agent: name, type, capabilities, priority, hooks, source')
-    .argument('[paths...]', 'files or folders (default: .claude/agents here, in your home, and the package’s own)')
+    .description('list agents with their type, capabilities, priority, hooks and source')
+    .argument(
+      '[paths...]',
+      'files or directories (default: .claude/agents in this project and your home directory, and the built-in agents)',
+    )
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager agents list .claude/agents')
     .action(listAgents);
   agents
     .command('lint')
-    .description('check agent files; exit code 1 when there is an error')
-    .argument('[paths...]', 'files or folders (default: as for list)')
+    .description('validate agent files; exit with code 1 on errors')
+    .argument('[paths...]', 'files or directories (default: the same as for "agents list")')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager agents lint .claude/agents/builder.md')
     .action(lintAgents);
@@ -47,7 +50,7 @@ async function listAgents(paths: readonly string[], options: PlaceOptions): Prom
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length;
   if (errors > 0 && !options.json) {
     process.stderr.write(
-      `raft-manager: ${errors} errors in files that are not listed; see "raft-manager agents lint"\n`,
+      `raft-manager: skipped files with ${errors} errors; run "raft-manager agents lint" for details\n`,
     );
   }
 }
@@ -84,7 +87,7 @@ export function ignoredTests(agents: readonly RegisteredAgent[], isStrictBash: (
   if (affected.length === 0 || isStrictBash()) return [];
   return affected.flatMap(({ definition: { source } }) => {
     const text = readFileSync(source.path, 'utf8');
-    const message = 'the bash of this machine is older than 4: it goes on after this test, also when that fails';
+    const message = 'bash on this machine is older than version 4 and continues even if this test fails';
     const hint = 'install a newer bash (brew install bash), or write `[[ … ]] || exit 1`';
     return toDiagnostics(source.path, text, [{ at: text.search(BARE_TEST), code: 'ignored-test', message, hint }]);
   });

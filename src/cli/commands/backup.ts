@@ -39,12 +39,13 @@ import { taskCounts } from '../view/status.ts';
 /** Writes the state of a running swarm to one file. */
 export function defineBackup(command: Command): void {
   command
-    .argument('<file>', 'what to write; it must not be there')
-    .option('--force', 'replace the file')
+    .argument('<file>', 'output file; must not exist')
+    .option('--force', 'overwrite the file if it exists')
     .addHelpText(
       'after',
       `
-Everything that was acknowledged before the command began is in it. It takes an instance of this machine that is up.`,
+The backup contains everything that was acknowledged before the command started.
+It requires a running instance on this machine.`,
     );
   withReach(command, 'raft-manager backup swarm-2026-11-23.backup').action(executeBackup);
 }
@@ -52,23 +53,21 @@ Everything that was acknowledged before the command began is in it. It takes an 
 /** Makes a new swarm from a backup. */
 export function defineRestore(command: Command): void {
   command
-    .argument('<file>', 'a file that "backup" has written, or a state folder that is refused')
-    .option(
-      '--agent-file <file>',
-      'agent markdown to be found elsewhere than when the backup was made; may be given several times',
-      collect,
-    )
+    .argument('<file>', 'backup file, or an untrusted state directory')
+    .option('--agent-file <file>', 'new location of an agent file that has moved since the backup; repeatable', collect)
     .addOption(engineOption())
     .addOption(compactOption())
-    .option('--dry-run', 'check the file, and say what would be done')
+    .option('--dry-run', 'validate the backup and show what would be done')
     .addHelpText(
       'after',
       `
-The new swarm has an id of its own: no instance of the old one can be mistaken for one of its members. What was running
-then is given out again.
+The new swarm has a new id, so instances of the old swarm cannot join it by
+mistake. Tasks that were running at the time of the backup are reassigned.
 
-Of a state folder that came with a repository it takes the tasks, and nothing else. They wait until you have looked at them and
-said "raft-manager swarm resume"; the folder is kept in .raft-manager/before-recovery-1, and git tracks it no longer.`,
+From a state directory that came with a repository, only the tasks are restored.
+The swarm stays paused until you have inspected them and run
+"raft-manager swarm resume". The directory is moved to
+.raft-manager/before-recovery-1 and removed from the git index.`,
     );
   withPlace(
     command,
@@ -83,7 +82,7 @@ const TRIES = 5;
 async function executeBackup(file: string, options: ReachOptions & { readonly force?: true }): Promise<void> {
   const path = resolve(file);
   if (existsSync(path) && options.force !== true) {
-    throw new SwarmError('BAD_INPUT', `${path} is there already; name another file, or add --force`);
+    throw new SwarmError('BAD_INPUT', `${path} already exists; specify another file, or use --force to overwrite`);
   }
   const folder = await reachableFolder(options);
   const { backup, documents, missing } = await gather(folder, options.timeout);
@@ -95,7 +94,7 @@ async function executeBackup(file: string, options: ReachOptions & { readonly fo
     `${path}: ${bytes.length} bytes, index ${last.index}, ${taskCounts(tasks)}`,
     ...(missing.length === 0
       ? []
-      : [`${missing.length} checkpoints are on no instance of this machine: their tasks begin anew`]),
+      : [`${missing.length} checkpoints were not found on this machine; their tasks will restart from the beginning`]),
   ]);
 }
 
@@ -118,7 +117,7 @@ async function gather(folder: SwarmFolder, timeoutMs: number): Promise<Gathered>
       failure = error;
     }
   }
-  const message = 'no instance of this machine is up; a backup is made where one is';
+  const message = 'no instance is running on this machine; run the backup on a machine with a running instance';
   throw failure ?? new SwarmError('NOT_RUNNING', message);
 }
 
@@ -192,7 +191,7 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
   if (!isInPlace && existsSync(project.standing)) {
     throw new SwarmError(
       'ALREADY_RUNNING',
-      `there is a swarm in ${project.standing}; restore into another project (--dir), or move that folder away after "raft-manager down"`,
+      `a swarm already exists in ${project.standing}; restore into another project with --dir, or run "raft-manager down" and move that directory`,
     );
   }
   const { createdAt, initialState, roster: former } = isFolder ? await readRefusedState(path) : await readBackup(path);
@@ -211,16 +210,16 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
   const ids = roster.nodes.map(({ id }) => id);
   const told = { restored: options.dryRun !== true, clusterId: roster.clusterId, index, instances: ids };
   printResult(options, { ...told, tasks, createdAt }, () => [
-    `${path}: of ${createdAt}, index ${index}, ${taskCounts(tasks)}`,
+    `${path}: created ${createdAt}, index ${index}, ${taskCounts(tasks)}`,
     options.dryRun
-      ? `would make a swarm of ${ids.join(', ')} in ${project.standing}`
-      : `a new swarm of ${ids.join(', ')} is in ${project.standing}; start it with "raft-manager up"`,
+      ? `would create a swarm of ${ids.join(', ')} in ${project.standing}`
+      : `created a swarm of ${ids.join(', ')} in ${project.standing}; start it with "raft-manager up"`,
     ...(isFolder ? [PAUSED] : []),
   ]);
 }
 
 const PAUSED =
-  'it is paused: look at what its tasks would run ("raft-manager task list"), then "raft-manager swarm resume"';
+  'the swarm is paused; inspect its tasks with "raft-manager task list", then run "raft-manager swarm resume"';
 
 async function readBackup(path: string): Promise<RestoredState> {
   const backup = await decodeBackup(path, readGiven(path, 'backup'));
@@ -236,7 +235,7 @@ async function rosterHere(roster: Roster, workspace: string, files: readonly str
     if (existsSync(agentFile)) return { ...node, agentFile };
     throw new SwarmError(
       'BAD_INPUT',
-      `the agent file of ${node.id} is not there: ${agentFile}. Say where that of ${node.agent} is now, with --agent-file`,
+      `the agent file of ${node.id} does not exist: ${agentFile}; specify the new location of agent ${node.agent} with --agent-file`,
     );
   });
   const { seeds, beside, host, ...rest } = roster;

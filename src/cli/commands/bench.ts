@@ -47,56 +47,68 @@ export function defineBench(command: Command): void {
     'raft-manager bench --rate 200 --duration 10s',
     'raft-manager bench --here',
   )
-    .option('--here', 'measure the running swarm, gently: 10 requests a second that leave nothing behind')
-    .addOption(
-      new Option('--workload <names>', `of ${WORKLOADS.join(', ')} (default: all but the last)`).argParser(
-        parseWorkloads,
-      ),
+    .option(
+      '--here',
+      'benchmark the running swarm with a light load of 10 requests per second that leaves no data behind',
     )
     .addOption(
-      new Option('--in-flight <n,…>', 'requests under way at a time (default: 1,64)').argParser(
+      new Option(
+        '--workload <names>',
+        `comma-separated workloads: ${WORKLOADS.join(', ')} (default: all except reserve)`,
+      ).argParser(parseWorkloads),
+    )
+    .addOption(
+      new Option('--in-flight <n,…>', 'number of concurrent requests (default: 1,64)').argParser(
         parseList(1, MAX_IN_FLIGHT),
       ),
     )
     .addOption(
-      new Option('--rate <n>', 'send so many a second instead, whether or not earlier ones were answered').argParser(
-        parseInteger(1, MAX_RATE),
-      ),
+      new Option(
+        '--rate <n>',
+        'send n requests per second without waiting for responses, instead of --in-flight',
+      ).argParser(parseInteger(1, MAX_RATE)),
     )
     .addOption(
-      new Option('--size <n,…>', 'characters of prompts, outputs and values (default: 256)').argParser(
+      new Option('--size <n,…>', 'size of prompts, outputs and values, in characters (default: 256)').argParser(
         parseList(0, MAX_WORK_CHARS),
       ),
     )
-    .addOption(new Option('--duration <time>', 'of one measurement (default: 1s; with --here 2s)').argParser(parseTime))
     .addOption(
-      new Option('--rounds <n>', 'all measurements take turns so often (default: 5)').argParser(
+      new Option('--duration <time>', 'duration of each measurement (default: 1s, or 2s with --here)').argParser(
+        parseTime,
+      ),
+    )
+    .addOption(
+      new Option('--rounds <n>', 'number of rounds; each round runs every measurement once (default: 5)').argParser(
         parseInteger(1, MAX_ROUNDS),
       ),
     )
     .addOption(
-      new Option('--voters <n,…>', 'instances of the swarm that is made for it (default: 3)').argParser(
+      new Option('--voters <n,…>', 'number of voters in the temporary swarm (default: 3)').argParser(
         parseList(1, MAX_VOTERS),
       ),
     )
     .addOption(
-      new Option('--tls <which>', 'whether the instances speak TLS (default: off)').choices(['off', 'on', 'both']),
+      new Option('--tls <mode>', 'whether the instances use TLS (default: off)').choices(['off', 'on', 'both']),
     )
     .addOption(
       new Option(
         '--failovers <n>',
-        'how often the coordinator is killed, and replaced by request (default: 5)',
+        'number of coordinator kills, and of leadership transfers, to measure (default: 5)',
       ).argParser(parseInteger(0, FAILOVERS_PER_VOTER * MAX_VOTERS)),
     )
-    .option('--agent-file <file>', "agent markdown of the instances (default: the package's performance-benchmarker)")
-    .option('--report <file>', 'write a page with plots, which needs nothing else')
+    .option('--agent-file <file>', 'agent file for the instances (default: the built-in performance-benchmarker)')
+    .option('--report <file>', 'write a self-contained HTML report with plots')
     .action(runBenchmark);
   const compare = new Command('compare')
-    .description('say which differences between two results are real')
-    .argument('<before>', 'file that "bench --json" has written')
-    .argument('<after>', 'another one, with the same workloads')
+    .description('compare two results and report significant differences')
+    .argument('<before>', 'output file of "bench --json"')
+    .argument('<after>', 'a second output file with the same workloads')
     .addOption(
-      new Option('--fail-above <percent>', 'exit code 1 if something is really worse by more').argParser(parsePercent),
+      new Option(
+        '--fail-above <percent>',
+        'exit with code 1 if a significant regression exceeds this percentage',
+      ).argParser(parsePercent),
     )
     .addOption(jsonOption())
     .action(compareResults);
@@ -107,7 +119,7 @@ function parseWorkloads(text: string): readonly Workload[] {
   return text.split(',').map((name) => {
     const found = WORKLOADS.find((one) => one === name.trim());
     if (found !== undefined) return found;
-    throw new InvalidArgumentError(`expected some of ${WORKLOADS.join(', ')}, separated by commas`);
+    throw new InvalidArgumentError(`expected a comma-separated list of ${WORKLOADS.join(', ')}`);
   });
 }
 
@@ -157,7 +169,7 @@ async function runBenchmark(options: Options): Promise<void> {
   try {
     const measured = options.here ? await measureHere(options, settings) : await measureFresh(options, settings);
     if (stopping.signal.aborted) {
-      process.stderr.write('raft-manager: interrupted; what the benchmark has written was removed\n');
+      process.stderr.write('raft-manager: interrupted; the benchmark data was removed\n');
       process.exitCode = EXIT.failed;
       return;
     }
@@ -172,10 +184,13 @@ async function runBenchmark(options: Options): Promise<void> {
 /** @throws SwarmError BAD_INPUT for options that contradict each other. */
 function checkOptions({ agentFile, duration = 0, failovers, here, inFlight, rate, tls, voters }: Options): void {
   if (rate !== undefined && inFlight !== undefined) {
-    throw new SwarmError('BAD_INPUT', 'use --rate or --in-flight, not both: a fixed rate does not wait for answers');
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--rate and --in-flight cannot be used together: a fixed rate does not wait for responses',
+    );
   }
   if (duration > MAX_DURATION_MS) {
-    throw new SwarmError('BAD_INPUT', '--duration takes up to a minute; use more --rounds to measure for longer');
+    throw new SwarmError('BAD_INPUT', '--duration must be at most 1m; use more --rounds to measure for longer');
   }
   const founding = Object.entries({
     '--voters': voters,
@@ -185,7 +200,7 @@ function checkOptions({ agentFile, duration = 0, failovers, here, inFlight, rate
   });
   const [given] = founding.find(([, value]) => value !== undefined) ?? [];
   if (here && given !== undefined) {
-    throw new SwarmError('BAD_INPUT', `${given} is for a swarm that is made for the benchmark; leave out --here`);
+    throw new SwarmError('BAD_INPUT', `${given} only applies to a temporary swarm and cannot be used with --here`);
   }
 }
 
@@ -282,7 +297,10 @@ function compareResults(before: string, after: string, _options: unknown, comman
   const options = command.optsWithGlobals<CompareOptions>();
   const comparison = compareRuns(readResult(before), readResult(after));
   if (comparison.rows.length === 0) {
-    throw new SwarmError('BAD_INPUT', `${before} and ${after} have no measurement in common: use the same options`);
+    throw new SwarmError(
+      'BAD_INPUT',
+      `${before} and ${after} have no measurements in common; run both benchmarks with the same options`,
+    );
   }
   printResult(options, comparison, () => comparisonLines(comparison, (rows, columns) => tableLines(rows, columns)));
   const { failAbove = Number.POSITIVE_INFINITY } = options;
@@ -293,5 +311,5 @@ function compareResults(before: string, after: string, _options: unknown, comman
 function readResult(file: string) {
   const read = readJsonText(readGiven(file, 'result').toString('utf8'), comparableSchema);
   if (read.ok) return read.value;
-  throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: no result of "bench --json": ${read.why}`);
+  throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: not a "bench --json" result: ${read.why}`);
 }

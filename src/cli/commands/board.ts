@@ -24,14 +24,14 @@ interface BoardOptions extends PlaceOptions {
 export function defineBoard(command: Command): void {
   withPlace(
     command
-      .option('--port <port>', 'port of the page (default: any that is free)', parseInteger(0, 65_535), 0)
-      .option('--no-open', 'print the link, and do not open a browser')
-      .option('--host <host>', 'serve it for other machines, too; needs a certificate', '127.0.0.1')
-      .option('--tls-cert <file>', 'certificate of the host, PEM')
-      .option('--tls-key <file>', 'its private key, PEM')
+      .option('--port <port>', 'port to listen on; 0 selects a free port', parseInteger(0, 65_535), 0)
+      .option('--no-open', 'print the link without opening a browser')
+      .option('--host <host>', 'address to listen on; serving other machines requires a certificate', '127.0.0.1')
+      .option('--tls-cert <file>', 'TLS certificate file (PEM)')
+      .option('--tls-key <file>', 'TLS private key file (PEM)')
       .addHelpText(
         'after',
-        '\nRuns until Ctrl-C. The swarm goes on without it. Everyone with the link can change the swarm.',
+        '\nRuns until Ctrl-C, which does not stop the swarm. Anyone with the link can\nmodify the swarm.',
       ),
     'raft-manager board',
     'raft-manager board --port 4000 --no-open',
@@ -55,7 +55,7 @@ async function executeBoard(options: BoardOptions): Promise<void> {
   const interrupts = new Interrupts();
   try {
     const { link } = board;
-    printResult(options, { link }, `the board is at ${link}`);
+    printResult(options, { link }, `the board is available at ${link}`);
     if (options.open && !options.json) await openInBrowser(board.openingLink);
     await interrupts.first;
   } finally {
@@ -78,7 +78,7 @@ async function placeOf(options: PlaceOptions): Promise<BoardPlace> {
 function tlsOf({ tlsCert, tlsKey }: BoardOptions) {
   if (tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCert === undefined || tlsKey === undefined) {
-    throw new SwarmError('BAD_INPUT', '--tls-cert and --tls-key belong together: a certificate and its private key');
+    throw new SwarmError('BAD_INPUT', '--tls-cert and --tls-key must be used together');
   }
   return { cert: readGiven(tlsCert, 'certificate'), key: readGiven(tlsKey, 'private key') };
 }
@@ -96,6 +96,6 @@ async function openInBrowser(link: string): Promise<void> {
   const command = [...(OPENERS[process.platform] ?? ['xdg-open']), link];
   const spawn = await loadSpawn();
   const spawned = spawn(command, { cwd: '/', environment: process.env, stdio: ['ignore', 'ignore', 'ignore'] });
-  if (spawned.kind === 'failed') printLine('no browser could be started here: open the link yourself');
+  if (spawned.kind === 'failed') printLine('failed to open a browser; open the link manually');
   else spawned.child.unref();
 }

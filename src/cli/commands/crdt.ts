@@ -24,10 +24,14 @@ export function defineCrdt(command: Command): void {
   command.addHelpText(
     'after',
     `
-A PATH names a document, or with "/FIELD" a field of one that is an or-map: board/notes, board/owner.
-Types: ${TYPES}. What is written first gives a place its type.
-VALUE is JSON, or a text where it is none. Exit code 2: no such document, or it is of another type. 3: no instance
-answers, or with --strong no majority of the voters.
+PATH is a document name, or DOCUMENT/FIELD for a field of an or-map, such as
+board/notes. The first write to a path determines its type. VALUE is parsed as
+JSON, and is treated as a string if it is not valid JSON.
+
+Types: ${TYPES}.
+
+Exit codes: 2 unknown document or wrong type, 3 no instance is reachable, or
+no quorum with --strong.
 
 Examples:
   raft-manager crdt inc deploys
@@ -41,81 +45,81 @@ Examples:
 
 function readers(): readonly Command[] {
   return [
-    reach('list', 'all documents, as the instance that answers has them').action(listDocuments),
-    reach('get board', 'what is there')
-      .option('--strong', 'see all that strong changes and checkpoints have acknowledged')
+    reach('list', 'list the documents on the responding instance').action(listDocuments),
+    reach('get board', 'print the value of a document or field')
+      .option('--strong', 'include all acknowledged strong writes and checkpoints')
       .argument('<path>', 'document, or document/field')
       .action(async (path: string, options: CrdtOptions) =>
         show(await withDocuments(options, (crdt, how) => crdt.get(path, how)), options),
       ),
-    reach('watch board', 'what is there, and again after every change, a line each')
+    reach('watch board', 'print the value now and after every change, one per line')
       .argument('<path>', 'document, or document/field')
       .action(watchDocument),
-    reach('checkpoint board', 'put the state of a document into the log: instances that join later have it')
-      .argument('<name>', 'of the document')
+    reach('checkpoint board', "write a document's state to the log, so that instances that join later receive it")
+      .argument('<name>', 'document name')
       .action(checkpointDocument),
   ];
 }
 
 function writers(): readonly Command[] {
   return [
-    change('create board/questions --type or-set', 'give a place its type, before anything is in it')
+    change('create board/questions --type or-set', 'create an empty document or field of the given type')
       .addOption(typeOption().makeOptionMandatory())
       .action(createDocument),
-    change('set board/owner builder-1', 'give a register a value')
-      .argument('<value>', 'JSON, or a text')
+    change('set board/owner builder-1', 'set the value of a register')
+      .argument('<value>', 'JSON value or string')
       .action((path: string, value: string, options: CrdtOptions) =>
         carryOut(options, (crdt, how) => crdt.set(path, jsonOf(value), how), `${path}: set`),
       ),
-    change('inc deploys', 'count: by 1, or by what is given; a pn-counter may fall')
-      .argument('[by]', 'a whole number')
+    change('inc deploys', 'increment a counter; a pn-counter also accepts negative amounts')
+      .argument('[by]', 'integer amount (default: 1)')
       .addOption(typeOption())
       .action(countUp),
-    change('add board/questions "who owns the schema?"', 'add to a set')
-      .argument('<values...>', 'JSON, or texts')
+    change('add board/questions "who owns the schema?"', 'add elements to a set')
+      .argument('<values...>', 'JSON values or strings')
       .action(addToSet),
-    change('remove board/questions "who owns the schema?"', 'take out of a set, or with --at out of a list or text')
-      .argument('[values...]', 'JSON, or texts: elements of the set')
+    change(
+      'remove board/questions "who owns the schema?"',
+      'remove elements from a set, or from a list or text with --at',
+    )
+      .argument('[values...]', 'set elements, as JSON values or strings')
       .addOption(positionOption())
-      .option('--count <n>', 'how many from there on', parseInteger(1, 1_000_000))
+      .option('--count <n>', 'number of elements to remove, starting at --at', parseInteger(1, 1_000_000))
       .action(removeFrom),
-    change('insert board/log "schema decided"', 'insert into a list or a text; at its end, unless --at says where')
-      .argument('<values...>', 'JSON, or texts; one text for an rga-text')
+    change('insert board/log "schema decided"', 'insert into a list or text, at the end or at --at')
+      .argument('<values...>', 'JSON values or strings; a single string for an rga-text')
       .addOption(positionOption())
       .addOption(typeOption())
       .action(insertInto),
-    change('clear board/log', 'take away all that is in a document, or in one field of it').action(
-      (path: string, options: CrdtOptions) =>
-        carryOut(options, (crdt, how) => crdt.clear(path, how), `${path}: cleared`),
+    change('clear board/log', 'clear a document or one of its fields').action((path: string, options: CrdtOptions) =>
+      carryOut(options, (crdt, how) => crdt.clear(path, how), `${path}: cleared`),
     ),
   ];
 }
 
 function blackboard(): readonly Command[] {
   const asOption = (): Option =>
-    new Option('--as <name>', 'who says it (default: the agent whose task this is, or user and host)');
+    new Option('--as <name>', 'author name (default: the agent of the current task, or USER-HOST)');
   return [
-    reach('note "the schema is decided"', 'leave a note on the blackboard of the swarm')
-      .argument('<text>', 'what is to be known')
+    reach('note "the schema is decided"', "post a note to the swarm's blackboard")
+      .argument('<text>', 'note text')
       .addOption(asOption())
       .action((text: string, options: CrdtOptions) =>
         carryOut(options, (crdt, how) => crdt.note(text, speaker(options), how), 'noted'),
       ),
-    reach('progress "half of the tests pass"', 'say on the blackboard how far the work has come')
-      .argument('<text>', 'replaces what was said before')
+    reach('progress "half of the tests pass"', 'report progress on the blackboard')
+      .argument('<text>', 'progress message; replaces the previous one')
       .addOption(asOption())
       .action((text: string, options: CrdtOptions) =>
         carryOut(options, (crdt, how) => crdt.progress(text, speaker(options), how), 'noted'),
       ),
-    reach('blackboard', 'notes, progress, and who was heard of, as the instance that answers knows').action(
-      showBlackboard,
-    ),
+    reach('blackboard', 'show notes, progress and presence, as seen by the responding instance').action(showBlackboard),
   ];
 }
 
 /** `example`: an example of the command, which begins with its name. */
 function reach(example: string, says: string): Command {
-  const via = new Option('--via <node>', 'the instance of this machine that is to answer (default: any)');
+  const via = new Option('--via <node>', 'local instance to connect to (default: any)');
   const [name] = example.split(' ');
   return withReach(new Command(name).description(says).addOption(via), `raft-manager crdt ${example}`);
 }
@@ -123,13 +127,13 @@ function reach(example: string, says: string): Command {
 function change(example: string, says: string): Command {
   return reach(example, says)
     .argument('<path>', 'document, or document/field')
-    .option('--strong', 'come back when a majority of the voters has it on the disk');
+    .option('--strong', 'wait until a majority of the voters has written the change to disk');
 }
 
-const typeOption = (): Option => new Option('--type <type>', `of what is made: ${TYPES}`);
+const typeOption = (): Option => new Option('--type <type>', `type to create: ${TYPES}`);
 
 const positionOption = (): Option =>
-  new Option('--at <n>', 'position, from 0; negative counts from the end').argParser((text) =>
+  new Option('--at <n>', 'zero-based position; negative values count from the end').argParser((text) =>
     Number.parseInt(text, 10),
   );
 
@@ -165,8 +169,8 @@ async function watchDocument(path: string, options: CrdtOptions): Promise<void> 
 
 async function checkpointDocument(name: string, options: CrdtOptions): Promise<void> {
   const done = await withDocuments(options, (crdt, how) => crdt.checkpoint(name, how));
-  const whole = done.whole ? '' : ' (too large for the log: it says only which state it was)';
-  printResult(options, done, `${name} is in the log at index ${done.index}, version ${done.version}${whole}`);
+  const whole = done.whole ? '' : ' (too large for the log; only its version was recorded)';
+  printResult(options, done, `checkpointed ${name} at log index ${done.index}, version ${done.version}${whole}`);
 }
 
 async function createDocument(path: string, options: CrdtOptions): Promise<void> {
@@ -177,7 +181,8 @@ async function createDocument(path: string, options: CrdtOptions): Promise<void>
 /** Prints the new value at the instance that counted. */
 async function countUp(path: string, by: string | undefined, options: CrdtOptions): Promise<void> {
   const amount = Number(by ?? '1');
-  if (!Number.isSafeInteger(amount)) throw new SwarmError('BAD_INPUT', `a count is a whole number, not ${by}`);
+  if (!Number.isSafeInteger(amount))
+    throw new SwarmError('BAD_INPUT', `invalid amount: expected an integer, got ${by}`);
   const reading = await withDocuments(options, async (crdt, how) => {
     await crdt.increment(path, amount, { ...how, ...present({ type: typeOf(options) }) });
     return crdt.get(path, { timeoutMs: options.timeout });
@@ -195,7 +200,7 @@ async function removeFrom(path: string, values: readonly string[], options: Crdt
   if ((at === undefined) === (values.length === 0)) {
     throw new SwarmError(
       'BAD_INPUT',
-      'say which elements of the set go, or with --at from where on; "crdt clear" takes all',
+      'specify either the set elements to remove or a position with --at; use "crdt clear" to remove everything',
     );
   }
   const operations =
@@ -239,7 +244,7 @@ function show(reading: ReadingJson, options: CrdtOptions): void {
   printResult(options, reading, valueText(reading.value));
   if (options.json || reading.hidden.length === 0) return;
   process.stderr.write(
-    `raft-manager: ${reading.path} was also made as ${reading.hidden.join(', ')} at the same time; it is of type ${reading.type}, and the rest is kept and not shown\n`,
+    `raft-manager: ${reading.path} was concurrently created as ${reading.hidden.join(', ')}; showing it as ${reading.type}, the other values are kept but hidden\n`,
   );
 }
 
@@ -257,7 +262,7 @@ function typeOf({ type }: CrdtOptions): DataType | undefined {
   if (type === undefined) return undefined;
   const found = DATA_TYPES.find((one) => one === type || one === `rga-${type}`);
   if (found !== undefined) return found;
-  throw new SwarmError('BAD_INPUT', `there is no type ${type}; there are ${DATA_TYPES.join(', ')}`);
+  throw new SwarmError('BAD_INPUT', `unknown type ${type}; expected one of ${DATA_TYPES.join(', ')}`);
 }
 
 /** The name of the writer: `--as`, the agent whose task or hook this process is, or user and host. */

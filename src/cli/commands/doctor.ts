@@ -13,13 +13,18 @@ import { noColours, plain } from '../view/table.ts';
 /** Checks a state folder and explains what is wrong with it. */
 export function defineDoctor(command: Command): void {
   command
-    .argument('[dir]', 'state folder, that of one swarm, or a project (default: as --dir of the other commands)')
+    .argument(
+      '[dir]',
+      'state directory, swarm directory or project (default: RAFT_MANAGER_DIR, or .raft-manager in this project)',
+    )
     .addOption(jsonOption())
     .addHelpText(
       'after',
       `
-Reads only: it mends nothing, and may be asked while the swarm is up. It reads all of every log and snapshot.
-Exit code 1: something is wrong. 2: there is nothing to look at.
+Reads every log and snapshot in full. It repairs nothing, and is safe to run
+while the swarm is running.
+
+Exit codes: 1 problems were found, 2 there is nothing to check.
 
 Example:
   raft-manager doctor .raft-manager`,
@@ -48,7 +53,7 @@ function stateOf(dir: string | undefined): string | undefined {
 
 function linesOf({ findings, instances, state, swarms }: Checkup): readonly string[] {
   const count = (gravity: Finding['gravity']): number => findings.filter((one) => one.gravity === gravity).length;
-  const looked = `${plain(state)}: looked at swarms: ${swarms}, instances: ${instances}`;
+  const looked = `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`;
   return [...findings.flatMap(told), `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`];
 }
 

@@ -20,7 +20,7 @@ const POLL_MS = 25;
 async function executeDown(options: PlaceOptions): Promise<void> {
   const folder = standingSwarm(openProject({ dir: options.dir }));
   const pids = holdersOf(folder);
-  if (pids.length === 0) throw new SwarmError('NOT_RUNNING', `no swarm is up in ${folder.root}`);
+  if (pids.length === 0) throw new SwarmError('NOT_RUNNING', `no swarm is running in ${folder.root}`);
   // No session starts it again that was connected to it.
   rmSync(folder.temporary, { force: true });
   for (const pid of pids) process.kill(pid, 'SIGTERM');
@@ -34,5 +34,5 @@ async function executeDown(options: PlaceOptions): Promise<void> {
     }
     await delay(POLL_MS);
   }
-  printResult(options, { down: true, folder: folder.root }, `down: ${folder.root} keeps the task log`);
+  printResult(options, { down: true, folder: folder.root }, `down: the task log is kept in ${folder.root}`);
 }

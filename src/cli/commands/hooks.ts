@@ -12,32 +12,34 @@ import { plainLines } from '../view/table.ts';
 export function defineHooks(hooks: Command): void {
   hooks
     .command('allow')
-    .description('let the hooks of these files run here; any later edit asks again')
+    .description('allow the hooks of these files on this machine, until a file changes')
     .argument('<files...>', 'agent files')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks allow .claude/agents/builder.md')
     .action(allowHooks);
   hooks
     .command('deny')
-    .description('never run the hooks of these files as they are now')
+    .description('deny the hooks of the current version of these files')
     .argument('<files...>', 'agent files')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks deny .claude/agents/builder.md')
     .action(denyHooks);
   hooks
     .command('list')
-    .description('what was decided on this machine')
+    .description('list the allowed and denied files on this machine')
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks list --json')
     .action(listHooks);
   hooks
     .command('run')
-    .description('run the hooks of one phase by hand, as they would run around a task')
+    .description('run the hooks of one phase manually, as they would run for a task')
     .argument('<file>', 'agent file')
     .argument('<phase>', 'pre or post')
-    .option('--task <text>', 'the task they are told of', 'tried by hand')
+    .option('--task <text>', 'task description to pass to the hooks', 'tried by hand')
     .addOption(
-      new Option('--success <value>', 'for post: how the task ended').choices(['true', 'false']).default('true'),
+      new Option('--success <value>', 'whether the task succeeded (post hooks only)')
+        .choices(['true', 'false'])
+        .default('true'),
     )
     .addOption(jsonOption())
     .addHelpText('after', '\nExample:\n  raft-manager hooks run .claude/agents/builder.md pre --task "build the site"')
@@ -101,7 +103,7 @@ interface RunOptions extends PlaceOptions {
 /** Runs the hooks of one phase in this terminal, under the same rules as around a task. */
 async function runHooksByHand(file: string, phase: string, { json, task, success }: RunOptions): Promise<void> {
   if (phase !== 'pre' && phase !== 'post') {
-    throw new SwarmError('BAD_INPUT', `expected "pre" or "post", not "${phase}"`);
+    throw new SwarmError('BAD_INPUT', `expected "pre" or "post", got "${phase}"`);
   }
   const definition = await loadAgentFile(file);
   const interrupted = new AbortController();

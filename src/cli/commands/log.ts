@@ -27,15 +27,19 @@ import { plain } from '../view/table.ts';
 /** Prints the replicated log. */
 export function defineLog(command: Command): void {
   command
-    .option('--from <index>', 'first index', parseInteger(1, Number.MAX_SAFE_INTEGER), 1)
-    .option('--limit <n>', 'entries at most', parseInteger(1, Number.MAX_SAFE_INTEGER))
-    .option('--raw <place>', 'read a log from the disk instead: folder, segment, or instance of this project')
-    .option('--follow', 'go on as the log grows, until Ctrl-C')
+    .option('--from <index>', 'first index to print', parseInteger(1, Number.MAX_SAFE_INTEGER), 1)
+    .option('--limit <n>', 'maximum number of entries', parseInteger(1, Number.MAX_SAFE_INTEGER))
+    .option(
+      '--raw <source>',
+      'read the log from disk; specify a directory, a segment file or an instance of this project',
+    )
+    .option('--follow', 'keep printing new entries until Ctrl-C')
     .addHelpText(
       'after',
       `
---raw writes nothing, takes a damaged log, and that of a node at work, too. It prints every record with its offset, and
-where a torn tail or damage begins. Exit code 1: some of it is damaged.`,
+--raw is read-only, and also works on a corrupt log or that of a running node.
+It prints every record with its offset, and shows where a torn tail or
+corruption starts. Exit code 1: the log is corrupt.`,
     );
   withReach(
     command,
@@ -117,7 +121,7 @@ function placeOf(raw: string, dir: string | undefined): string {
   const project = openProject({ dir });
   const folder = findInstance(project, raw as NodeId);
   if (folder !== undefined) return folder.wal(raw as NodeId);
-  throw new SwarmError('BAD_INPUT', `${raw} is neither a path nor an instance of ${project.state}`);
+  throw new SwarmError('BAD_INPUT', `${raw} is neither an existing path nor an instance in ${project.state}`);
 }
 
 function* segmentLines(path: string, { durable }: OfflineLog): Generator<RawLine> {
@@ -131,10 +135,10 @@ function* segmentLines(path: string, { durable }: OfflineLog): Generator<RawLine
 /** Whether the node could start from this log. */
 async function judge({ folder, heldBy, segments }: OfflineLog): Promise<Of<'verdict'>> {
   const owner = ownerOf(segments);
-  if (owner === undefined) return { type: 'verdict', state: 'damaged', why: 'no header of a segment can be read' };
+  if (owner === undefined) return { type: 'verdict', state: 'damaged', why: 'no segment has a readable header' };
   try {
     const { lastIndex, snapshotIndex, term, validBytes } = await checkData(folder, owner);
-    const why = `last entry ${lastIndex}, term ${term}, snapshot up to ${snapshotIndex}; goes on at byte ${validBytes} of the last segment`;
+    const why = `last entry ${lastIndex}, term ${term}, snapshot up to ${snapshotIndex}; next write at byte ${validBytes} of the last segment`;
     return { type: 'verdict', state: 'sound', why };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
@@ -182,8 +186,9 @@ type RawLine =
 function rawLine(file: string, stretch: Stretch): RawLine {
   const { offset, end, type } = stretch;
   const bytes = end - offset;
-  if (type === 'zeros') return { type, file, offset, bytes, why: 'nothing is written here yet' };
-  if (type === 'former') return { type, file, offset, bytes, why: 'from an earlier segment in the same file' };
+  if (type === 'zeros') return { type, file, offset, bytes, why: 'not written yet' };
+  if (type === 'former')
+    return { type, file, offset, bytes, why: 'left over from an earlier segment in the same file' };
   if (type !== 'record') return { type, file, offset, bytes, why: stretch.why };
   const { record, group, endsWrite, endsGroup, bodyBytes } = stretch;
   const placed = { type, file, offset, bytes, group, endsWrite, endsGroup, crc: 'ok', bodyBytes } as const;
@@ -201,17 +206,17 @@ function toldOf(record: RawRecord): Pick<Of<'record'>, 'kind' | 'term' | 'index'
       return { kind, term: null, index: null, says };
     }
     case 'start':
-      return { kind, ...record.at, says: 'the log before this segment ends here' };
+      return { kind, ...record.at, says: 'end of the log before this segment' };
     case 'restart':
-      return { kind, ...record.at, says: 'the log begins anew behind this; a snapshot holds what came before' };
+      return { kind, ...record.at, says: 'the log restarts after this entry; earlier entries are in a snapshot' };
     case 'truncate':
-      return { kind, term: null, index: record.from, says: 'entries from here on are cut' };
+      return { kind, term: null, index: record.from, says: 'entries from this index on are truncated' };
     case 'hard-state': {
       const { term, votedFor } = record.hardState;
       return { kind, term, index: null, says: votedFor === undefined ? 'no vote' : `voted for ${votedFor}` };
     }
     case 'mark':
-      return { kind, term: null, index: null, says: 'what is before this is durable' };
+      return { kind, term: null, index: null, says: 'all preceding records are durable' };
     case 'entry': {
       const { index, term, data } = record.entry;
       const command = record.entry.kind === 'command' ? decodeEnvelope(data)?.body.kind : undefined;
@@ -238,7 +243,7 @@ function readableLine(line: RawLine): string {
 
 function readableHead({ durable, folder, heldBy, segments }: Of<'log'>): string {
   const mark = durable === null ? 'unknown' : `segment ${durable.segment}, byte ${durable.bytes}`;
-  const user = heldBy === null ? '' : `; in use by process ${heldBy}: its end moves meanwhile`;
+  const user = heldBy === null ? '' : `; in use by process ${heldBy}, so the tail may change`;
   return `${plain(folder)}: segments ${segments}; durable up to: ${mark}${user}`;
 }
 
@@ -253,7 +258,7 @@ function readableRecord({ bytes, endsGroup, endsWrite, group, index, kind, offse
 const VERDICTS = {
   sound: 'sound',
   damaged: 'DAMAGED',
-  'in-use': 'not to be judged while it is in use',
+  'in-use': 'cannot be verified while in use',
 } as const;
 
 const STRETCHES = { zeros: 'zeros', former: 'unused', torn: 'TORN TAIL', damaged: 'DAMAGED' } as const;

@@ -8,22 +8,25 @@ import { printLine } from '../reach.ts';
 
 /** For programs that speak the Model Context Protocol, such as Claude Code. */
 export function defineMcp(command: Command): void {
-  const session = new Option('--session <id>', 'what this session is called by (default: CLAUDE_CODE_SESSION_ID)');
-  const capabilities = new Option('--capabilities <list>', 'what the session is able to do, separated by commas');
+  const session = new Option('--session <id>', 'session id');
+  const capabilities = new Option('--capabilities <list>', 'comma-separated capabilities of the session');
   command
     .addOption(session.env('CLAUDE_CODE_SESSION_ID'))
     .addOption(capabilities.env('RAFT_MANAGER_CAPABILITIES'))
     .addOption(
-      new Option('--tools <set>', 'work: only tasks, files and status').choices(['all', 'work']).default('all'),
+      new Option('--tools <set>', 'tools to expose; "work" has only those for tasks, files and status')
+        .choices(['all', 'work'])
+        .default('all'),
     )
     .addOption(engineOption())
     .addOption(compactOption())
-    .option('--print-tools', 'print the definitions of the tools and what they cost, and stop')
+    .option('--print-tools', 'print the tool definitions and their size in tokens, then exit')
     .addOption(dirOption())
     .addHelpText(
       'after',
       `
-It starts this project's swarm if none is up, and works in it under a name of its own until stdin is closed.
+Starts this project's swarm if it is not running, and connects to it under a
+separate session name until stdin is closed.
 
 Example, for .mcp.json:
   { "mcpServers": { "raft-manager": { "command": "raft-manager", "args": ["mcp"] } } }`,

@@ -22,32 +22,34 @@ export function defineMembers(command: Command): void {
   command.addHelpText(
     'after',
     `
-Several nodes named in one command change in one step; more than one voter at once goes through a joint phase,
-in which the old and the new voters both decide. One voter works alone; three survive the loss of one, five of
-two. Two voters do NOT survive the loss of one.
+All nodes in one command are changed in a single step. Changing more than one
+voter uses joint consensus, which needs a majority of both the old and the new
+voters. One voter can run alone; three tolerate one failure, and five tolerate
+two. Two voters do NOT tolerate a failure.
 
-What is so already is no error. Exit code 1: the swarm is in no state for it; 2: no such node; 3: no quorum.
+A change that is already in effect is not an error.
+Exit codes: 1 the change is not possible now, 2 unknown node, 3 no quorum.
 
 Examples:
   raft-manager members list
   raft-manager members promote builder.31 builder.44
   raft-manager members replace raft-manager-2 builder.31`,
   );
-  const list = new Command('list').description('members, as the coordinator sees them');
+  const list = new Command('list').description('list the members known to the coordinator');
   command.addCommand(withReach(list, 'raft-manager members list').action(listMembers));
   for (const { kind, says } of CHANGES) {
-    const bare = new Command(kind).description(says).argument('<ids...>', 'ids of nodes');
+    const bare = new Command(kind).description(says).argument('<ids...>', 'node ids');
     const one = change(bare, `raft-manager members ${kind} builder.31`);
-    if (kind === 'add') one.option('--voter', 'let them vote as soon as they have caught up');
+    if (kind === 'add') one.option('--voter', 'promote the nodes to voters once they have caught up');
     one.action((ids: readonly string[], options: ChangeOptions) => changeMembers({ kind, ids }, options));
     command.addCommand(one);
   }
   command.addCommand(
     change(
       new Command('replace')
-        .description('let one node take the place of another, in one step')
-        .argument('<old>', 'id of a member, which leaves')
-        .argument('<new>', 'id of the node that votes, or learns, instead'),
+        .description('replace one member with another in a single step')
+        .argument('<old>', 'id of the member to remove')
+        .argument('<new>', 'id of the node that replaces it as voter or learner'),
       'raft-manager members replace raft-manager-2 builder.31',
     ).action((former: string, next: string, options: ChangeOptions) =>
       changeMembers({ kind: 'replace', former, next }, options),
@@ -56,14 +58,14 @@ Examples:
 }
 
 const CHANGES = [
-  { kind: 'add', says: 'let nodes of this machine in again that were removed, as learners' },
-  { kind: 'promote', says: 'let learners vote' },
-  { kind: 'demote', says: 'let voters only learn' },
-  { kind: 'remove', says: 'take nodes out of the swarm; their processes end' },
+  { kind: 'add', says: 'add previously removed nodes on this machine back as learners' },
+  { kind: 'promote', says: 'promote learners to voters' },
+  { kind: 'demote', says: 'demote voters to learners' },
+  { kind: 'remove', says: 'remove nodes from the swarm and stop their processes' },
 ] as const;
 
 function change(command: Command, example: string): Command {
-  return withReach(command, example).option('--force', 'also where it endangers what the swarm can bear');
+  return withReach(command, example).option('--force', 'apply the change even if it reduces fault tolerance');
 }
 
 interface ChangeOptions extends ReachOptions {
@@ -88,7 +90,7 @@ interface Changed {
 
 const COLUMNS: readonly Column<MemberRow>[] = [
   { title: 'MEMBER', value: ({ id }) => id, least: 12 },
-  { title: 'PART', value: ({ part }) => part },
+  { title: 'TYPE', value: ({ part }) => part },
   { title: 'ROLE', value: ({ role }) => role, style: ({ role }) => (role === 'down' ? 'red' : undefined) },
   { title: 'MODE', value: ({ mode }) => mode ?? '-' },
   { title: 'MATCH', value: ({ matchIndex }) => String(matchIndex ?? '-'), align: 'right' },
@@ -156,7 +158,7 @@ async function promoteOnceReady(ids: readonly string[], options: ChangeOptions):
     } catch (error) {
       if (!hasCode(error, 'UNSAFE_CHANGE')) throw error;
       if (performance.now() < deadline) continue;
-      const message = `${ids.join(', ')} learn now, and do not vote yet: ${error.message}`;
+      const message = `${ids.join(', ')} joined as learners but could not be promoted yet: ${error.message}`;
       throw new SwarmError('TIMEOUT', message);
     }
   }
@@ -166,8 +168,8 @@ function tell({ changes, configuration }: Changed, options: ChangeOptions): void
   const { voters, learners } = configuration;
   const changed = changes.length > 0;
   printResult(options, { changed, voters, learners }, () => [
-    `${changed ? '' : 'already so: '}voters ${voters.join(', ')}; learners ${learners.join(', ') || 'none'}`,
-    ...(voters.length === 2 ? ['two voters do not survive the loss of one'] : []),
+    `${changed ? '' : 'no change: '}voters ${voters.join(', ')}; learners ${learners.join(', ') || 'none'}`,
+    ...(voters.length === 2 ? ['two voters cannot tolerate a failure'] : []),
   ]);
 }
 
@@ -189,7 +191,7 @@ function partOf(id: NodeId, config: Configuration): MemberRow['part'] {
 
 /** Hands the coordinator's role to another voter. */
 export function defineTransfer(command: Command): void {
-  command.argument('[node]', 'id of the node that takes over');
+  command.argument('[node]', 'id of the voter to transfer leadership to');
   withReach(command, 'raft-manager transfer raft-manager-2').action(executeTransfer);
 }
 
@@ -197,11 +199,13 @@ async function executeTransfer(node: string | undefined, options: ReachOptions):
   await atCoordinator(options, async (client, { coordinator, nodes }) => {
     if (node !== undefined && !nodes.some(({ id, voter }) => id === node && voter)) {
       const voters = nodes.filter(({ voter }) => voter).map(({ id }) => id);
-      throw new SwarmError('BAD_INPUT', `${node} is no voter of this swarm; its voters are ${voters.join(', ')}`);
+      throw new SwarmError('BAD_INPUT', `${node} is not a voter; the voters are ${voters.join(', ')}`);
     }
     const isAlready = node === coordinator;
     const next = isAlready ? coordinator : await client.transfer(node);
-    const words = isAlready ? `${node} is the coordinator already` : `${next} takes over from ${coordinator}`;
+    const words = isAlready
+      ? `${node} is already the coordinator`
+      : `transferred leadership from ${coordinator} to ${next}`;
     printResult(options, { changed: !isAlready, coordinator: next, former: coordinator }, words);
   });
 }
@@ -219,7 +223,7 @@ async function atCoordinator<T>(
   const attempt = async (): Promise<T> => {
     const clusterStatus = await clusterStatusOf(folder);
     const url = clusterStatus.nodes.find(({ id }) => id === clusterStatus.coordinator)?.url;
-    if (url == null) throw new SwarmError('NO_QUORUM', 'there is no coordinator; see "raft-manager status"');
+    if (url == null) throw new SwarmError('NO_QUORUM', 'no coordinator is elected; see "raft-manager status"');
     return withClient({ folder, url }, (client) => work(client, clusterStatus));
   };
   return retry(attempt, { when: isRefusedForNow, timeoutMs: options.timeout });

@@ -12,10 +12,7 @@ import { packageVersion } from '../own-package.ts';
 
 /** One instance of a swarm, started by its supervisor and never by hand. */
 export function defineNode(command: Command): void {
-  command
-    .requiredOption('--swarm <folder>', 'folder of the swarm')
-    .requiredOption('--id <id>', 'id of the instance')
-    .action(runNode);
+  command.requiredOption('--swarm <dir>', 'swarm directory').requiredOption('--id <id>', 'instance id').action(runNode);
 }
 
 /** For an instance without supervisor to hand back its work; without a quorum that may never succeed. */
@@ -51,14 +48,14 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
       onRoleChanged: ({ role, term, leaderId }) => log.info({ role, term, leaderId }, 'role'),
       onRoomChanged: (shortage) => {
         tell({ type: 'room', shortage: shortage?.message ?? null });
-        if (shortage === undefined) log.info('the disk has room again');
+        if (shortage === undefined) log.info('disk space is available again');
         else log.error({ err: shortage }, shortage.message);
       },
       onRemoved: () => {
-        log.warn('removed from the swarm; "raft-manager members add" lets it in again, as a learner');
+        log.warn('removed from the swarm; run "raft-manager members add" to add it back as a learner');
         void running.stop('hand-over').then(() => process.exit(INSTANCE_EXIT.stopped));
       },
-      onStopped: (error) => stopFor(error, 'stopped by itself'),
+      onStopped: (error) => stopFor(error, 'stopped unexpectedly'),
     });
     log.info({ url: running.url, pid: process.pid }, 'ready');
     let leaving: Promise<void> | undefined;

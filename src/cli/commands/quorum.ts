@@ -24,10 +24,14 @@ export function defineQuorum(command: Command): void {
   command.addHelpText(
     'after',
     `
-A majority is always one of all voters, never of those that happen to be up, and every voter has one vote.
+A quorum is always a majority of all voters, including those that are down.
+Every voter has one vote.
 
-Exit code 1: a step was not safe, went wrong (and was taken back where that is better), or the plan is out of date;
-2: no such node, or input that cannot be; 3: no quorum.
+Exit codes:
+  1  a step was unsafe or failed (and was rolled back where appropriate), or
+     the plan is out of date
+  2  unknown node or invalid input
+  3  no quorum
 
 Examples:
   raft-manager quorum status
@@ -44,38 +48,38 @@ function parts(): readonly Command[] {
     for (const option of options) command.addOption(option);
     return withReach(command, ...examples.map((example) => `raft-manager quorum ${name}${example}`));
   };
-  const plan = 'who should vote, why, and in which steps; changes nothing';
-  const apply = 'carry out a plan step by step, or the one that would be made now';
-  const auto = 'see to the voters continuously, or no longer; status: what is set, and what was done';
-  const weight = 'how early a node stands for election, and whom leadership goes to; never its vote';
-  const domain = 'what is likely to fail together with a node (default: its host, or its RAFT_MANAGER_DOMAIN)';
+  const plan = 'show the recommended voters, the reasons and the steps, without applying them';
+  const apply = 'apply a saved plan step by step, or compute and apply a new one';
+  const auto = 'turn automatic voter management on or off, or show its settings and history';
+  const weight = "set a node's priority in elections and leadership transfers; its vote is not affected";
+  const domain = "set a node's failure domain (default: its RAFT_MANAGER_DOMAIN, or its host)";
   return [
-    part('status', 'what the coordinator sees of each member', [], '').action(showQuorum),
+    part('status', 'show the health of each member, as seen by the coordinator', [], '').action(showQuorum),
     part('plan', plan, wishOptions(), ' --strategy fault-tolerance --voters 5').action(showPlan),
     part('apply', apply, wishOptions(), ' plan.json', ' --voters 5')
-      .argument('[plan]', 'file that "quorum plan --json" has written')
+      .argument('[plan]', 'output file of "quorum plan --json"')
       .action(applyPlan),
     part('auto', auto, [...wishOptions(), ...timeOptions()], ' on --voters 3 --replace-after 5m', ' status')
-      .addArgument(new Argument('<what>', 'on, off or status').choices(['on', 'off', 'status']))
+      .addArgument(new Argument('<action>', 'on, off or status').choices(['on', 'off', 'status']))
       .action(setAuto),
     part('weight', weight, [], ' raft-manager-2 1.5')
-      .argument('<node>', 'id of a member')
-      .argument('<weight>', '0.1 to 2; 1 is usual', parseNumber)
+      .argument('<node>', 'member id')
+      .argument('<weight>', 'from 0.1 to 2; the default weight is 1', parseNumber)
       .action(setWeight),
     part('domain', domain, [], ' raft-manager-2 rack-7')
-      .argument('<node>', 'id of a member')
-      .argument('[label]', 'such as rack-7 or zone-a; without it, as the node says itself')
+      .argument('<node>', 'member id')
+      .argument('[label]', 'label such as rack-7 or zone-a; omit it to use the domain that the node reports')
       .action(setDomain),
   ];
 }
 
 function wishOptions(): Option[] {
   return [
-    new Option('--strategy <strategy>', 'what counts most; not said: as "quorum auto status" shows').choices(
+    new Option('--strategy <strategy>', 'what to optimize for (default: the setting in "quorum auto status")').choices(
       STRATEGIES,
     ),
-    new Option('--voters <n>', 'how many shall vote: 1, 3, 5 or 7').argParser(parseInteger(1, MAX_VOTERS)),
-    new Option('--survive <n>', 'losses that no change may take the voters below').argParser(
+    new Option('--voters <n>', 'number of voters: 1, 3, 5 or 7').argParser(parseInteger(1, MAX_VOTERS)),
+    new Option('--survive <n>', 'minimum number of voter failures to tolerate after any change').argParser(
       parseInteger(0, (MAX_VOTERS - 1) / 2),
     ),
   ];
@@ -83,11 +87,15 @@ function wishOptions(): Option[] {
 
 function timeOptions(): Option[] {
   return [
-    new Option('--cool-down <time>', 'pause after each change; longer for a node that was demoted').argParser(
+    new Option('--cool-down <time>', 'delay after each change; longer for a node that was demoted').argParser(
       parseTime,
     ),
-    new Option('--replace-after <time>', 'how long a voter must have been silent').argParser(parseTime),
-    new Option('--stable <time>', 'how long a learner must have been there without a break').argParser(parseTime),
+    new Option('--replace-after <time>', 'how long a voter must be unreachable before it is replaced').argParser(
+      parseTime,
+    ),
+    new Option('--stable <time>', 'how long a learner must be continuously reachable before it is promoted').argParser(
+      parseTime,
+    ),
   ];
 }
 
@@ -125,13 +133,15 @@ async function applyPlan(file: string | undefined, options: WishOptions): Promis
   if (given !== undefined && Object.keys(wish).length > 0) {
     throw new SwarmError(
       'BAD_INPUT',
-      `${file} says already what is to be; a wish makes another plan: leave one of them out`,
+      `cannot use --strategy, --voters or --survive with the saved plan ${file}; omit the options or the file`,
     );
   }
   const applied = await ask(options, async (manager) => manager.apply(given ?? (await manager.plan(wish))));
   const { learners, steps, voters } = applied;
   printResult(options, applied, () => [
-    steps === 0 ? 'nothing to do: it is so already' : `${steps} ${steps === 1 ? 'step' : 'steps'} carried out`,
+    steps === 0
+      ? 'nothing to do: the configuration already matches'
+      : `${steps} ${steps === 1 ? 'step' : 'steps'} applied`,
     `voters ${voters.join(', ')}; learners ${learners.join(', ') || 'none'}`,
   ]);
 }
@@ -144,12 +154,12 @@ async function setAuto(what: 'on' | 'off' | 'status', options: AutoOptions): Pro
 
 async function setWeight(node: string, weight: number, options: ReachOptions): Promise<void> {
   const weighed = await ask(options, (manager) => manager.weigh(node, weight));
-  printResult(options, weighed, `${weighed.id} weighs ${weighed.weight}. ${weighed.note}`);
+  printResult(options, weighed, `${weighed.id} now has weight ${weighed.weight}. ${weighed.note}`);
 }
 
 async function setDomain(node: string, label: string | undefined, options: ReachOptions): Promise<void> {
   const placed = await ask(options, (manager) => manager.place(node, label ?? null));
-  printResult(options, placed, `${placed.id} is in the failure domain ${placed.domain ?? 'that it names itself'}`);
+  printResult(options, placed, `${placed.id} is in the failure domain ${placed.domain ?? 'that it reports'}`);
 }
 
 function ask<T>(options: ReachOptions, question: (manager: QuorumManager) => Promise<T>): Promise<T> {
@@ -160,7 +170,7 @@ function ask<T>(options: ReachOptions, question: (manager: QuorumManager) => Pro
 function readPlan(file: string): Plan {
   const read = readJsonText(readGiven(file, 'plan').toString('utf8'), planSchema);
   if (read.ok) return read.value;
-  throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: no plan: ${read.why}`);
+  throw new SwarmError('BAD_INPUT', `${file}:${read.line}:${read.column}: invalid plan: ${read.why}`);
 }
 
 function wishOf({ strategy, survive, voters }: WishOptions) {
@@ -174,12 +184,15 @@ function changesOf(what: 'on' | 'off' | 'status', options: AutoOptions): PolicyC
   const settings = { ...wishOf(options), ...times };
   if (what !== 'status') return { auto: what === 'on', ...settings };
   if (Object.keys(settings).length === 0) return {};
-  throw new SwarmError('BAD_INPUT', '"quorum auto status" only looks; to set something, say on or off');
+  throw new SwarmError(
+    'BAD_INPUT',
+    '"quorum auto status" is read-only; use "quorum auto on" or "quorum auto off" to change settings',
+  );
 }
 
 const COLUMNS: readonly Column<MemberView>[] = [
   { title: 'MEMBER', value: ({ id }) => id, least: 12 },
-  { title: 'PART', value: (one) => partOf(one) },
+  { title: 'TYPE', value: (one) => partOf(one) },
   {
     title: 'LINK',
     value: ({ reachable }) => (reachable ? 'up' : 'silent'),
@@ -206,10 +219,10 @@ function statusLines(status: QuorumStatus): readonly string[] {
 }
 
 function worth({ commitMs, quorum, survives, survivesDomains, voters }: QuorumStatus): string {
-  const votes = `${quorum} of ${voters.length} votes decide`;
-  if (survives < 0) return `${votes}, and only ${quorum + survives} can be counted on just now`;
-  const losses = `${lossesOf(survives, 'more loss', 'more losses')} and ${lossesOf(survivesDomains, 'failure domain', 'failure domains')}`;
-  return `${votes}; ${losses} can be borne; a commit takes about ${time(commitMs)}`;
+  const votes = `quorum is ${quorum} of ${voters.length} voters`;
+  if (survives < 0) return `${votes}, but only ${quorum + survives} are currently available`;
+  const losses = `${lossesOf(survives, 'more failure', 'more failures')} and the loss of ${lossesOf(survivesDomains, 'failure domain', 'failure domains')}`;
+  return `${votes}; tolerates ${losses}; a commit takes about ${time(commitMs)}`;
 }
 
 /** `wish`: the options of `quorum plan`, which `quorum apply` needs as well. */
@@ -220,18 +233,18 @@ function planLines(plan: Plan, wish: PlanOptions = {}): readonly string[] {
     `voters ${recommendedVoters.join(', ')}; learners ${learners.join(', ') || 'none'}`,
     `strategy ${strategy}, confidence ${confidence}`,
     ...reasoning.map((sentence) => `  ${sentence}`),
-    `losses borne ${survives.before} → ${survives.after}, domains ${survivesDomains.before} → ${survivesDomains.after}, commit ${time(commitMs.before)} → ${time(commitMs.after)}`,
+    `tolerated failures ${survives.before} → ${survives.after}, domains ${survivesDomains.before} → ${survivesDomains.after}, commit ${time(commitMs.before)} → ${time(commitMs.after)}`,
     ...steps.map(({ changes }, at) => {
       return `step ${at + 1}: ${changes.map(({ id, type }) => `${type === 'add-voter' ? 'promote' : 'demote'} ${id}`).join(', ')}`;
     }),
     steps.length === 0
       ? 'nothing to do'
-      : `to carry it out: ${['raft-manager quorum apply', ...Object.entries(wish).map(([name, value]) => `--${name} ${value}`)].join(' ')}`,
+      : `to apply it, run: ${['raft-manager quorum apply', ...Object.entries(wish).map(([name, value]) => `--${name} ${value}`)].join(' ')}`,
   ];
 }
 
 function policyLine({ auto, coolDownMs, replaceAfterMs, stableMs, strategy, survive, voters }: Policy): string {
-  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, never below ${lossesOf(survive, 'loss', 'losses')} by a change; replaced after ${span(replaceAfterMs)} of silence, promoted after ${span(stableMs)}, cool-down ${span(coolDownMs)}`;
+  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, tolerate at least ${lossesOf(survive, 'failure', 'failures')}; replace after ${span(replaceAfterMs)} unreachable, promote after ${span(stableMs)}, cool-down ${span(coolDownMs)}`;
 }
 
 function adjustmentLine({ at, by, leader, outcome, voters, why }: Adjustment): string {

@@ -16,17 +16,19 @@ import { taskCounts } from '../view/status.ts';
 
 /** Makes a new swarm of the surviving data after a majority of the voters is lost. */
 export function defineRecover(command: Command): void {
-  withPlace(command.option('--i-understand-data-loss', 'do it; without this nothing is written'))
+  withPlace(command.option('--i-understand-data-loss', 'perform the recovery; without this flag nothing is written'))
     .addHelpText(
       'after',
       `
-Says what may be lost. Commands that were acknowledged by members that are gone, and had not reached this machine, are lost
-for good. If the others may come back, wait for them.
+Shows what may be lost. Commands that were acknowledged by the lost members but
+not replicated to this machine are lost permanently. If those members might
+return, wait for them instead.
 
-The new swarm has an id of its own, so that it refuses members of the old one. The old data is kept beside it.
+The new swarm has a new id and rejects members of the old one. The old data is
+kept next to it.
 
-Example:
-  raft-manager recover                             what is left, and what may be lost
+Examples:
+  raft-manager recover    # show what survives and what may be lost
   raft-manager recover --i-understand-data-loss && raft-manager up`,
     )
     .action(executeRecover);
@@ -35,14 +37,14 @@ Example:
 async function executeRecover(options: PlaceOptions & { readonly iUnderstandDataLoss?: true }): Promise<void> {
   const project = openProject({ dir: options.dir });
   if (await finishReplacement(project)) {
-    const words = 'a recovery that was broken off is done; start the swarm with "raft-manager up"';
+    const words = 'completed an interrupted recovery; start the swarm with "raft-manager up"';
     return printResult(options, { recovered: true }, words);
   }
   const surviving = await findSurvivingData(project);
   if (hasMajority(surviving)) {
     throw new SwarmError(
       'BAD_INPUT',
-      `a majority of the voters is on this machine (${surviving.instances.map(({ name }) => name).join(', ')}): nothing has to be given up; start them with "raft-manager up"`,
+      `recovery is not needed: a majority of the voters is on this machine (${surviving.instances.map(({ name }) => name).join(', ')}); start them with "raft-manager up"`,
     );
   }
   const initialState = await initialStateFrom(surviving);
@@ -58,14 +60,14 @@ async function executeRecover(options: PlaceOptions & { readonly iUnderstandData
   printResult(options, { recovered: true, ...facts, kept }, () => [
     ...wordsOf(surviving, initialState),
     '',
-    `a new swarm of ${surviving.nodes.map(({ id }) => id).join(', ')} is in ${project.standing}; start it with "raft-manager up"`,
-    `what was here is kept in ${kept}`,
+    `created a swarm of ${surviving.nodes.map(({ id }) => id).join(', ')} in ${project.standing}; start it with "raft-manager up"`,
+    `the previous data is kept in ${kept}`,
   ]);
 }
 
 const HOW_TO_GO_ON = [
-  'Nothing has been written. If the others may come back, start them instead: then nothing is lost.',
-  'If they are gone for good: raft-manager recover --i-understand-data-loss',
+  'Nothing was written. If the other voters can be restarted, do that instead to avoid data loss.',
+  'If they are permanently lost, run: raft-manager recover --i-understand-data-loss',
 ];
 
 function factsOf({ instances, lost, best, configuration }: SurvivingData, { machine, last }: InitialState) {
@@ -89,18 +91,18 @@ function wordsOf(surviving: SurvivingData, { incomplete, machine, last }: Initia
   const { instances, best, configuration, lost } = surviving;
   const certain = best.state.snapshot?.meta.index ?? 0;
   return [
-    `voters: ${configuration.voters.join(', ')}; nothing that could vote is here of ${lost.join(', ')}`,
+    `voters: ${configuration.voters.join(', ')}; no usable data on this machine for ${lost.join(', ')}`,
     ...instances.map(({ name, state }) => {
-      const damage = state.damage === undefined ? '' : `; damaged: ${state.damage.message}`;
+      const damage = state.damage === undefined ? '' : `; corrupt: ${state.damage.message}`;
       return `${name}: log up to entry ${state.last.index} of term ${state.last.term}${damage}`;
     }),
     '',
-    `kept: what ${best.name} holds, ${taskCounts(machine.counts)}, up to entry ${last.index}`,
+    `kept: the data of ${best.name}, ${taskCounts(machine.counts)}, up to entry ${last.index}`,
     ...(incomplete === undefined ? [] : [`missing: ${incomplete.message}`]),
-    `lost: whatever was acknowledged and had not reached ${best.name}, that is everything behind entry ${last.index}; how much that is, only those who are gone know`,
+    `lost: all acknowledged entries after entry ${last.index}, which were not replicated to ${best.name}; their number is unknown`,
     ...(last.index > certain
       ? [
-          `not certain: entries ${certain + 1} to ${last.index} are kept, and some of the last may never have been acknowledged`,
+          `uncertain: entries ${certain + 1} to ${last.index} are kept, but the last of them may never have been acknowledged`,
         ]
       : []),
   ];

@@ -10,19 +10,19 @@ import { claimantName, execute, type FenceOptions, fenceOption, parseFence } fro
 /** Reserves files, so that two agents do not edit the same one. */
 export function defineReserve(command: Command): void {
   command
-    .argument('[paths...]', 'relative to the repository')
-    .option('--as <name>', 'who reserves (default: as for task claim)')
-    .option('--shared', 'others may share it; default: exclusive')
-    .option('--task <id>', 'made under the lease of this task, and ends with it')
-    .option('--fence <n>', 'with --task: the fence of its lease', parseFence)
-    .option('--lease <time>', 'how long you may be silent', parseTime)
-    .option('--id <id>', 'name of the reservation (default: a fresh one)')
-    .option('--list', 'show what is reserved');
+    .argument('[paths...]', 'paths or globs, relative to the repository root')
+    .option('--as <name>', 'name of the holder (default: RAFT_MANAGER_AGENT, or USER-HOST)')
+    .option('--shared', 'make a shared reservation (default: exclusive)')
+    .option('--task <id>', "tie the reservation to this task's lease, so that both end together")
+    .option('--fence <n>', "fence of the task's lease; required with --task", parseFence)
+    .option('--lease <time>', 'how long the reservation lasts without renewal', parseTime)
+    .option('--id <id>', 'reservation id (default: generated)')
+    .option('--list', 'list the current reservations');
   withReach(command, 'raft-manager reserve "src/api/**" --as builder --lease 10m').action(reservePaths);
 }
 
 export function defineRelease(command: Command): void {
-  command.argument('<reservation>', 'its id').addOption(fenceOption('reserve'));
+  command.argument('<reservation>', 'reservation id').addOption(fenceOption('reserve'));
   withReach(command, 'raft-manager release r-1f2e3d4c --fence 31').action(releaseReservation);
 }
 
@@ -31,7 +31,7 @@ async function reservePaths(paths: readonly string[], options: ReserveOptions): 
   const command = reserveCommandOf(paths, options);
   const { holder, mode } = command;
   const granted = await withSwarm(options, (client) => execute(client, command));
-  const words = `${granted.reservationId} is yours with fence ${granted.fence}: ${command.paths.join(' ')}`;
+  const words = `${granted.reservationId} reserved with fence ${granted.fence}: ${command.paths.join(' ')}`;
   printResult(options, { ...granted, holder, paths: command.paths, mode }, words);
 }
 
@@ -43,9 +43,12 @@ async function releaseReservation(reservationId: string, options: FenceOptions):
 
 function reserveCommandOf(paths: readonly string[], options: ReserveOptions): ReserveCommand {
   const { fence, id, lease, shared, task } = options;
-  if (paths.length === 0) throw new SwarmError('BAD_INPUT', 'name at least one path or glob, or use --list');
+  if (paths.length === 0) throw new SwarmError('BAD_INPUT', 'specify at least one path or glob, or use --list');
   if ((task === undefined) !== (fence === undefined)) {
-    throw new SwarmError('BAD_INPUT', '--task and --fence go together: the fence is the one of the task’s lease');
+    throw new SwarmError(
+      'BAD_INPUT',
+      "--task and --fence must be used together; specify the fence of the task's lease",
+    );
   }
   return {
     kind: 'reserve',

@@ -74,13 +74,14 @@ export function defineSecurity(command: Command): void {
   command.addHelpText(
     'after',
     `
-On one machine nothing has to be set up: users who can read the file "token" of the state folder are let in. Between machines
-members prove who they are by certificates, over TLS 1.3.
+On a single machine no setup is needed: any user who can read the "token" file
+in the state directory has access. Across machines, members authenticate with
+certificates over TLS 1.3.
 
 Examples:
-  raft-manager security init                                     before "up", or after "down"
+  raft-manager security init     # before "up", or after "down"
   raft-manager up --host 192.0.2.1 --port 7101
-  raft-manager security token                                    and on another machine, with what it prints:
+  raft-manager security token    # then, on another machine:
   raft-manager agent builder.md --join wss://192.0.2.1:7101 --listen 192.0.2.7:7200 --token TOKEN`,
   );
   for (const one of [initCommand(), ...accessCommands(), ...trustCommands(), auditCommand()]) command.addCommand(one);
@@ -88,7 +89,7 @@ Examples:
 
 function initCommand(): Command {
   const command = new Command('init')
-    .description('make the authority of this swarm; its instances speak TLS from their next start on')
+    .description("create the swarm's certificate authority; instances use TLS from their next start")
     .addOption(daysOption().default(DEFAULT_CERTIFICATE_DAYS));
   return withPlace(command, 'raft-manager security init').action(initSecurity);
 }
@@ -96,28 +97,38 @@ function initCommand(): Command {
 function accessCommands(): readonly Command[] {
   return [
     withReach(
-      new Command('status').description('who may get in, by what and until when'),
+      new Command('status').description('show certificates, clients and tokens, and when they expire'),
       'raft-manager security status',
     ).action(showSecurity),
     withReach(
-      new Command('token').description('print a token with which one instance may join, once'),
+      new Command('token').description('create a single-use join token for one instance'),
       'raft-manager security token --life 10m',
     )
-      .addOption(new Option('--life <time>', 'how long it is good').argParser(parseTime).default(HOUR_MS, '1h'))
+      .addOption(new Option('--life <time>', 'token lifetime').argParser(parseTime).default(HOUR_MS, '1h'))
       .action(grantJoin),
     withReach(
-      new Command('client').description('let a client in that is no member, and print its token'),
+      new Command('client').description('grant access to a client that is not a member, and print its token'),
       'raft-manager security client dashboard --role read',
     )
-      .argument('<name>', 'what to call it; the same name again replaces its token')
-      .option('--role <role>', 'read: look; work: submit and do tasks; operate: look after the swarm', 'read')
+      .argument('<name>', 'client name; reusing a name replaces its token')
+      .option(
+        '--role <role>',
+        '"read" (read-only), "work" (submit and run tasks) or "operate" (administer the swarm)',
+        'read',
+      )
       .addOption(
-        new Option('--life <time>', 'how long it is let in; off: until it is revoked')
+        new Option('--life <time>', 'access lifetime, or "off" for no expiry')
           .argParser(parseTimeOrOff)
           .default(30 * 24 * HOUR_MS, '720h'),
       )
-      .option('--folder <folder>', 'write a folder for --dir instead, that may be copied to another machine')
-      .option('--certificate', 'a certificate instead of a token; with --folder, beside the key of the authority')
+      .option(
+        '--folder <dir>',
+        'write the credentials to a directory that can be copied to another machine and used with --dir',
+      )
+      .option(
+        '--certificate',
+        'issue a certificate instead of a token; requires --folder and the CA key on this machine',
+      )
       .action(grantClient),
   ];
 }
@@ -125,19 +136,19 @@ function accessCommands(): readonly Command[] {
 function trustCommands(): readonly Command[] {
   return [
     withReach(
-      new Command('revoke').description('let a member or a client in nowhere any more, from now on'),
+      new Command('revoke').description('revoke the access of a member or client immediately'),
       'raft-manager security revoke client/dashboard',
     )
-      .argument('<who>', 'id of a member, or client/NAME')
-      .option('--why <text>', 'for the record', 'revoked by an operator')
-      .option('--keep-member', 'cut it off, and leave it in the configuration')
-      .option('--force', 'take it out also where that endangers what the swarm can bear')
+      .argument('<who>', 'member id, or client/NAME')
+      .option('--why <text>', 'reason to record in the audit log', 'revoked by an operator')
+      .option('--keep-member', 'disconnect the member, but keep it in the configuration')
+      .option('--force', 'remove the member even if that reduces fault tolerance')
       .action(revokeAccess),
     withReach(
-      new Command('rotate').description('replace the authority and all certificates while the swarm works'),
+      new Command('rotate').description('replace the certificate authority and all certificates without downtime'),
       'raft-manager security rotate',
     )
-      .option('--without <id>', 'do not wait for this member; it has to join anew', collect)
+      .option('--without <id>', 'do not wait for this member, which then has to rejoin; repeatable', collect)
       .addOption(daysOption())
       .action(rotateAuthority),
   ];
@@ -145,11 +156,11 @@ function trustCommands(): readonly Command[] {
 
 function auditCommand(): Command {
   const command = new Command('audit')
-    .description('who misbehaved, and what operators did: the audit log of the swarm')
-    .option('--verify', 'check the chain of hashes, and name the first broken link')
-    .option('--follow', 'go on with what comes')
+    .description('print the audit log of protocol violations and operator actions')
+    .option('--verify', 'verify the hash chain and report the first broken link')
+    .option('--follow', 'keep printing new records')
     .addOption(
-      new Option('--quarantine <whom>', 'from now on, quarantine for two votes in one term').choices([
+      new Option('--quarantine <policy>', 'set the quarantine policy for members that vote twice in one term').choices([
         'off',
         'witnessed',
         'reported',
@@ -158,17 +169,22 @@ function auditCommand(): Command {
     .addHelpText(
       'after',
       `
-One line says how often a member or client did something within a minute. With --json, one JSON object a line; --verify prints one object.
-"witnessed" (as long as nothing else was said): whom one member has seen to vote twice; "reported": also whom two members together
-have; "off": none. Members that come to another state than a majority are always quarantined.
+Each record counts the events of one kind by one member or client within a
+minute. --json prints one object per line, or a single object with --verify.
 
-Exit code 1: the chain is broken. 3: no quorum.`,
+Quarantine policies:
+  witnessed   one member has seen both votes (default)
+  reported    also if two members have seen one vote each
+  off         never
+Members whose state diverges from the majority are always quarantined.
+
+Exit codes: 1 the hash chain is broken, 3 no quorum.`,
     );
   return withReach(command, 'raft-manager security audit', 'raft-manager security audit --verify').action(showAudit);
 }
 
 function daysOption(): Option {
-  return new Option('--certificate-days <n>', 'how long certificates of members last').argParser(
+  return new Option('--certificate-days <n>', 'lifetime of member certificates, in days').argParser(
     parseInteger(MIN_CERTIFICATE_DAYS, MAX_CERTIFICATE_DAYS),
   );
 }
@@ -183,14 +199,14 @@ async function initSecurity(options: PlaceOptions & { readonly certificateDays: 
     if (loadRoster(standing).seeds !== undefined) {
       throw new SwarmError(
         'BAD_INPUT',
-        `${standing.root} joined a swarm that lives elsewhere; run this where that was made`,
+        `${standing.root} belongs to a member that joined another swarm; run this command where that swarm was created`,
       );
     }
     // Half of the instances would speak TLS, and the other half would not understand them.
     if (hasLiveNode(standing)) {
       throw new SwarmError(
         'ALREADY_RUNNING',
-        `the swarm in ${standing.root} is up; run "raft-manager down" first, and "raft-manager up" afterwards`,
+        `the swarm in ${standing.root} is running; run "raft-manager down" first, and "raft-manager up" afterwards`,
       );
     }
   } else prepareStateFolder(project.state);
@@ -199,7 +215,7 @@ async function initSecurity(options: PlaceOptions & { readonly certificateDays: 
   if (isSecured(folder)) {
     throw new SwarmError(
       'ALREADY_RUNNING',
-      `${folder.security} has an authority already; "raft-manager security rotate" replaces it`,
+      `${folder.security} already contains a certificate authority; use "raft-manager security rotate" to replace it`,
     );
   }
   const authority = await installAuthority(folder, new Date(), certificateDays * DAY_MS);
@@ -208,9 +224,9 @@ async function initSecurity(options: PlaceOptions & { readonly certificateDays: 
   const later = isFounded ? null : standing.security;
   if (json) return printJson({ fingerprint, folder: folder.security, folderAfterUp: later ?? folder.security });
   printLine(`authority ${fingerprint}`);
-  printLine(`its key is ${folder.security}/ca.key: keep a copy that only you can read`);
-  if (later !== null) printLine(`the first "raft-manager up" moves it to ${later}/ca.key`);
-  printLine('the instances speak TLS from the next "raft-manager up" on');
+  printLine(`the CA key is ${folder.security}/ca.key; keep a backup that only you can read`);
+  if (later !== null) printLine(`the first "raft-manager up" will move it to ${later}/ca.key`);
+  printLine('instances will use TLS after the next "raft-manager up"');
 }
 
 /** Shows who has access, by which certificate or token and until when, and the ciphers between the nodes. */
@@ -221,19 +237,19 @@ async function showSecurity(options: ReachOptions): Promise<void> {
   if (options.json) return printJson({ ...state, nodes });
   const { authorities, certificateLifeMs, clients, joinTokens, rotation, secured, warnings } = state;
   printLine(
-    secured ? 'TLS 1.3, certificates of members' : 'no TLS: on this machine alone, with the token of its folder',
+    secured ? 'TLS 1.3 with member certificates' : 'no TLS: local access only, using the token in the state directory',
   );
   for (const { fingerprint, expiresAt, signs } of authorities) {
-    printLine(`authority ${fingerprint} until ${expiresAt.slice(0, 10)}${signs ? ', signs' : ''}`);
+    printLine(`authority ${fingerprint} valid until ${expiresAt.slice(0, 10)}${signs ? ', signing' : ''}`);
   }
-  if (certificateLifeMs !== null) printLine(`certificates of members last ${certificateLifeMs / DAY_MS} days`);
+  if (certificateLifeMs !== null) printLine(`member certificates are valid for ${certificateLifeMs / DAY_MS} days`);
   if (rotation !== null)
     printLine(`rotation: ${rotation.phase}, waiting for ${rotation.waitingFor.join(', ') || 'no member'}`);
   const rows = state.certificates.map((one) => ({ ...one, cipher: cipherOf(one.id, nodes) }));
   if (secured) for (const line of tableLines(rows, CERTIFICATE_COLUMNS)) printLine(line);
   for (const { name, role, expiresAt } of clients) printLine(`client ${name}: ${role}, ${expiryOf(expiresAt)}`);
   const { open, used, expired } = joinTokens;
-  if (secured) printLine(`join tokens: ${open} open, ${used} used, ${expired} expired`);
+  if (secured) printLine(`join tokens: ${open} unused, ${used} used, ${expired} expired`);
   for (const warning of warnings) process.stderr.write(`raft-manager: ${warning}\n`);
 }
 
@@ -241,8 +257,8 @@ type CertificateRow = SecurityState['certificates'][number] & { readonly cipher:
 
 const CERTIFICATE_COLUMNS: readonly Column<CertificateRow>[] = [
   { title: 'MEMBER', value: ({ id }) => id, least: 12 },
-  { title: 'STANDING', value: membershipOf, style: ({ isRevoked }) => (isRevoked ? 'red' : undefined) },
-  { title: 'CERTIFICATE UNTIL', value: ({ expiresAt }) => expiresAt?.slice(0, 16) ?? '-' },
+  { title: 'STATUS', value: membershipOf, style: ({ isRevoked }) => (isRevoked ? 'red' : undefined) },
+  { title: 'VALID UNTIL', value: ({ expiresAt }) => expiresAt?.slice(0, 16) ?? '-' },
   { title: 'CIPHER', value: ({ cipher }) => cipher ?? '-' },
   { title: 'SHA-256', value: ({ fingerprint }) => fingerprint?.slice(0, 16) ?? '-' },
 ];
@@ -253,7 +269,7 @@ function membershipOf({ isMember, isRevoked }: CertificateRow): string {
 }
 
 function expiryOf(expiresAt: string | null): string {
-  return expiresAt === null ? 'for ever' : `until ${expiresAt.slice(0, 16)}`;
+  return expiresAt === null ? 'no expiry' : `expires ${expiresAt.slice(0, 16)}`;
 }
 
 /** The links of one node; null when it does not answer. */
@@ -290,7 +306,9 @@ async function grantJoin(options: ReachOptions & { readonly life: number }): Pro
   const until = new Date(expiresAt).toISOString();
   if (options.json) return printJson({ token, expiresAt: until });
   printLine(token);
-  process.stderr.write(`good once, until ${until}: raft-manager agent FILE --join wss://… --token TOKEN\n`);
+  process.stderr.write(
+    `single-use token, valid until ${until}; to join, run: raft-manager agent FILE --join wss://… --token TOKEN\n`,
+  );
 }
 
 interface ClientOptions extends ReachOptions {
@@ -323,8 +341,9 @@ async function grantClient(name: string, options: ClientOptions): Promise<void> 
 /** Gives a client access by a certificate, whose key is written to `--folder` only. */
 async function certify(name: string, role: ClientRole, options: ClientOptions): Promise<void> {
   if (options.folder === undefined)
-    throw new SwarmError('BAD_INPUT', '--certificate needs --folder: where its key is to lie');
-  if (options.life === 0) throw new SwarmError('BAD_INPUT', 'a certificate ends one day: say --life, 720h for example');
+    throw new SwarmError('BAD_INPUT', '--certificate requires --folder, the directory for the private key');
+  if (options.life === 0)
+    throw new SwarmError('BAD_INPUT', 'a certificate must expire; specify a duration for --life, such as 720h');
   const folder = await reachableFolder(options);
   const place = resolve(options.folder);
   const { pair, expiresAt } = await withSwarm(options, (swarm) =>
@@ -338,7 +357,7 @@ async function certify(name: string, role: ClientRole, options: ClientOptions): 
 }
 
 function accessWords(folder: string, role: ClientRole): string {
-  return `${folder} gives access as ${role}: raft-manager status --dir ${folder}`;
+  return `${folder} grants ${role} access; to use it, run: raft-manager status --dir ${folder}`;
 }
 
 /** Writes what commands need on a machine without the swarm: its id, addresses, trusted certificates and a token. */
@@ -346,7 +365,7 @@ async function writeAccessFolder(place: string, token: string, root: string): Pr
   const from = swarmFolder(root);
   const { nodes } = await clusterStatusOf(from);
   const seeds = nodes.flatMap(({ url }) => url ?? []);
-  if (seeds.length === 0) throw new SwarmError('NOT_RUNNING', 'no node has said where it is');
+  if (seeds.length === 0) throw new SwarmError('NOT_RUNNING', 'no node has reported its address');
   const to = swarmFolder(place);
   mkdirSync(place, { recursive: true, mode: 0o700 });
   updateRoster(to, { ...loadRoster(from), nodes: [], seeds });
@@ -357,7 +376,7 @@ async function writeAccessFolder(place: string, token: string, root: string): Pr
 function roleOf(text: string): ClientRole {
   const role = CLIENT_ROLES.find((one) => one === text);
   if (role !== undefined) return role;
-  throw new SwarmError('BAD_INPUT', `--role takes ${CLIENT_ROLES.join(', ')}, not ${text}`);
+  throw new SwarmError('BAD_INPUT', `invalid --role: expected one of ${CLIENT_ROLES.join(', ')}, got ${text}`);
 }
 
 interface RevokeOptions extends ReachOptions {
@@ -372,9 +391,9 @@ async function revokeAccess(who: string, options: RevokeOptions): Promise<void> 
   await withSwarm(options, (swarm) => revoke({ by: OPERATOR, swarm, folder }, who, options.why));
   const isClient = who.startsWith('client/');
   if (isClient || options.keepMember) {
-    return printResult(options, { revoked: who }, `${who} is let in nowhere any more`);
+    return printResult(options, { revoked: who }, `${who} is revoked`);
   }
-  if (!options.json) printLine(`${who} is let in nowhere any more; its links are cut`);
+  if (!options.json) printLine(`${who} is revoked and disconnected`);
   await changeMembers({ kind: 'remove', ids: [who] }, options);
 }
 
@@ -396,7 +415,7 @@ async function rotateAuthority(options: RotateOptions): Promise<void> {
     const { authorities, rotation } = await withSwarm(options, (swarm) => securityState({ swarm, folder }));
     if (rotation === null) {
       const fingerprint = authorities[0]?.fingerprint ?? null;
-      const words = `authority ${fingerprint} signs; the one before counts no more, and its key is gone`;
+      const words = `rotation complete: authority ${fingerprint} is active; the previous one is no longer trusted, and its key was deleted`;
       return printResult(options, { fingerprint }, words);
     }
     const line = progressOf(rotation);
@@ -411,15 +430,15 @@ type Rotation = NonNullable<SecurityState['rotation']>;
 function progressOf({ phase, waitingFor }: Rotation): string {
   const who = waitingFor.join(', ') || 'no member';
   return phase === 'overlap'
-    ? `the new authority is made known; still unknown to ${who}`
-    : `members get new certificates, one after the other; still without: ${who}`;
+    ? `distributing the new certificate authority; waiting for ${who}`
+    : `reissuing member certificates one at a time; waiting for ${who}`;
 }
 
 function rotationTimeout({ phase, waitingFor }: Rotation): SwarmError {
   const who = waitingFor.join(', ');
-  const what = phase === 'overlap' ? 'does not trust the new authority yet' : 'has no new certificate yet';
+  const what = phase === 'overlap' ? 'to trust the new certificate authority' : 'to receive a new certificate';
   const without = waitingFor.map((id) => ` --without ${id}`).join('');
-  const message = `${who} ${what}; the rotation goes on by itself when it is up. Or leave it behind: "raft-manager security rotate${without}", and it has to join anew`;
+  const message = `timed out waiting for ${who} ${what}; the rotation continues automatically once it is running. To skip it, run "raft-manager security rotate${without}"; it then has to rejoin`;
   return new SwarmError('TIMEOUT', message);
 }
 
@@ -436,16 +455,16 @@ const AUDIT_COLUMNS: readonly Column<AuditRecord>[] = [
   { title: 'TIME', value: ({ at }) => new Date(at).toISOString() },
   { title: 'BY', value: ({ by }) => by },
   { title: 'KIND', value: ({ kind }) => kind },
-  { title: 'WHO', value: ({ subject }) => subject },
-  { title: 'TIMES', value: ({ count }) => `${count}`, align: 'right' },
-  { title: 'WHAT', value: ({ detail }) => detail, least: 30 },
+  { title: 'SUBJECT', value: ({ subject }) => subject },
+  { title: 'COUNT', value: ({ count }) => `${count}`, align: 'right' },
+  { title: 'DETAIL', value: ({ detail }) => detail, least: 30 },
 ];
 
 /** Prints what was seen of misbehaviour, and what operators did; verifies it, or sets what is quarantined. */
 async function showAudit(options: AuditOptions): Promise<void> {
   const { follow, quarantine, verify } = options;
   if ([follow, quarantine, verify].filter((one) => one !== undefined).length > 1) {
-    throw new SwarmError('BAD_INPUT', '--verify, --follow and --quarantine exclude each other');
+    throw new SwarmError('BAD_INPUT', '--verify, --follow and --quarantine are mutually exclusive');
   }
   await withSwarm(options, async (client) => {
     if (quarantine !== undefined) await setQuarantinePolicy(client, quarantine, options);
@@ -459,8 +478,8 @@ function printVerdict(verdict: ReturnType<typeof verifyChain>, options: AuditOpt
   if (options.json) return printJson(verdict);
   if (verdict.kind === 'broken') return printLine(`BROKEN at record ${verdict.at}: ${verdict.why}`);
   const { dropped, head, records } = verdict;
-  const before = dropped === 0 ? '' : `, behind ${dropped} that were dropped`;
-  printLine(`whole: ${records} records${before}; the latest has the hash ${head}`);
+  const before = dropped === 0 ? '' : `, after ${dropped} dropped records`;
+  printLine(`chain intact: ${records} records${before}; latest hash ${head}`);
 }
 
 async function setQuarantinePolicy(
@@ -471,7 +490,7 @@ async function setQuarantinePolicy(
   const detail = `quarantine for two votes: ${policy}`;
   const action = { by: OPERATOR, subject: 'swarm', kind: 'policy', detail };
   await recordOperatorAction(client, action, [{ ...QUARANTINE_POLICY, value: policy }]);
-  printResult(options, { quarantine: policy }, detail);
+  printResult(options, { quarantine: policy }, `quarantine policy for double votes: ${policy}`);
 }
 
 async function printRecords(client: SwarmClient, options: AuditOptions): Promise<void> {

@@ -10,11 +10,8 @@ import { clusterStatusOf, printResult, reachableFolder, withClient } from '../re
 /** Takes snapshots now instead of when the log has grown long. */
 export function defineSnapshot(command: Command): void {
   command
-    .argument('[node]', 'id of one node')
-    .addHelpText(
-      'after',
-      '\nNodes take snapshots by themselves when their log has grown long; nothing has to call for them.',
-    );
+    .argument('[node]', 'node id')
+    .addHelpText('after', '\nNodes take snapshots automatically as their log grows, so this command is optional.');
   withReach(command, 'raft-manager snapshot raft-manager-1').action(executeSnapshot);
 }
 
@@ -24,7 +21,7 @@ async function executeSnapshot(wanted: string | undefined, options: ReachOptions
   const folder = await reachableFolder(options);
   const { nodes } = await clusterStatusOf(folder);
   const chosen = wanted === undefined ? nodes.filter(({ role }) => role !== 'down') : [named(wanted, nodes)];
-  if (chosen.length === 0) throw new SwarmError('NOT_RUNNING', 'no node answers; see "raft-manager status"');
+  if (chosen.length === 0) throw new SwarmError('NOT_RUNNING', 'no node is reachable; see "raft-manager status"');
   const taken = await Promise.all(chosen.map((node) => takeOne(folder, node, options.timeout)));
   printResult(options, taken, () => taken.map(told));
   if (taken.some((one) => 'error' in one)) process.exitCode = EXIT.failed;
@@ -34,11 +31,11 @@ function named(id: string, nodes: readonly NodeJson[]): NodeJson {
   const node = nodes.find((one) => one.id === id);
   if (node !== undefined) return node;
   const ids = nodes.map((one) => one.id).join(', ');
-  throw new SwarmError('UNKNOWN_NODE', `there is no node ${id}; there are ${ids}`);
+  throw new SwarmError('UNKNOWN_NODE', `unknown node ${id}; the nodes are ${ids}`);
 }
 
 async function takeOne(folder: SwarmFolder, { id, url }: NodeJson, timeoutMs: number): Promise<Taken> {
-  if (url === null) return { id, error: 'it is down' };
+  if (url === null) return { id, error: 'node is down' };
   try {
     return { id, ...(await withClient({ folder, url }, (client) => client.snapshot(timeoutMs))) };
   } catch (error) {

@@ -14,10 +14,12 @@ import { changedLines } from '../view/status.ts';
 /** Shows nodes, roles, lag and task counts. */
 export function defineStatus(command: Command): void {
   command
-    .addOption(new Option('--brief', 'one line: is there a quorum?').conflicts(['json', 'watch']))
-    .option('--verbose', 'also log positions, process ids and URLs of the nodes')
-    .option('--watch', 'show it again and again until Ctrl-C')
-    .option('--interval <time>', 'with --watch: how often', parseTime, 1_000)
+    .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
+    .option('--verbose', 'also show log positions, process ids and URLs')
+    .option('--watch', 'refresh continuously until Ctrl-C')
+    .addOption(
+      new Option('--interval <time>', 'refresh interval for --watch').argParser(parseTime).default(1_000, '1s'),
+    )
     .addHelpText('after', '\nExit code 3: no quorum, or no swarm.');
   withReach(command, 'raft-manager status --json').action(executeStatus);
 }

@@ -8,8 +8,8 @@ import { printResult, withSwarm } from '../reach.ts';
 export function defineSwarm(swarm: Command): void {
   swarm
     .command('pause')
-    .description('no new assignments and claims until resumed; what runs goes on')
-    .option('--reason <text>', 'shown by "raft-manager status"', 'paused by hand')
+    .description('stop assignments and claims until resumed; running tasks continue')
+    .option('--reason <text>', 'reason to show in "raft-manager status"', 'paused by hand')
     .addHelpText('after', '\nExample:\n  raft-manager swarm pause --reason "release freeze"')
     .action(async (options: ReachOptions & { readonly reason: string }) => {
       const { reason } = options;
@@ -18,7 +18,7 @@ export function defineSwarm(swarm: Command): void {
     });
   swarm
     .command('resume')
-    .description('hand out work again')
+    .description('resume scheduling')
     .addHelpText('after', '\nExample:\n  raft-manager swarm resume')
     .action(async (options: ReachOptions) => {
       await withSwarm(options, (client) => client.execute({ kind: 'resume' }));
@@ -32,14 +32,14 @@ export function defineSwarm(swarm: Command): void {
 /** What all tasks together may use up. */
 function budgetCommand(): Command {
   const command = new Command('budget')
-    .description('what all tasks together may use up: beyond it nothing new begins')
-    .option('--none', 'lift both limits')
+    .description('limit the total usage of all tasks; scheduling stops at the limit')
+    .option('--none', 'remove both limits')
     .addHelpText('after', '\nExample:\n  raft-manager swarm budget --budget-usd 20')
     .action(async (options: ReachOptions & BudgetOptions & { readonly none?: true }) => {
       const given = budgetOf(options);
       const limits = options.none ? { maxTokens: null, maxCostMicros: null, ...given } : given;
       if (!hasLimits(limits)) {
-        throw new SwarmError('BAD_INPUT', 'say what the budget is: --budget-usd, --budget-tokens or --none');
+        throw new SwarmError('BAD_INPUT', 'specify --budget-usd, --budget-tokens or --none');
       }
       const settings = await withSwarm(options, (client) => client.execute({ kind: 'configure', ...limits }));
       const { maxTokens, maxCostMicros } = settings;

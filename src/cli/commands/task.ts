@@ -60,39 +60,44 @@ function lookCommands(): Command[] {
   return [
     withSteps(
       new Command('add')
-        .description('submit a task, or all tasks of a file; prints the record')
-        .argument('[id]', 'id of the task (default: a fresh one)')
-        .option('--file <file>', 'a task file instead of a single task; "-" reads standard input')
-        .option('--title <text>', 'what people see')
-        .option('--run <command>', 'work for the executor "command"; "-" reads standard input')
-        .option('--prompt <text>', 'work for a model; "-" reads standard input')
-        .option('--requires <capability>', 'only for instances that have it; may be given several times', collect)
+        .description('submit a task, or all tasks in a file, and print their ids')
+        .argument('[id]', 'task id (default: generated)')
+        .option('--file <file>', 'submit the tasks in a task file; "-" reads standard input')
+        .option('--title <text>', 'task title')
+        .option('--run <command>', 'shell command to run; "-" reads standard input')
+        .option('--prompt <text>', 'prompt for a model; "-" reads standard input')
+        .option('--requires <capability>', 'run only on instances with this capability; repeatable', collect)
         .option('--priority <priority>', 'critical, high, medium, normal or low')
-        .option('--depends-on <id>', 'only after this task; may be given several times', collect)
-        .option('--task-timeout <time>', 'how long one attempt may take', parseTime)
+        .option('--depends-on <id>', 'run only after this task has completed; repeatable', collect)
+        .option('--task-timeout <time>', 'time limit for each attempt', parseTime)
         .addOption(retriesOption())
         .option(
           '--env <name=value>',
-          'variable of the task; stands in the log as it is, so no secrets; may be given several times',
+          'set an environment variable; stored in the log as plain text, so do not use it for secrets; repeatable',
           collect,
         )
         .option(
           '--env-from <name>',
-          'variable that the worker takes from its own machine: only the name is in the log; may be given several times',
+          "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
           collect,
         )
-        .option('--model <model>', 'alias or id, for executors of prompts')
-        .option('--max-turns <n>', 'exchanges with the model in one attempt', parseInteger(1, MAX_TURNS))
-        .option('--max-tokens <n>', 'parked once its attempts have used up so much', parseInteger(1, MAX_USAGE))
-        .option('--max-cost-usd <amount>', 'parked once its attempts have cost so much', parseUsd)
-        .option('--remote <name>', 'git remote through which members on other machines share the branches of worktrees')
-        .option('--gate <who>', 'waits for "task approve"')
-        .option('--key <key>', 'idempotency key: the same key twice is one submission')
+        .option('--model <model>', 'model alias or id for the prompt')
+        .option('--max-turns <n>', 'maximum number of model turns per attempt', parseInteger(1, MAX_TURNS))
+        .option(
+          '--max-tokens <n>',
+          'park the task when its attempts have used this many tokens',
+          parseInteger(1, MAX_USAGE),
+        )
+        .option('--max-cost-usd <amount>', 'park the task when its attempts have cost this amount', parseUsd)
+        .option('--remote <name>', 'git remote for sharing worktree branches with members on other machines')
+        .option('--gate <who>', 'hold the task until it is approved with "task approve"')
+        .option('--key <key>', 'idempotency key; repeating a submission with the same key has no effect')
         .addHelpText(
           'after',
           `
-What you give (--run, --prompt, --env …) is kept in the log, its snapshots and backups, and "log" shows it. Secrets
-belong into the environment of the machine that does the work: --env-from NAME.
+The values of --run, --prompt, --env and other options are stored in the log,
+snapshots and backups, and "log" prints them. Keep secrets in the environment
+of the worker's machine, and pass them with --env-from NAME.
 
 Examples:
   raft-manager task add build --run "npm run build" --retries 1
@@ -101,19 +106,21 @@ Examples:
         .action(addTask),
     ),
     new Command('list')
-      .description('every task and its state')
+      .description('list tasks and their states')
       .addOption(
-        new Option('--state <state>', 'only these; may be given several times').choices(TASK_STATES).argParser(collect),
+        new Option('--state <state>', 'show only tasks in this state; repeatable')
+          .choices(TASK_STATES)
+          .argParser(collect),
       )
       .addHelpText('after', '\nExample:\n  raft-manager task list --state failed --state parked')
       .action(listTasks),
     new Command('show')
-      .description('one task with its notes, hooks and output')
+      .description('show a task with its notes, hooks and output')
       .argument('<id>')
       .addHelpText('after', '\nExample:\n  raft-manager task show build')
       .action(showTask),
     new Command('watch')
-      .description('follow a task until it has ended (exit code 1 unless it completed), or all until Ctrl-C')
+      .description('follow a task until it finishes (exit code 1 unless it completed), or all tasks until Ctrl-C')
       .argument('[id]')
       .addHelpText('after', '\nExample:\n  raft-manager task watch build')
       .action(watchTasks),
@@ -124,44 +131,44 @@ Examples:
 function workCommands(): Command[] {
   return [
     new Command('claim')
-      .description('take a task, or the best ready one; prints its work and the fence')
+      .description('claim a task, or the next ready one, and print its work and fence')
       .argument('[id]')
-      .option('--as <name>', 'who takes it (default: RAFT_MANAGER_AGENT, else user and host)')
-      .option('--capabilities <capability>', 'what you are able to do; may be given several times', collect)
-      .option('--lease <time>', 'how long you may be silent', parseTime)
-      .option('--wait <time>', 'how long to wait for one to become ready', parseTime)
+      .option('--as <name>', 'name to claim it under (default: RAFT_MANAGER_AGENT, or USER-HOST)')
+      .option('--capabilities <capability>', 'capability that you offer; repeatable', collect)
+      .option('--lease <time>', 'how long the claim lasts without renewal', parseTime)
+      .option('--wait <time>', 'how long to wait for a task to become ready', parseTime)
       .addHelpText('after', '\nExample:\n  raft-manager task claim --as reviewer --capabilities review --json')
       .action(claimTask),
-    onTask('renew', 'keep a claimed task', 'build --fence 17').addOption(fenceOption()).action(renewTask),
+    onTask('renew', 'renew the lease of a claimed task', 'build --fence 17').addOption(fenceOption()).action(renewTask),
     onTask(
       'note',
-      'leave a note on a claimed task, for people and for the next attempt',
+      'add a note to a claimed task, for users and the next attempt',
       'build "half of it compiles" --fence 17',
     )
-      .argument('<text>', '"-" reads standard input')
+      .argument('<text>', 'note text; "-" reads standard input')
       .addOption(fenceOption())
       .action(async (id: string, given: string, { fence, ...options }: FenceOptions) => {
         const text = await textOf(given);
-        await change(id, { kind: 'note', taskId: id, fence, text }, options, () => `noted on ${id}`);
+        await change(id, { kind: 'note', taskId: id, fence, text }, options, () => `note added to ${id}`);
       }),
     new Command('complete')
-      .description('finish a claimed task')
+      .description('mark a claimed task as completed')
       .argument('<id>')
       .addOption(fenceOption())
-      .option('--output <text>', 'what came of it; "-" reads stdin')
-      .option('--exit-code <n>', 'kept in the record', parseInteger(0, 255))
+      .option('--output <text>', 'task output; "-" reads standard input')
+      .option('--exit-code <n>', 'exit code to record', parseInteger(0, 255))
       .addHelpText('after', '\nExample:\n  npm run build | raft-manager task complete build --fence 17 --output -')
       .action(completeTask),
     onTask(
       'fail',
-      'give a claimed task up; it is tried again as long as it has attempts left',
+      'mark the current attempt as failed; the task is retried if it has attempts left',
       'build --fence 17 --reason "no compiler here"',
     )
       .addOption(fenceOption())
-      .option('--reason <text>', 'why')
-      .option('--final', 'another attempt cannot help')
-      .option('--output <text>', 'what came of it; "-" reads stdin')
-      .option('--exit-code <n>', 'kept in the record', parseInteger(0, 255))
+      .option('--reason <text>', 'reason for the failure')
+      .option('--final', 'do not retry the task')
+      .option('--output <text>', 'task output; "-" reads standard input')
+      .option('--exit-code <n>', 'exit code to record', parseInteger(0, 255))
       .action(failTask),
   ];
 }
@@ -169,27 +176,27 @@ function workCommands(): Command[] {
 /** Change what becomes of a task. */
 function stepInCommands(): Command[] {
   return [
-    onTask('cancel', 'stop a task for good; what depends on it is blocked', 'build --reason "not needed"')
-      .option('--reason <text>', 'why', 'cancelled by hand')
+    onTask('cancel', 'cancel a task and block the tasks that depend on it', 'build --reason "not needed"')
+      .option('--reason <text>', 'reason for cancelling', 'cancelled by hand')
       .action((id: string, options: ReachOptions & { readonly reason: string }) =>
         change(id, { kind: 'cancel', taskId: id, reason: options.reason }, options, () => `${id} is cancelled`),
       ),
-    onTask('retry', 'another round for a task that failed, was cancelled, is parked or blocked', 'build').action(
+    onTask('retry', 'requeue a failed, cancelled, parked or blocked task', 'build').action(
       (id: string, options: ReachOptions) =>
-        change(id, { kind: 'retry', taskId: id }, options, ({ taskIds }) => `queued again: ${taskIds.join(', ')}`),
+        change(id, { kind: 'retry', taskId: id }, options, ({ taskIds }) => `requeued: ${taskIds.join(', ')}`),
     ),
-    onTask('prioritize', 'change when a task gets its turn', 'deploy high')
+    onTask('prioritize', 'change the priority of a task', 'deploy high')
       .addArgument(new Argument('<priority>').choices(PRIORITIES))
       .action((id: string, priority: Priority, options: ReachOptions) =>
-        change(id, { kind: 'prioritize', taskId: id, priority }, options, () => `${id} has the priority ${priority}`),
+        change(id, { kind: 'prioritize', taskId: id, priority }, options, () => `${id} now has priority ${priority}`),
       ),
     onTask(
       'comment',
-      'tell the agent something, which it hears after its present turn',
+      'send a comment to the agent, which receives it after its current turn',
       'parser "Keep the error codes."',
     )
-      .argument('<text>', '"-" reads standard input')
-      .option('--as <name>', 'who says it (default: as for claim)')
+      .argument('<text>', 'comment text; "-" reads standard input')
+      .option('--as <name>', 'author of the comment (default: RAFT_MANAGER_AGENT, or USER-HOST)')
       .action(async (id: string, given: string, options: ReachOptions & { readonly as?: string }) => {
         const comment = {
           kind: 'comment',
@@ -197,12 +204,12 @@ function stepInCommands(): Command[] {
           by: claimantName(options.as),
           text: await textOf(given),
         } as const;
-        await change(id, comment, options, () => `the agent of ${id} will be told`);
+        await change(id, comment, options, () => `comment queued for the agent of ${id}`);
       }),
-    onTask('approve', 'open the gate of a task', 'deploy')
-      .option('--as <name>', 'who approves (default: as for claim)')
+    onTask('approve', 'approve a task that is held by a gate', 'deploy')
+      .option('--as <name>', 'name of the approver (default: RAFT_MANAGER_AGENT, or USER-HOST)')
       .action((id: string, options: ReachOptions & { readonly as?: string }) =>
-        change(id, { kind: 'approve', taskId: id, by: claimantName(options.as) }, options, () => `${id} may run`),
+        change(id, { kind: 'approve', taskId: id, by: claimantName(options.as) }, options, () => `${id} is approved`),
       ),
   ];
 }
@@ -227,7 +234,7 @@ interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions>
 async function addTask(id: string | undefined, options: AddOptions): Promise<void> {
   const tasks = options.file === undefined ? [await singleTask(id, options)] : await tasksOfFile(options.file, options);
   if (options.file !== undefined && id !== undefined) {
-    throw new SwarmError('BAD_INPUT', 'give either an id or --file: the tasks of a file have their ids');
+    throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
   const submission = parseCommand({ kind: 'submit', key: options.key ?? randomUUID(), tasks }) as SubmitCommand;
   const isContinued = options.key === undefined && isLarge(submission);
@@ -237,7 +244,7 @@ async function addTask(id: string | undefined, options: AddOptions): Promise<voi
   await withSwarm(options, async (client) => {
     const { taskIds, repeated } = await client.execute(command);
     if (!options.json) {
-      for (const taskId of taskIds) printLine(repeated ? `${taskId} (submitted before)` : taskId);
+      for (const taskId of taskIds) printLine(repeated ? `${taskId} (already submitted)` : taskId);
       return;
     }
     const records = await Promise.all(taskIds.map((taskId) => recordOf(client, taskId)));
@@ -256,7 +263,7 @@ async function tasksOfFile(path: string, options: AddOptions): Promise<readonly 
     warn: printWarning,
   });
   if (worktrees?.into !== undefined) {
-    process.stderr.write(`raft-manager: only "run" takes the merged work into ${worktrees.into}\n`);
+    process.stderr.write(`raft-manager: results will not be merged into ${worktrees.into}; only "run" does that\n`);
   }
   return taskFile.tasks;
 }
@@ -266,7 +273,7 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
   const { remote, setup, verify, workspace, ...spec } = more;
   if (workspace !== 'worktree') checkNoWorktrees(options);
   if (spec.run === undefined && spec.prompt === undefined) {
-    throw new SwarmError('BAD_INPUT', 'a task needs work: give --run COMMAND or --prompt TEXT, or --file');
+    throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
   }
   return present({
     ...spec,
@@ -283,7 +290,7 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
 
 function parseVariable(text: string): [string, string] {
   const at = text.indexOf('=');
-  if (at < 1) throw new SwarmError('BAD_INPUT', `--env takes NAME=VALUE, not "${text}"`);
+  if (at < 1) throw new SwarmError('BAD_INPUT', `invalid --env: expected NAME=VALUE, got "${text}"`);
   return [checkedName(text.slice(0, at)), text.slice(at + 1)];
 }
 
@@ -291,7 +298,7 @@ function checkedName(name: string): string {
   if (mayBeSet(name)) return name;
   throw new SwarmError(
     'BAD_INPUT',
-    `${name} cannot be set for a task: it is no name, or would run code before the task`,
+    `cannot set ${name} for a task: the name is invalid, or the variable would run code before the task starts`,
   );
 }
 
@@ -387,7 +394,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
   await withSwarm(options, async (client) => {
     const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0);
     const record = await recordOf(client, taskId);
-    const head = `${taskId} is yours with fence ${fence}: ${plain(record.title)}`;
+    const head = `${taskId} claimed with fence ${fence}: ${plain(record.title)}`;
     printResult(options, record, () => [head, ...workLines(record)]);
   });
 }
@@ -427,7 +434,7 @@ async function renewTask(id: string, options: FenceOptions): Promise<void> {
   const tasks = [{ taskId: id, fence: options.fence }];
   await change(id, { kind: 'renew', tasks, reservations: [] }, options, ({ stale: [refused] }) => {
     if (refused !== undefined) throw new SwarmError('STALE_FENCE', refused.why);
-    return `${id} is yours for another lease`;
+    return `renewed the lease of ${id}`;
   });
 }
 
@@ -446,7 +453,7 @@ async function completeTask(id: string, options: EndOptions): Promise<void> {
 async function failTask(id: string, options: EndOptions): Promise<void> {
   const { fence, final, reason = 'given up by hand' } = options;
   const result = { ...(await resultOf(options)), reason, next: final ? 'final' : 'retry' } as const;
-  await change(id, { kind: 'fail', taskId: id, fence, ...result }, options, ({ state }) => `${id} is ${state} now`);
+  await change(id, { kind: 'fail', taskId: id, fence, ...result }, options, ({ state }) => `${id} is now ${state}`);
 }
 
 async function resultOf({ exitCode, output }: EndOptions) {

@@ -34,18 +34,18 @@ import { clusterStatusOf, printLine, printResult } from '../reach.ts';
 /** Starts the swarm as a service, detached from the terminal unless `--foreground`. */
 export function defineUp(command: Command): void {
   command
-    .option('--foreground', 'stay in this terminal')
-    .option('--standby', 'beside a swarm that is up: take over its instances should its supervisor be killed')
-    .option('--adopt', 'use the state folder although this machine does not know who made it; its tasks run then')
-    .addHelpText('after', '\nA swarm that was up before comes back with its instances and its task log as they were.');
+    .option('--foreground', 'run in the foreground')
+    .option('--standby', 'monitor a running swarm, and take over its instances if its supervisor is killed')
+    .option('--adopt', 'trust a state directory of unknown origin, and run its tasks')
+    .addHelpText('after', '\nAn existing swarm restarts with the same instances and task log.');
   withPlace(command, 'raft-manager up --agents 3 --agent-file .claude/agents/builder.md').action((options: UpOptions) =>
     executeUp(options, (name) => command.getOptionValueSource(name) === 'cli'),
   );
   for (const option of foundingOptions()) command.addOption(option);
   // For the process that a session starts.
-  const temporary = new Option('--temporary [time]', 'end when nothing has needed the swarm for this long').hideHelp();
+  const temporary = new Option('--temporary [time]', 'stop after the swarm has been idle for this long').hideHelp();
   command.addOption(temporary.argParser(parseTime).preset(UNUSED_TIME));
-  command.addOption(new Option('--founded', 'the process that starts this one has checked the swarm').hideHelp());
+  command.addOption(new Option('--founded', 'skip the checks that the parent process has already run').hideHelp());
 }
 
 const UNUSED_TIME = '5m';
@@ -76,7 +76,7 @@ const FOUNDING = [
 function checkNotAtWork({ dir }: Pick<UpOptions, 'dir'>): void {
   const { RAFT_MANAGER_DIR: swarm, [WORK_VARIABLE]: work } = process.env;
   if (work === undefined || swarm === undefined || dir !== undefined) return;
-  const message = `the swarm in ${swarm} is up: it gave this agent its task. If it cannot be reached, the agent's commands have no network`;
+  const message = `the swarm in ${swarm} is already running and assigned this agent's task; if it is unreachable, the agent's commands have no network access`;
   throw new SwarmError('ALREADY_RUNNING', message);
 }
 
@@ -90,7 +90,7 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
     checkStandsBy(folder);
     if (options.foreground) return standBy(folder, options);
     await detach(folder, options.dir, ['--standby']);
-    printLine(`standing by: takes over when the process that supervises ${folder.root} is killed`);
+    printLine(`standby started: it takes over if the supervisor of ${folder.root} is killed`);
     return;
   }
   const running = supervisorOf(folder);
@@ -102,7 +102,7 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
     }
     throw new SwarmError(
       'ALREADY_RUNNING',
-      `the swarm in ${folder.root} is up already, under process ${running}; stop it with "raft-manager down"`,
+      `the swarm in ${folder.root} is already running (pid ${running}); stop it with "raft-manager down"`,
     );
   }
   if (options.founded) return superviseHere(folder, options);
@@ -116,7 +116,7 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
 /** Instances read the setting when they start. */
 function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOptions): void {
   if (compactEtcd === undefined || (!standby && supervisorOf(folder) === undefined)) return;
-  const message = '--compact-etcd applies when the swarm starts: stop it first with "raft-manager down"';
+  const message = '--compact-etcd only takes effect at startup; stop the swarm first with "raft-manager down"';
   throw new SwarmError(standby ? 'BAD_INPUT' : 'ALREADY_RUNNING', message);
 }
 
@@ -124,7 +124,7 @@ function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOption
 async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<void> {
   if (adopt) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    const message = `${doubt.message}. Without a terminal, "raft-manager up --adopt" says that it is yours`;
+    const message = `${doubt.message}. To confirm without a terminal, run "raft-manager up --adopt"`;
     throw new SwarmError(doubt.code, message, doubt.details);
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
@@ -175,7 +175,7 @@ async function found(
     restoreRetention = replaceRetention(createSwarm(folder.root, roster), retentionMs);
     if (project.shared !== undefined) {
       process.stderr.write(
-        `raft-manager: this repository has a swarm of its own. The one in ${project.shared}, which the first release shared between neighbouring repositories, stays: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,
+        `raft-manager: this repository now has its own swarm. The swarm in ${project.shared}, which the first release shared between neighbouring repositories, is unchanged: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"\n`,
       );
     }
   }
@@ -203,7 +203,7 @@ async function checkStanding(folder: SwarmFolder, isGiven: (name: string) => boo
   // First, because a later error of the file system would name a file but no remedy.
   const [hindrance] = checkWritable(folder.root);
   if (hindrance !== undefined) {
-    throw new SwarmError('BAD_INPUT', `${folder.root} cannot be used: ${hindrance.what}; ${hindrance.advice}`);
+    throw new SwarmError('BAD_INPUT', `cannot use ${folder.root}: ${hindrance.what}; ${hindrance.advice}`);
   }
   checkUnchanged(folder, isGiven);
   const roster = loadRoster(folder);
@@ -228,7 +228,7 @@ function checkUnchanged(folder: SwarmFolder, isGiven: (name: string) => boolean)
   const option = `--${given.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   throw new SwarmError(
     'BAD_INPUT',
-    `the swarm in ${folder.root} exists; ${option} is for a new one. Leave it out, or remove that folder to begin anew (its task log is lost then)`,
+    `the swarm in ${folder.root} already exists, and ${option} only applies to a new swarm; omit it, or delete that directory to start over (this deletes the task log)`,
   );
 }
 
@@ -241,7 +241,7 @@ async function detach(
   const isStandby = more.includes('--standby');
   const logFile = join(folder.supervisor, isStandby ? 'standby.log' : 'supervisor.log');
   const log = openLog(logFile, 'w', (reason) => {
-    process.stderr.write(`raft-manager: the supervisor works without a log: ${reason}\n`);
+    process.stderr.write(`raft-manager: the supervisor is running without a log file: ${reason}\n`);
   });
   const place = dir === undefined ? [] : ['--dir', dir];
   const command = [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...more, ...place];
@@ -258,7 +258,7 @@ async function detach(
       else resolve(said);
     });
     child.once('exit', (code, signal) => {
-      const message = `the supervisor ended with ${describeExit({ code, signal })}; see ${logFile}`;
+      const message = `the supervisor exited with ${describeExit({ code, signal })}; see ${logFile}`;
       resolve({ type: 'failed', code: 'STOPPED', message });
     });
   });
@@ -284,7 +284,7 @@ function checkStandsBy(folder: SwarmFolder): void {
   if (isToBeWatched(folder)) return;
   throw new SwarmError(
     'NOT_RUNNING',
-    `no swarm is up in ${folder.root}, so there is no supervisor to stand by for; start it with "raft-manager up"`,
+    `--standby requires a running swarm, but none is running in ${folder.root}; start it with "raft-manager up"`,
   );
 }
 
@@ -303,8 +303,8 @@ async function standBy(folder: SwarmFolder, options: UpOptions): Promise<void> {
     interrupts.close();
   }
   if (isTold) return;
-  if (!isToBeWatched(folder)) return printLine('the swarm was stopped in order');
-  printLine('the process that supervised the swarm is gone: taking over');
+  if (!isToBeWatched(folder)) return printLine('the swarm was shut down cleanly');
+  printLine('the supervisor exited unexpectedly; taking over');
   try {
     await superviseHere(folder, options);
   } catch (error) {
@@ -361,7 +361,7 @@ async function superviseHere(folder: SwarmFolder, options: UpOptions): Promise<v
   const swarm = await launch(folder, (isNeeded) => {
     const isIdle = idle.look(isNeeded, performance.now()) >= limitMs;
     if (!isIdle || !existsSync(folder.temporary) || stopping.signal.aborted) return;
-    printLine('the swarm ends: nothing has needed it for some time');
+    printLine('stopping the swarm: idle timeout reached');
     stopping.abort();
   });
   interrupts.onSecond(() => void swarm.supervisor.halt().then(() => process.exit(EXIT.failed)));
@@ -398,11 +398,11 @@ async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void
       nodeCommand: NODE_COMMAND,
       onNeeded,
       onEvent(event) {
-        if (event.type === 'exited') warn(`instance ${event.id} ended (${event.how}); it is restarted`);
-        if (event.type === 'gave-up') warn(`instance ${event.id} stays down: ${event.reason}`);
-        if (event.type === 'no-log') warn(`instance ${event.id} works without a log: ${event.reason}`);
+        if (event.type === 'exited') warn(`instance ${event.id} exited (${event.how}); restarting it`);
+        if (event.type === 'gave-up') warn(`instance ${event.id} will not be restarted: ${event.reason}`);
+        if (event.type === 'no-log') warn(`instance ${event.id} is running without a log file: ${event.reason}`);
         if (event.type === 'quarantined')
-          warn(`instance ${event.id} is in quarantine, and stays down; ask "raft-manager doctor"`);
+          warn(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
         if (event.type === 'removed') warn(`instance ${event.id} was removed from the swarm`);
       },
     });
@@ -450,7 +450,7 @@ async function statusSoon(folder: SwarmFolder, usual: number): Promise<ClusterSt
 
 function whatIsMissing({ nodes }: ClusterStatus, folder: SwarmFolder): string {
   const down = nodes.filter(({ role, voter }) => voter && role === 'down').map(({ id }) => id);
-  const who = down.length === 0 ? 'the election takes longer than usual' : `${down.join(', ')} do not answer`;
+  const who = down.length === 0 ? 'the election is taking longer than usual' : `no response from ${down.join(', ')}`;
   return `waiting for a coordinator: ${who}; see the node.log files in ${folder.root}/nodes`;
 }
 

@@ -11,9 +11,9 @@ import type { Column } from '../view/table.ts';
 /** Checks that all nodes have the same state. */
 export function defineVerify(command: Command): void {
   command
-    .option('--quick', 'compare the running hashes (the default)')
-    .option('--full', 'have every node look through all of its state, and read its snapshot again')
-    .addHelpText('after', '\nExit code 1: some node differs, or is damaged; it is named. 3: no quorum.');
+    .option('--quick', 'compare the incremental state hashes (default)')
+    .option('--full', 'make every node rehash its entire state and reread its snapshot')
+    .addHelpText('after', '\nExit codes: 1 a node differs or is corrupt (the output names it), 3 no quorum.');
   withReach(command, 'raft-manager verify --full').action(executeVerify);
 }
 
@@ -30,13 +30,13 @@ const COLUMNS: readonly Column<Verdict>[] = [
     style: ({ verdict }) => (verdict === 'equal' ? undefined : 'red'),
   },
   { title: 'HASH', value: ({ stateHash }) => stateHash ?? '-' },
-  { title: 'WHY', value: ({ why }) => why },
+  { title: 'REASON', value: ({ why }) => why },
 ];
 
 /** Appends a checkpoint to the log, and compares the state of all nodes at its index. */
 async function executeVerify(options: VerifyOptions): Promise<void> {
   if (options.quick && options.full) {
-    throw new SwarmError('BAD_INPUT', '--quick and --full exclude each other');
+    throw new SwarmError('BAD_INPUT', '--quick and --full are mutually exclusive');
   }
   const full = options.full === true;
   const { index } = await withSwarm(options, (client) => client.execute({ kind: 'checkpoint', full }));
@@ -47,7 +47,7 @@ async function executeVerify(options: VerifyOptions): Promise<void> {
   const equal = verdicts.filter(({ verdict }) => verdict === 'equal').length;
   printResult(options, { index, full, nodes: verdicts }, () => [
     ...tableLines(verdicts, COLUMNS),
-    `${equal} of ${verdicts.length} members are equal at index ${index}`,
+    `${equal} of ${verdicts.length} members match at index ${index}`,
   ]);
   process.exitCode = exitOf(verdicts);
 }

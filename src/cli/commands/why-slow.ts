@@ -12,7 +12,7 @@ export function defineWhySlow(command: Command): void {
   command.addHelpText(
     'after',
     `
-Changes nothing. The instances measure themselves for a second.`,
+Read-only. Each instance collects measurements for one second.`,
   );
   withReach(command, 'raft-manager why-slow').action(explain);
 }
@@ -29,16 +29,16 @@ const MAX_ROWS = 10;
 
 const WAITS: readonly Column<Wait>[] = [
   { title: 'TASKS', value: ({ tasks }) => String(tasks), align: 'right' },
-  { title: 'WAIT FOR', value: ({ what }) => what, least: 24 },
+  { title: 'WAITING FOR', value: ({ what }) => what, least: 24 },
   { title: 'LONGEST', value: ({ longestMs }) => durationText(longestMs), align: 'right' },
-  { title: 'WHAT TO DO', value: ({ advice }) => advice, least: 24 },
+  { title: 'SUGGESTION', value: ({ advice }) => advice, least: 24 },
 ];
 
 const PARTS: readonly Column<SlowPart>[] = [
   { title: 'SLOW', value: ({ kind, name }) => (kind === 'hook' ? `hook ${name}` : `${kind} ${name}`), least: 16 },
-  { title: 'TAKES', value: ({ figure }) => figure, least: 16 },
+  { title: 'MEASURED', value: ({ figure }) => figure, least: 16 },
   { title: 'OTHERS', value: othersOf, align: 'right' },
-  { title: 'WHAT TO DO', value: ({ advice }) => advice, least: 24 },
+  { title: 'SUGGESTION', value: ({ advice }) => advice, least: 24 },
 ];
 
 function othersOf({ kind, others }: SlowPart): string {
@@ -49,7 +49,7 @@ function othersOf({ kind, others }: SlowPart): string {
 function linesOf({ slow, waiting, working }: WhySlow): readonly string[] {
   const waits = waiting.reduce((sum, { tasks }) => sum + tasks, 0);
   return [
-    `${working} ${working === 1 ? 'task is' : 'tasks are'} worked on, ${waits} ${waits === 1 ? 'waits' : 'wait'}`,
+    `${working} ${working === 1 ? 'task' : 'tasks'} running, ${waits} waiting`,
     ...section(waiting, WAITS),
     ...section(slow, PARTS),
     ...(slow.length === 0 ? ['no agent, node, disk or hook is slower than the others'] : []),
@@ -59,5 +59,9 @@ function linesOf({ slow, waiting, working }: WhySlow): readonly string[] {
 function section<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): readonly string[] {
   if (rows.length === 0) return [];
   const more = rows.length - MAX_ROWS;
-  return ['', ...tableLines(rows.slice(0, MAX_ROWS), columns), ...(more > 0 ? [`and ${more} more: --json`] : [])];
+  return [
+    '',
+    ...tableLines(rows.slice(0, MAX_ROWS), columns),
+    ...(more > 0 ? [`and ${more} more; use --json to list all`] : []),
+  ];
 }

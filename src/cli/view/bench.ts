@@ -68,9 +68,7 @@ function conditionsText({ at, machine, rows, version }: BenchReport): string {
     return values.size === 1 ? [`${title.toLowerCase()} ${[...values][0]}`] : [];
   });
   const time = at.slice(0, 16).replace('T', ' ');
-  return [`raft-manager ${version}`, `Node ${node}`, `${processors} processors at load ${load}`, ...common, time].join(
-    ', ',
-  );
+  return [`raft-manager ${version}`, `Node ${node}`, `${processors} CPUs at load ${load}`, ...common, time].join(', ');
 }
 
 type Case = Pick<ComparedRow, 'workload' | 'inFlight' | 'ratePerSecond' | 'bytes' | 'voters' | 'tls'>;
@@ -148,7 +146,7 @@ function mebibytes(bytes: number): string {
 function interruptionLines({ failovers, transfers }: BenchReport): readonly string[] {
   return [
     ...interruptionLine('coordinator killed', failovers),
-    ...interruptionLine('coordinator replaced by request', transfers),
+    ...interruptionLine('leadership transferred', transfers),
   ];
 }
 
@@ -158,18 +156,18 @@ function interruptionLine(what: string, all: readonly Interruption[]): readonly 
     `after ${durationText(medianOf(values))} (worst ${durationText(Math.max(...values))})`;
   const [elected, written] = [all.map(({ electedMs }) => electedMs), all.map(({ writeMs }) => writeMs)];
   return [
-    `${what}, ${all.length === 1 ? 'once' : `${all.length} times`}: another one leads ${text(elected)}, the next write is committed ${text(written)}`,
+    `${what}, ${all.length === 1 ? 'once' : `${all.length} times`}: new leader ${text(elected)}, next write committed ${text(written)}`,
   ];
 }
 
 function tracesText({ traces }: BenchReport): string {
-  if (traces === null) return 'the swarm of the benchmark was removed';
+  if (traces === null) return 'the temporary swarm was removed';
   const { document, tasks } = traces;
   const left = [
     ...(tasks === 0 ? [] : [`${tasks} finished tasks in the history`]),
     ...(document === null ? [] : [`the empty shared document "${document}"`]),
   ];
-  return `left in the swarm: ${left.join(', ') || 'nothing but entries of the log, which snapshots remove'}`;
+  return `left in the swarm: ${left.join(', ') || 'only log entries, which the next snapshots remove'}`;
 }
 
 const COMPARED: readonly Column<ComparedRow>[] = [
@@ -180,7 +178,7 @@ const COMPARED: readonly Column<ComparedRow>[] = [
 
 /** `12 % faster (8 to 15)`, or that it may be chance. */
 function changeText({ interval, isReal, percent }: Change, up: string, down: string): string {
-  if (interval === null) return 'too few rounds to tell';
+  if (interval === null) return 'too few rounds';
   const [low, high] = interval;
   if (!isReal) return `same (${signed(low)} to ${signed(high)} %)`;
   const [least, most] = [Math.abs(low), Math.abs(high)].sort((a, b) => a - b);
@@ -197,8 +195,8 @@ export function comparisonLines({ rows, unmatched }: Comparison, table: Table): 
   return [
     ...table(rows, [...caseColumns(rows), ...COMPARED]),
     '',
-    `${worse} of ${rows.length} are really worse. In brackets: where the change lies with a confidence of 95 %; "same" may be chance.`,
-    ...(unmatched === 0 ? [] : [`${unmatched} measurements are in one of the files only`]),
+    `${worse} of ${rows.length} measurements are significantly worse. Parentheses show the 95 % confidence interval; "same" means no significant change.`,
+    ...(unmatched === 0 ? [] : [`${unmatched} measurements appear in only one file`]),
   ];
 }
 
@@ -236,7 +234,7 @@ function tableOf<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): Ma
 const NODE_COLUMNS: readonly Column<{ readonly row: ReportedRow; readonly node: ReportedRow['nodes'][number] }>[] = [
   { title: 'DURING', value: ({ row }) => `${row.workload}, ${nameOf(row)}` },
   { title: 'PROCESS', value: ({ node }) => `${node.id} ${node.role}` },
-  { title: 'PROCESSOR', value: ({ node }) => `${node.cpuPercent} %` },
+  { title: 'CPU', value: ({ node }) => `${node.cpuPercent} %` },
   { title: 'MEMORY', value: ({ node }) => mebibytes(node.memoryBytes) },
   { title: 'EVENT LOOP DELAY P99', value: ({ node }) => timeText(node.loopDelayMs?.p99) },
   { title: 'DISK WRITE', value: ({ node }) => timeText(node.writeMs) },
@@ -252,8 +250,8 @@ function section(workload: string, all: readonly ReportedRow[]): Markup {
   const hasPhases = rows.some(({ phasesMs }) => phasesMs.commit !== undefined);
   return html`<h2>${workload}</h2>
 ${figure('Latency by percentile', latencyPlot(rows))}
-${figure('Answers a second, over time', timePlot(rows))}
-${hasPhases ? figure('Where the time goes, on average', phasePlot(rows)) : undefined}`;
+${figure('Responses per second over time', timePlot(rows))}
+${hasPhases ? figure('Mean latency by phase', phasePlot(rows)) : undefined}`;
 }
 
 function figure(caption: string, drawing: Markup): Markup {
@@ -277,7 +275,7 @@ const [WIDTH, HEIGHT, LEFT, TOP] = [460, 190, 60, 10] as const;
 /** Lines with a legend below. */
 function plot(lines: readonly Line[], { isLogarithmic, marks, unit }: Axes): Markup {
   const values = lines.flatMap(({ points }) => points.map(([, y]) => y)).filter((y) => y > 0);
-  if (values.length === 0) return html`<p>no answers</p>`;
+  if (values.length === 0) return html`<p>no responses</p>`;
   const scale = isLogarithmic ? Math.log10 : (value: number): number => value;
   const steps = stepsOf(isLogarithmic ? Math.min(...values) : 0, Math.max(...values), isLogarithmic);
   const [bottom, top] = [scale(steps[0] ?? 1), scale(steps.at(-1) ?? 1)];

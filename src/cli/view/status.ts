@@ -16,7 +16,7 @@ const COLUMNS: readonly Column<NodeJson>[] = [
   { title: 'VOTER', value: standing },
   { title: 'LAG', value: ({ lag }) => String(lag), align: 'right' },
   {
-    title: 'HEARD',
+    title: 'CONTACT',
     value: ({ lastContactMs }) => (lastContactMs === null ? '-' : `${Math.round(lastContactMs)} ms`),
     align: 'right',
   },
@@ -29,7 +29,7 @@ const MORE_COLUMNS: readonly Column<NodeJson>[] = [
   { title: 'APPLIED', value: ({ appliedIndex }) => String(appliedIndex), align: 'right' },
   { title: 'MODE', value: ({ progress }) => progress?.mode ?? '-' },
   { title: 'MATCH', value: ({ progress }) => String(progress?.matchIndex ?? '-'), align: 'right' },
-  { title: 'FLYING', value: ({ progress }) => String(progress?.inFlight ?? '-'), align: 'right' },
+  { title: 'INFLIGHT', value: ({ progress }) => String(progress?.inFlight ?? '-'), align: 'right' },
   { title: 'FIRST', value: ({ firstIndex }) => String(firstIndex), align: 'right' },
   { title: 'SNAPSHOT', value: ({ snapshotIndex }) => String(snapshotIndex), align: 'right' },
   { title: 'PID', value: ({ pid }) => String(pid ?? '-'), align: 'right' },
@@ -64,7 +64,7 @@ export function statusLines(
     ...holdLines(overview?.holds, now),
     ...budgetLines(overview),
     `tasks ${taskWords(overview)}`,
-    ...(nodes.every(({ role }) => role === 'down') ? ['no node is up; start them with "raft-manager up"'] : []),
+    ...(nodes.every(({ role }) => role === 'down') ? ['no nodes are running; start them with "raft-manager up"'] : []),
     '',
     ...table(nodes, verbose ? [...COLUMNS, ...MORE_COLUMNS] : COLUMNS, options),
   ];
@@ -83,7 +83,7 @@ function etcdWords({ space, warnings }: EtcdHealth): string {
 }
 
 function quarantineLine({ id, quarantined }: NodeJson): readonly string[] {
-  return quarantined === null ? [] : [`QUARANTINED: ${id} ${plain(quarantined)}; ask "raft-manager doctor"`];
+  return quarantined === null ? [] : [`QUARANTINED: ${id} ${plain(quarantined)}; run "raft-manager doctor"`];
 }
 
 /** No lines, while no model has worked and no budget is set. */
@@ -98,7 +98,7 @@ function budgetLines(overview: Pick<Overview, 'usage' | 'budget'> | undefined): 
   return [
     ...(budget.exhausted === null
       ? []
-      : [`BUDGET USED UP: ${budget.exhausted}; no new work until "raft-manager swarm budget" raises it`]),
+      : [`BUDGET EXHAUSTED: ${budget.exhausted}; raise it with "raft-manager swarm budget" to resume scheduling`]),
     ...(isUsed || limits.length > 0
       ? [`usage ${usageWords(usage)}${limits.length === 0 ? '' : ` of ${limits.join(' and ')}`}`]
       : []),
@@ -160,7 +160,7 @@ function votersWords(configuration: Configuration): string {
 }
 
 function nodeWords({ role, member, progress, quarantined }: NodeJson): string {
-  if (quarantined !== null) return `${role}, in quarantine: ${quarantined}`;
+  if (quarantined !== null) return `${role}, quarantined: ${quarantined}`;
   if (!member) return `${role}, no member`;
   return progress === null || progress.mode === 'replicate' ? role : `${role}, ${progress.mode}`;
 }
@@ -171,17 +171,17 @@ const NOTES_SHOWN = 5;
 /** The output of `crdt blackboard`. */
 export function blackboardLines(board: BlackboardJson): readonly string[] {
   const there = board.presence.map(({ ageMs, id, role, working }) => {
-    const busy = working.length === 0 ? '' : `, works on ${working.join(', ')}`;
-    return `  ${id} ${role}, heard ${(ageMs / 1000).toFixed(1)} s ago${busy}`;
+    const busy = working.length === 0 ? '' : `, working on ${working.join(', ')}`;
+    return `  ${id} ${role}, last seen ${(ageMs / 1000).toFixed(1)} s ago${busy}`;
   });
-  return [`as ${board.from} knows:`, ...there, ...progressLines(board), ...noteLines(board)].map(plain);
+  return [`as seen by ${board.from}:`, ...there, ...progressLines(board), ...noteLines(board)].map(plain);
 }
 
 /** Notes and progress on the blackboard, shown below the status; no lines while it is empty. */
 export function wordLines(board: BlackboardJson | undefined): readonly string[] {
   if (board === undefined) return [];
   const lines = [...progressLines(board), ...noteLines(board).slice(-NOTES_SHOWN)].map(plain);
-  return lines.length === 0 ? [] : ['', `blackboard, as ${board.from} knows it`, ...lines];
+  return lines.length === 0 ? [] : ['', `blackboard, as seen by ${board.from}`, ...lines];
 }
 
 function progressLines({ progress }: BlackboardJson): readonly string[] {
@@ -218,9 +218,9 @@ export function taskCounts(counts: Readonly<Record<string, number>>): string {
 /** An account of an executor that cannot work for now. */
 export type Hold = AccountHold & { readonly account: string };
 
-/** `claude-code waits until 14:00: reason`, in the person's own time. `now`: wall clock in ms. */
+/** `claude-code is paused until 14:00: reason`, in the person's own time. `now`: wall clock in ms. */
 export function holdWords(name: string, { reason, until }: Pick<AccountHold, 'reason' | 'until'>, now: number): string {
-  return `${plain(name)} waits until ${localTime(until, now)}: ${plain(reason)}`;
+  return `${plain(name)} is paused until ${localTime(until, now)}: ${plain(reason)}`;
 }
 
 /** One line for each account that still waits. */

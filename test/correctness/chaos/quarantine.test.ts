@@ -38,7 +38,7 @@ test('an instance that holds another state is kept out, told of everywhere, and 
   });
   expect(await addTask(project, 'meanwhile')).toMatchObject({ exitCode: 0 });
   const supervisorLog = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');
-  await eventually('the report', () => supervisorLog().includes(`instance ${THIRD} is in quarantine`));
+  await eventually('the report', () => supervisorLog().includes(`instance ${THIRD} is quarantined`));
   expect(supervisorLog()).not.toContain('it is restarted');
   expect(readFileSync(folder.nodeLog(THIRD), 'utf8')).toContain('"exitCode":76');
   const examined = await project.run(['doctor']);
@@ -53,7 +53,7 @@ test('an instance that holds another state is kept out, told of everywhere, and 
   });
   expect(await project.run(['verify', '--full'])).toMatchObject({
     exitCode: 0,
-    stdout: expect.stringContaining('3 of 3 members are equal'),
+    stdout: expect.stringContaining('3 of 3 members match'),
   });
   expect(await project.run(['doctor'])).toMatchObject({ exitCode: 0 });
   await project.run(['down']);

@@ -42,7 +42,7 @@ describe('a log damaged while all nodes are down is reported, and no acknowledge
     await harm(folder.wal(victim));
     await bringUp(project);
     const log = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');
-    await eventually('the report', () => log().includes(`instance ${victim} stays down`));
+    await eventually('the report', () => log().includes(`instance ${victim} will not be restarted`));
     expect(log()).toMatch(/wal at byte \d+: /);
     expect(readFileSync(folder.nodeLog(victim), 'utf8')).toContain('"exitCode":65');
     const ids = await eventually('every task to be completed', () => allCompleted(project.run(LIST)));

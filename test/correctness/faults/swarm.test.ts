@@ -55,7 +55,9 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
     await strikeCoordinator(fault, async ({ folder, victim, submitters }) => {
       await coordinatorOf(folder, victim);
       await moreOf(submitters);
-      await eventually('the report', () => supervisorLog(folder).includes(`instance ${victim.id} stays down`));
+      await eventually('the report', () =>
+        supervisorLog(folder).includes(`instance ${victim.id} will not be restarted`),
+      );
       expect(lastWords(folder, victim)).toEqual([expect.stringContaining('"exitCode":74')]);
       expect(lastWords(folder, victim)[0]).toContain(says);
       expect(
@@ -63,7 +65,9 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
           .split('\n')
           .filter((line) => line.includes(`instance ${victim.id} `)),
       ).toEqual([
-        expect.stringMatching(new RegExp(`stays down: cannot access the data in .*: .*${says.split(',')[0]}`)),
+        expect.stringMatching(
+          new RegExp(`will not be restarted: cannot access the data in .*: .*${says.split(',')[0]}`),
+        ),
       ]);
     });
   });
@@ -75,7 +79,7 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
       await submitters.stop();
       await nextLife(folder, victim);
       expect(lastWords(folder, victim)).toEqual([expect.stringContaining('"exitCode":73')]);
-      expect(supervisorLog(folder)).toContain('(exit code 73: disk full); it is restarted');
+      expect(supervisorLog(folder)).toContain('(exit code 73: disk full); restarting it');
     });
   });
 
@@ -84,7 +88,7 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
       const said = (text: string) => () => readFileSync(folder.nodeLog(victim.id), 'utf8').includes(text);
       await eventually('the shortage', said('"code":"DISK_FULL"'));
       await injection.lift();
-      await eventually('the end of it', said('the disk has room again'));
+      await eventually('the end of it', said('disk space is available again'));
       await moreOf(submitters);
       expect(findEndpoint(folder, victim.id)?.life).toBe(victim.life);
       expect(lastWords(folder, victim)).toEqual([]);

@@ -48,7 +48,7 @@ describe('hooks of a file that comes from elsewhere', () => {
     const { agent, args } = withAgent(project);
     const { task, stderr } = await runOneTask(project, args);
     expect(stderr).toContain(
-      `tasks run without hooks: the hooks of head-gardener have not been allowed on this machine`,
+      `running tasks without hooks: the hooks of head-gardener have not been allowed on this machine`,
     );
     expect(stderr).toContain(`raft-manager hooks allow ${agent}`);
     expect(task.hooks).toEqual([

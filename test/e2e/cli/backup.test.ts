@@ -134,7 +134,7 @@ describe('a swarm whose majority is lost', () => {
     const look = await project.run(['recover']);
     expect(look).toMatchObject({ exitCode: 2, stderr: '' });
     expect(look.stdout).toMatch(
-      /nothing that could vote is here of .*\n.*log up to entry \d+ of term \d+\n\nkept: .*\nlost: /,
+      /no usable data on this machine for .*\n.*log up to entry \d+ of term \d+\n\nkept: .*\nlost: /,
     );
     expect(existsSync(folder.nodeFolder(first))).toBe(false);
 
@@ -166,7 +166,7 @@ describe('a swarm whose majority is lost', () => {
     renameSync(folder.root, `${folder.root}.recovering`);
     expect(await project.run(['recover'])).toMatchObject({
       exitCode: 0,
-      stdout: expect.stringContaining('broken off'),
+      stdout: expect.stringContaining('interrupted recovery'),
     });
     await bringUp(project);
     await works(project);

@@ -185,7 +185,7 @@ test('a second swarm in the same folder', async () => {
     const { exitCode, stderr } = await project.run(args);
     expect({ exitCode, stderr }).toEqual({
       exitCode: 2,
-      stderr: expect.stringMatching(/is up already, under process \d+; stop it with "raft-manager down"/),
+      stderr: expect.stringMatching(/is already running \(pid \d+\); stop it with "raft-manager down"/),
     });
   }
   expect(project.processes()).toEqual(before);
@@ -194,7 +194,7 @@ test('a second swarm in the same folder', async () => {
   const changed = await project.run(['up', '--agents', '5']);
   expect(changed).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining('--agents is for a new one'),
+    stderr: expect.stringContaining('--agents only applies to a new swarm'),
   });
 });
 

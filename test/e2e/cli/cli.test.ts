@@ -17,7 +17,7 @@ function shell(project: Project) {
 describe('the command line without a swarm', () => {
   const refusals = [
     { why: 'nothing is up', args: ['task', 'list'], exitCode: 3, says: 'raft-manager up' },
-    { why: 'nothing to stop', args: ['down'], exitCode: 3, says: 'no swarm is up' },
+    { why: 'nothing to stop', args: ['down'], exitCode: 3, says: 'no swarm is running' },
     { why: 'no such command', args: ['frobnicate'], exitCode: 2, says: 'unknown command' },
     { why: 'no such option', args: ['status', '--frob'], exitCode: 2, says: "unknown option '--frob'" },
     { why: 'a time that is none', args: ['status', '--timeout', 'soon'], exitCode: 2, says: '500ms, 30s' },
@@ -100,7 +100,7 @@ describe('the command line of a standing swarm', () => {
 
     expect((await run('task', 'add', 'build', '--run', 'echo built', '--key', 'k')).stdout).toBe('build\n');
     expect((await run('task', 'add', 'build', '--run', 'echo again', '--key', 'k')).stdout).toContain(
-      'submitted before',
+      'already submitted',
     );
     expect(await run('task', 'watch', 'build')).toMatchObject({ exitCode: 0 });
     expect(await json('task', 'show', 'build')).toMatchObject({
@@ -199,7 +199,7 @@ describe('the command line of a standing swarm', () => {
     }
     const heir = before.nodes.find(({ role }) => role === 'follower')?.id ?? '';
     expect((await run('transfer', heir)).stdout).toMatch(
-      new RegExp(`^${heir} (takes over from raft-manager-\\d|is the coordinator already)$`, 'm'),
+      new RegExp(`^(transferred leadership from raft-manager-\\d to ${heir}|${heir} is already the coordinator)$`, 'm'),
     );
     expect(await json('transfer', heir)).toMatchObject({ coordinator: heir });
     expect(await run('transfer', 'absent')).toMatchObject({ exitCode: 2 });

@@ -30,7 +30,7 @@ test('status and doctor warn of a failing compaction and a full etcd, and the se
     findings: [{ about: 'etcd-space' }, { about: 'etcd-compaction' }],
   });
   const whileUp = await project.run(['up', '--compact-etcd', 'off']);
-  expect(whileUp.stderr).toContain('stop it first');
+  expect(whileUp.stderr).toContain('stop the swarm first');
 
   await ok(project, ['down']);
   etcd.isFull = true;

@@ -144,7 +144,11 @@ test.each([
     args: ['extra.md', '--advertise', 'ws://here'],
     told: /invalid --advertise .*: expected HOST or HOST:PORT/,
   },
-  { why: 'no host for others', args: ['extra.md', '--listen', '0.0.0.0:0'], told: /say with --advertise/ },
+  {
+    why: 'no host for others',
+    args: ['extra.md', '--listen', '0.0.0.0:0'],
+    told: /specify a reachable address with --advertise/,
+  },
   { why: 'no name', args: ['extra.md', '--name', 'a b'], told: /--name/ },
 ])('bad input: $why', async ({ args, told }) => {
   const project = openProject();

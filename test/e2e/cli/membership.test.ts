@@ -45,14 +45,14 @@ describe('members', () => {
     });
     expect(await run('demote', b)).toMatchObject({
       exitCode: 0,
-      stdout: expect.stringContaining('already so'),
+      stdout: expect.stringContaining('no change'),
     });
     expect(await run('remove', first)).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('NO_VOTERS_LEFT'),
     });
-    expect((await run('promote', b)).stdout).toContain('two voters do not survive the loss of one');
-    expect((await run('list')).stdout).toMatch(/MEMBER +PART +ROLE/);
+    expect((await run('promote', b)).stdout).toContain('two voters cannot tolerate a failure');
+    expect((await run('list')).stdout).toMatch(/MEMBER +TYPE +ROLE/);
 
     kill((await lifeOf(folder, c)).pid, 'SIGSTOP');
     const refused = await run('promote', c);

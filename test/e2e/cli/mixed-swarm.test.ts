@@ -53,7 +53,7 @@ test('an agent at work does not start its own swarm a second time', async () => 
   const file = project.write('tasks.json', JSON.stringify({ tasks: [{ id: 'a', prompt: 'prune' }] }));
   const { stdout } = await project.run(['run', file, '--worker', 'exec: bash agent.sh=1', '--json']);
   const [task] = (JSON.parse(stdout) as { tasks: { output: string }[] }).tasks;
-  expect(task?.output).toMatch(/it gave this agent its task.*exit [1-9]/s);
+  expect(task?.output).toMatch(/assigned this agent's task.*exit [1-9]/s);
 });
 
 test.each([
@@ -63,8 +63,16 @@ test.each([
     says: /requires Codex/,
   },
   { why: 'an unknown executor', options: ['--worker', 'codec=2'], says: /expected command, claude, .*codex/ },
-  { why: 'two ways to say it', options: ['--worker', 'command=1', '--executor', 'command'], says: /not both/ },
-  { why: 'another number of instances', options: ['--worker', 'command=2', '--agents', '3'], says: /adds up to 2/ },
+  {
+    why: 'two ways to say it',
+    options: ['--worker', 'command=1', '--executor', 'command'],
+    says: /cannot be used together/,
+  },
+  {
+    why: 'another number of instances',
+    options: ['--worker', 'command=2', '--agents', '3'],
+    says: /--worker specifies 2/,
+  },
 ])('$why is told before anything starts', async ({ options, says }) => {
   const project = openProject({ RAFT_MANAGER_CODEX: '/nowhere/codex' });
   const file = project.write('tasks.json', JSON.stringify({ tasks: [{ id: 'a', run: 'touch begun' }] }));

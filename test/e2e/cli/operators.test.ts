@@ -47,7 +47,7 @@ test('a log is read from the disk while its node is at work, after that, and whe
   const damaged = await project.run(['log', '--raw', place]);
   expect(damaged).toMatchObject({ exitCode: 1, stderr: '' });
   expect(damaged.stdout).toContain(`  ${submit?.offset}\tDAMAGED, ${submit?.bytes} bytes: checksum mismatch`);
-  expect(damaged.stdout).toMatch(/mark.* is durable\n.*\nDAMAGED: .*00000001\.wal at byte \d+/);
+  expect(damaged.stdout).toMatch(/mark.* are durable\n.*\nDAMAGED: .*00000001\.wal at byte \d+/);
   expect(readFileSync(segment)).toEqual(bytes);
   const examined = await project.run(['doctor', project.state, '--json']);
   expect(examined.exitCode).toBe(1);
@@ -62,7 +62,7 @@ test.each([
   {
     why: 'no such path, and no such instance',
     place: 'absent',
-    told: 'absent is neither a path nor an instance of',
+    told: 'absent is neither an existing path nor an instance in',
   },
   { why: 'a folder without a log', place: '.', told: 'contains no log' },
   { why: 'a file of something else', place: 'notes', told: 'is not a log segment' },

@@ -92,8 +92,8 @@ test('a voter that is killed for good is replaced by itself, once that is switch
 test('a plan is looked at, kept in a file, and carried out; a plan whose time is over is refused', async () => {
   const project = openProject();
   const { mortal, spare } = await withMortalVoter(project);
-  expect(await untilPrinted(project, ['status'], '1 more loss')).toMatch(
-    /MEMBER +PART +LINK[\s\S]*2 of 3 votes decide; 1 more loss[\s\S]*Votes are never weighted/,
+  expect(await untilPrinted(project, ['status'], '1 more failure')).toMatch(
+    /MEMBER +TYPE +LINK[\s\S]*quorum is 2 of 3 voters; tolerates 1 more failure[\s\S]*Votes are never weighted/,
   );
   kill(mortal.command.pid, 'SIGKILL');
   const plan = await eventually('a plan without the dead voter', async () => {
@@ -114,13 +114,13 @@ test('a plan is looked at, kept in a file, and carried out; a plan whose time is
   });
   const file = project.write('plan.json', JSON.stringify(plan));
   await untilPrinted(project, ['plan'], `promote ${spare.id}, demote ${mortal.id}`);
-  await untilPrinted(project, ['apply', file], '1 step carried out');
+  await untilPrinted(project, ['apply', file], '1 step applied');
   expect([...(await quorum(project)).voters].sort()).toEqual([...plan.recommendedVoters].sort());
 
   expect((await project.run(['quorum', 'apply', file])).stdout).toContain('nothing to do');
   // The wish is told again with the command that carries it out: without it another plan would be made.
-  await untilPrinted(project, ['plan', '--voters', '1'], 'to carry it out: raft-manager quorum apply --voters 1');
-  await untilPrinted(project, ['apply', '--voters', '1', '--survive', '0'], 'carried out');
+  await untilPrinted(project, ['plan', '--voters', '1'], 'to apply it, run: raft-manager quorum apply --voters 1');
+  await untilPrinted(project, ['apply', '--voters', '1', '--survive', '0'], 'applied');
   const { leader, voters } = await quorum(project);
   expect(voters).toEqual([leader]);
   expect(await project.run(['quorum', 'apply', file])).toMatchObject({
@@ -148,13 +148,17 @@ describe('quorum refuses', () => {
       /invalid failure domain "a b": expected 1 to 128 letters, /,
     );
     expect(await refusal('auto', 'on', '--voters', '4')).toContain('expected 1, 3, 5 or 7');
-    expect(await refusal('auto', 'status', '--voters', '3')).toContain('only looks');
-    expect(await refusal('apply', project.write('a.json', '{\n  "steps": [,]\n}'))).toMatch(/a\.json:2:13: no plan/);
+    expect(await refusal('auto', 'status', '--voters', '3')).toContain('is read-only');
+    expect(await refusal('apply', project.write('a.json', '{\n  "steps": [,]\n}'))).toMatch(
+      /a\.json:2:13: invalid plan/,
+    );
     const plan = await project.run(['quorum', 'plan', '--json']);
     expect(await refusal('apply', project.write('plan.json', plan.stdout), '--voters', '3')).toMatch(
-      /plan\.json says already what is to be.* leave one of them out/,
+      /with the saved plan .*plan\.json; omit the options or the file/,
     );
-    expect(await refusal('apply', project.write('b.json', '{\n  "steps": 3\n}'))).toMatch(/b\.json:\d+:\d+: no plan/);
+    expect(await refusal('apply', project.write('b.json', '{\n  "steps": 3\n}'))).toMatch(
+      /b\.json:\d+:\d+: invalid plan/,
+    );
   });
 
   test('without a swarm, or a majority of its voters: exit code 3', async () => {

@@ -16,7 +16,9 @@ test('an instance of this machine that is revoked ends, and is not started again
   const id = nodes.map((node) => node.id).find((one) => one !== coordinator) ?? '';
   await ok(project, ['security', 'revoke', id, '--keep-member']);
   const log = 'state/swarm/supervisor/supervisor.log';
-  await eventually('the supervisor to leave it down', () => project.read(log).includes(`${id} stays down: `));
+  await eventually('the supervisor to leave it down', () =>
+    project.read(log).includes(`${id} will not be restarted: `),
+  );
   expect(project.read(log)).toContain(`${id} was revoked`);
   await ok(project, ['task', 'add', 'afterwards', '--run', 'true']);
   await eventually('a task to be done by the others', async () =>

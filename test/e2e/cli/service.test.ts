@@ -47,7 +47,10 @@ test('all processes are killed: the next "up" finds tasks, identities and state 
 test('a swarm that a session has started ends by itself when nothing needs it', async () => {
   const project = openProject();
   const supervisor = project.start(['up', '--foreground', '--temporary', '100ms']);
-  expect(await supervisor.ended).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('nothing has needed') });
+  expect(await supervisor.ended).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining('idle timeout reached'),
+  });
   await allGone(project);
 });
 
@@ -103,9 +106,9 @@ test('an instance that crashes five times in a minute is reported and left down;
   await crashUntilGivenUp(folder, id as NodeId);
   const log = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');
   await eventually('the report', () =>
-    log().includes(`instance ${id} stays down: crashed ${CRASHES} times within a minute`),
+    log().includes(`instance ${id} will not be restarted: crashed ${CRASHES} times within a minute`),
   );
-  expect(log().split(`instance ${id} ended (signal SIGKILL); it is restarted`)).toHaveLength(CRASHES);
+  expect(log().split(`instance ${id} exited (signal SIGKILL); restarting it`)).toHaveLength(CRASHES);
 
   expect(await addTask(project, 'one')).toMatchObject({ exitCode: 0 });
   await eventually('it to be completed', async () => (await countsOf(folder)).completed === 1);

@@ -78,7 +78,7 @@ test('an "up" at once after the supervisor alone was killed waits for its instan
   expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
 });
 
-test('without a swarm there is no supervisor to stand by for: exit code 3', async () => {
+test('without a swarm there is --standby requires a running swarm: exit code 3', async () => {
   const project = openProject();
   const before = await project.run(['up', '--standby']);
   expect(before).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('no swarm found in') });
@@ -87,6 +87,6 @@ test('without a swarm there is no supervisor to stand by for: exit code 3', asyn
   const after = await project.run(['up', '--standby']);
   expect(after).toMatchObject({
     exitCode: 3,
-    stderr: expect.stringContaining('no supervisor to stand by for'),
+    stderr: expect.stringContaining('--standby requires a running swarm'),
   });
 });

@@ -52,7 +52,7 @@ test('200 tasks are done once each while the leader of etcd and the coordinator 
   const fences = new Map(all.map(({ fence, id }) => [id, fence]));
   const accepted = completions.filter(({ command }) => command.fence === fences.get(command.taskId));
   expect(new Set(accepted.map(({ command }) => command.taskId)).size).toBe(200);
-  expect(await ok(project, ['verify', '--full'])).toContain('3 of 3 members are equal');
+  expect(await ok(project, ['verify', '--full'])).toContain('3 of 3 members match');
 });
 
 test('agents keep their work while etcd is away for a minute, and nothing is decided', async () => {

@@ -101,7 +101,7 @@ test('restore makes a swarm of the tasks in a refused folder, which is paused un
   await program.parseAsync(['node', 'raft-manager', 'restore', '.raft-manager']);
   const said = write.mock.calls.map(([text]) => text).join('');
   write.mockRestore();
-  expect(said).toMatch(/it is paused: .*"raft-manager swarm resume"/);
+  expect(said).toMatch(/the swarm is paused; .*"raft-manager swarm resume"/);
   expect(await swarmOf(project)).toMatchObject({ workspace: project, tasks: ['evil'] });
   const tracked = execFileSync('git', ['ls-files', '.raft-manager'], { cwd: project, encoding: 'utf8' });
   expect({ tracked, ran: existsSync(stranger.trace), dialled: stranger.connections() }).toEqual({

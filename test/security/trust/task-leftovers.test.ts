@@ -66,5 +66,5 @@ test('security init names the place of the key before and after the first start'
   expect([before, after].map((path) => existsSync(path ?? ''))).toEqual([false, true]);
   await project.run(['down']);
   const again = await project.run(['security', 'init']);
-  expect(again.stderr).toContain(`${join(after ?? '', '..')} has an authority already`);
+  expect(again.stderr).toContain(`${join(after ?? '', '..')} already contains a certificate authority`);
 });

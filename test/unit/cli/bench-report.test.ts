@@ -55,7 +55,7 @@ test('a measurement without answers has a page, too', () => {
   const [row] = report.rows;
   const empty = row === undefined ? [] : [{ ...row, latencyMs: null, timeline: [], phasesMs: {}, nodes: [] }];
   const page = benchPage({ ...report, rows: empty });
-  expect(page).toContain('no answers');
+  expect(page).toContain('no responses');
   expect(page).not.toMatch(/NaN|Infinity|undefined/);
 });
 
@@ -63,7 +63,7 @@ test('the table leaves out the columns in which all rows are alike, and names th
   const lines = benchLines(report, table);
   expect(lines[0]).toContain('size 256, voters 3');
   expect(lines[2]).toMatch(/^WORKLOAD +LOAD +PER SECOND +P50 +P99 +P99\.9 +P99\.99 +MAX$/);
-  expect(lines.join('\n')).toContain('coordinator killed, once: another one leads after 40 ms');
+  expect(lines.join('\n')).toContain('coordinator killed, once: new leader after 40 ms');
 });
 
 test('a comparison says in words what is real, what may be chance, and what cannot be told', () => {
@@ -81,5 +81,5 @@ test('a comparison says in words what is real, what may be chance, and what cann
     unmatched: 0,
   };
   const [, line = ''] = comparisonLines(comparison, table);
-  expect(line).toMatch(/12 % fewer \(8 to 15\) +same \(-3 to \+6 %\) +too few rounds to tell/);
+  expect(line).toMatch(/12 % fewer \(8 to 15\) +same \(-3 to \+6 %\) +too few rounds/);
 });

@@ -64,13 +64,13 @@ describe('the status', () => {
       'swarm test  coordinator a  term 3  quorum',
       'tasks none',
       '',
-      'NODE  ROLE      VOTER  LAG  HEARD',
-      'a     leader    yes      2      -',
-      'b     follower  yes      2  12 ms',
+      'NODE  ROLE      VOTER  LAG  CONTACT',
+      'a     leader    yes      2        -',
+      'b     follower  yes      2    12 ms',
     ]);
     expect(lines(look(), { verbose: true }).slice(-2)).toEqual([
-      'a     leader    yes      2      -     3      90       88  -              -       -     41        60    1  ws://localhost/a',
-      'b     follower  yes      2  12 ms     3      90       88  replicate     87       4     41        60    1  ws://localhost/b',
+      'a     leader    yes      2        -     3      90       88  -              -         -     41        60    1  ws://localhost/a',
+      'b     follower  yes      2    12 ms     3      90       88  replicate     87         4     41        60    1  ws://localhost/b',
     ]);
   });
 
@@ -132,7 +132,7 @@ describe('the status', () => {
           ],
         },
       ),
-      says: /quorum\nclaude-code waits until 2100-01-02 14:00: limit\ntasks/,
+      says: /quorum\nclaude-code is paused until 2100-01-02 14:00: limit\ntasks/,
     },
     {
       why: 'that there is no budget any more',
@@ -143,7 +143,7 @@ describe('the status', () => {
           budget: { maxTokens: 10, maxCostUsd: null, exhausted: '12 of 10 tokens are used up' },
         },
       ),
-      says: /BUDGET USED UP: 12 of 10 tokens are used up; no new work until "raft-manager swarm budget"/,
+      says: /BUDGET EXHAUSTED: 12 of 10 tokens are used up; raise it with "raft-manager swarm budget"/,
     },
   ])('shows $why', ({ seen, says }) => {
     expect(lines(seen).join('\n')).toMatch(says);

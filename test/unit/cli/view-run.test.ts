@@ -174,7 +174,7 @@ describe('the plain lines', () => {
 });
 
 test('the live view shows accounts that wait', () => {
-  const holds = ['claude-code waits until 14:00: limit reached'];
+  const holds = ['claude-code is paused until 14:00: limit reached'];
   expect(runFrame({ ...VIEW, holds }, { columns: 90, rows: 24 }, noColours)[3]).toBe(holds[0]);
 });
 
@@ -200,8 +200,8 @@ describe('an account that waits is told in the time of the person', () => {
   test('with the host only if there are several, and when it is available again', () => {
     const until = new Date(2030, 4, 6, 14, 0);
     expect(told(['codex@a', until], ['codex@b', until], ['codex@a', undefined])).toEqual([
-      'account    codex waits until 14:00: limit reached',
-      'account    codex@b waits until 14:00: limit reached',
+      'account    codex is paused until 14:00: limit reached',
+      'account    codex@b is paused until 14:00: limit reached',
       'account    codex@a is available again',
     ]);
   });

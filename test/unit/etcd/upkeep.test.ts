@@ -94,11 +94,11 @@ describe('--compact-etcd', () => {
   });
 
   test('needs an engine', () => {
-    expect(() => chooseRetention({ compactEtcd: 1_000 }, { isNew: true }, {})).toThrow('whose log is in etcd');
+    expect(() => chooseRetention({ compactEtcd: 1_000 }, { isNew: true }, {})).toThrow('stores its log in etcd');
   });
 
   test.each(['1', '500ms', 'on'])('rejects "%s"', (text) => {
     const choose = () => chooseRetention({}, { engine, isNew: true }, { RAFT_MANAGER_COMPACT_ETCD: text });
-    expect(choose).toThrow('at least 1s with its unit');
+    expect(choose).toThrow('at least 1s with a unit');
   });
 });
