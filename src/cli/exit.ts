@@ -29,6 +29,11 @@ export function reportError(error: unknown): void {
   process.stderr.write(`raft-manager: ${printable(wordsFor(error))}\n`);
 }
 
+/** Prints a warning to stderr. */
+export function warn(message: string): void {
+  process.stderr.write(`raft-manager: ${message}\n`);
+}
+
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
 /** A message in which no argument can drive the terminal, turn text around, or look like another line. */

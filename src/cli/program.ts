@@ -162,7 +162,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   restore: {
     summary: 'create a new swarm from a backup; start it with "up"',
     takes: '[options] <file>',
-    load: async () => (await import('./commands/backup.ts')).defineRestore,
+    load: async () => (await import('./commands/restore.ts')).defineRestore,
   },
   recover: {
     summary: 'rebuild the swarm from surviving data after permanent quorum loss',

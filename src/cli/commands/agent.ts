@@ -10,6 +10,7 @@ import type { NodeId } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { DOMAIN_VARIABLE } from '../../siblings/quorum-manager/requests.ts';
 import { prepareToJoin } from '../../siblings/security-manager/join.ts';
+import { executorIn } from '../../swarm/cluster/agent-commands.ts';
 import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/cluster/child.ts';
 import { type JoinPlan, joinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { idStem, parseAdvertised } from '../../swarm/cluster/plan-swarm.ts';
@@ -19,7 +20,6 @@ import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { type CompactOptions, chooseRetention, compactOption } from '../compact-etcd.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
-import { executorIn } from '../founding-options.ts';
 import {
   collect,
   type ExecutorOptions,

@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { relative, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { type Diagnostic, toDiagnostics } from '../../agents/diagnostic.ts';
+import type { Diagnostic } from '../../agents/diagnostic.ts';
+import { ignoredTestsOnPath } from '../../agents/ignored-tests.ts';
 import { type AgentPlace, standardPlaces } from '../../agents/places.ts';
 import { type RegisteredAgent, scanAgents } from '../../agents/registry.ts';
-import { findBash, isStrict } from '../../shell/bash.ts';
-import { absolutePath } from '../../shell/program.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
@@ -68,29 +66,13 @@ function shortPath(path: string): string {
 
 async function lintAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
   const { agents, diagnostics: found, fileCount } = await scanAgents(placesOf(paths));
-  const diagnostics = [...found, ...ignoredTests(agents, () => isStrict(findBash(absolutePath(process.env.PATH))))];
+  const diagnostics = [...found, ...ignoredTestsOnPath(agents, process.env.PATH)];
   const count = (severity: string): number => diagnostics.filter((d) => d.severity === severity).length;
   if (count('error') > 0) process.exitCode = EXIT.failed;
   printResult(options, { files: fileCount, agents: agents.length, diagnostics }, () => [
     ...diagnostics.flatMap(diagnosticLines),
     `${fileCount} files, ${agents.length} agents, ${count('error')} errors, ${count('warning')} warnings`,
   ]);
-}
-
-/** A `[[ … ]]` or `(( … ))` that is a command of its own. */
-const BARE_TEST = /^[ \t]*(\[\[ .* \]\]|\(\(.*\)\))[ \t]*$/m;
-
-/** Tests in hooks after which the script goes on although they fail. `isStrictBash`: whether the bash of this machine stops. */
-export function ignoredTests(agents: readonly RegisteredAgent[], isStrictBash: () => boolean): readonly Diagnostic[] {
-  const scriptsOf = ({ definition }: RegisteredAgent) => [...definition.hooks.pre, ...definition.hooks.post];
-  const affected = agents.filter((agent) => scriptsOf(agent).some((script) => BARE_TEST.test(script)));
-  if (affected.length === 0 || isStrictBash()) return [];
-  return affected.flatMap(({ definition: { source } }) => {
-    const text = readFileSync(source.path, 'utf8');
-    const message = 'bash on this machine is older than version 4 and continues even if this test fails';
-    const hint = 'install a newer bash (brew install bash), or write `[[ … ]] || exit 1`';
-    return toDiagnostics(source.path, text, [{ at: text.search(BARE_TEST), code: 'ignored-test', message, hint }]);
-  });
 }
 
 function diagnosticLines({ file, line, column, severity, code, message, hint }: Diagnostic): readonly string[] {

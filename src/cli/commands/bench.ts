@@ -11,12 +11,17 @@ import {
   compareRuns,
 } from '../../siblings/performance-benchmarker/bench.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
+import {
+  type FreshSwarm,
+  type FreshSwarmOptions,
+  type Interruption,
+  withFreshSwarm,
+} from '../../siblings/performance-benchmarker/temporary-swarm.ts';
 import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSecurity } from '../../swarm/data-dir/security-folder.ts';
-import { type FreshSwarm, type FreshSwarmOptions, type Interruption, withFreshSwarm } from '../bench-swarm.ts';
-import { EXIT, Interrupts } from '../exit.ts';
+import { EXIT, Interrupts, warn } from '../exit.ts';
 import {
   jsonOption,
   type PlaceOptions,
@@ -26,9 +31,10 @@ import {
   withExamples,
   withPlace,
 } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { clusterStatusOf, printResult, reachableFolder, tableLines, withClient } from '../reach.ts';
-import { type BenchReport, benchLines, benchPage, comparisonLines } from '../view/bench.ts';
+import { NODE_COMMAND, packageVersion } from '../own-package.ts';
+import { clusterStatusOf, OPERATOR, printResult, reachableFolder, tableLines, withClient } from '../reach.ts';
+import { type BenchReport, benchLines, comparisonLines } from '../view/bench.ts';
+import { benchPage } from '../view/bench-page.ts';
 
 const MAX_IN_FLIGHT = 10_000;
 const MAX_RATE = 100_000;
@@ -256,10 +262,19 @@ async function measureFresh(options: Options, settings: BenchOptions): Promise<M
     transfers: [],
     traces: null,
   };
+  const identity = { name: OPERATOR, version: packageVersion() };
   for (const tls of wanted === 'both' ? [false, true] : [wanted === 'on']) {
     for (const voters of sizes) {
       if (settings.signal?.aborted) continue;
-      const founding: FreshSwarmOptions = { dir, agentFile, voters, tls };
+      const founding: FreshSwarmOptions = {
+        dir,
+        agentFile,
+        voters,
+        tls,
+        nodeCommand: NODE_COMMAND,
+        identity,
+        onWarning: warn,
+      };
       await withFreshSwarm(founding, async (swarm) => {
         const run = await performanceBenchmarker(swarm.client).bench({
           durationMs: 1_000,

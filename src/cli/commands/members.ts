@@ -1,20 +1,19 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { type Configuration, members } from '../../protocol/state.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
-import { isRefusedForNow, retry } from '../../swarm/client/retry.ts';
 import {
-  changesFor,
-  checkDanger,
-  type MembershipChange,
-  type MembershipRequest,
-} from '../../swarm/cluster/membership.ts';
+  atCoordinator,
+  type Changed,
+  carryOut,
+  type MembershipAccess,
+  promoteOnceReady,
+} from '../../swarm/cluster/change-members.ts';
+import type { MembershipRequest } from '../../swarm/cluster/membership.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { letBackIn } from '../../swarm/data-dir/roster.ts';
 import { type ReachOptions, withReach } from '../options.ts';
-import { clusterStatusOf, printResult, reachableFolder, tableLines, withClient, withSwarm } from '../reach.ts';
+import { packageVersion } from '../own-package.ts';
+import { OPERATOR, printResult, reachableFolder, tableLines } from '../reach.ts';
 import type { Column } from '../view/table.ts';
 
 /** Lists voters and learners, and changes them through the coordinator's log. */
@@ -83,11 +82,6 @@ interface MemberRow {
   readonly url: string | null;
 }
 
-interface Changed {
-  readonly changes: readonly MembershipChange[];
-  readonly configuration: Configuration;
-}
-
 const COLUMNS: readonly Column<MemberRow>[] = [
   { title: 'MEMBER', value: ({ id }) => id, least: 12 },
   { title: 'TYPE', value: ({ part }) => part },
@@ -98,70 +92,18 @@ const COLUMNS: readonly Column<MemberRow>[] = [
   { title: 'URL', value: ({ url }) => url ?? '-' },
 ];
 
-/** A node that was just added has to receive the log first, which takes longer than this. */
-const LOOK_AGAIN_MS = 200;
-
 async function listMembers(options: ReachOptions): Promise<void> {
-  await atCoordinator(options, async (_client, clusterStatus) => showMembers(clusterStatus, options));
+  await atCoordinator(accessOf(options), async (_client, clusterStatus) => showMembers(clusterStatus, options));
 }
 
 /** Changes the membership in one step. A change that is in effect already is no error. */
 export async function changeMembers(wish: MembershipRequest, options: ChangeOptions): Promise<void> {
-  const changed = await carryOut(wish, options);
+  const access = { ...accessOf(options), force: options.force === true };
+  const changed = await carryOut(wish, access);
   if (wish.kind === 'add' && options.voter === true) {
-    const promoted = await promoteOnceReady(wish.ids, options);
+    const promoted = await promoteOnceReady(wish.ids, access);
     tell({ ...promoted, changes: [...changed.changes, ...promoted.changes] }, options);
   } else tell(changed, options);
-}
-
-async function carryOut(wish: MembershipRequest, options: ChangeOptions): Promise<Changed> {
-  let attempted: readonly MembershipChange[] | undefined;
-  const changed = await atCoordinator(options, async (client, clusterStatus): Promise<Changed> => {
-    // A repeated request after a lost answer: the change may be in effect, and a removed node unknown by now.
-    const changes = attempted ?? changesFor(wish, clusterStatus);
-    if (changes.length === 0) return { changes, configuration: clusterStatus.configuration };
-    if (attempted === undefined && options.force !== true) checkDanger(changes, clusterStatus);
-    attempted = changes;
-    return { changes, configuration: await client.changeMembership(changes, options.timeout) };
-  });
-  await settle(wish, options);
-  return changed;
-}
-
-/**
- * The part of a membership change outside Raft: takes work back from removed nodes, and lets processes of added nodes
- * start again. Also when the configuration did not change: an earlier command may have been interrupted in between.
- */
-async function settle(wish: MembershipRequest, options: ChangeOptions): Promise<void> {
-  const { coming, leaving } = whoMoves(wish);
-  const folder = await reachableFolder(options);
-  for (const id of coming) letBackIn(folder, id);
-  if (leaving.length === 0) return;
-  await withSwarm(options, async (client) => {
-    for (const memberId of leaving) await client.execute({ kind: 'retire', memberId });
-  });
-}
-
-function whoMoves(wish: MembershipRequest): {
-  readonly coming: readonly string[];
-  readonly leaving: readonly string[];
-} {
-  if (wish.kind === 'replace') return { coming: [wish.next], leaving: [wish.former] };
-  return { coming: wish.kind === 'add' ? wish.ids : [], leaving: wish.kind === 'remove' ? wish.ids : [] };
-}
-
-/** @throws SwarmError TIMEOUT when they have not caught up within `--timeout`; they are members then all the same. */
-async function promoteOnceReady(ids: readonly string[], options: ChangeOptions): Promise<Changed> {
-  for (const deadline = performance.now() + options.timeout; ; await delay(LOOK_AGAIN_MS)) {
-    try {
-      return await carryOut({ kind: 'promote', ids }, options);
-    } catch (error) {
-      if (!hasCode(error, 'UNSAFE_CHANGE')) throw error;
-      if (performance.now() < deadline) continue;
-      const message = `${ids.join(', ')} joined as learners but could not be promoted yet: ${error.message}`;
-      throw new SwarmError('TIMEOUT', message);
-    }
-  }
 }
 
 function tell({ changes, configuration }: Changed, options: ChangeOptions): void {
@@ -196,7 +138,7 @@ export function defineTransfer(command: Command): void {
 }
 
 async function executeTransfer(node: string | undefined, options: ReachOptions): Promise<void> {
-  await atCoordinator(options, async (client, { coordinator, nodes }) => {
+  await atCoordinator(accessOf(options), async (client, { coordinator, nodes }) => {
     if (node !== undefined && !nodes.some(({ id, voter }) => id === node && voter)) {
       const voters = nodes.filter(({ voter }) => voter).map(({ id }) => id);
       throw new SwarmError('BAD_INPUT', `${node} is not a voter; the voters are ${voters.join(', ')}`);
@@ -210,21 +152,7 @@ async function executeTransfer(node: string | undefined, options: ReachOptions):
   });
 }
 
-/**
- * Connects to the coordinator and does `work`; again with its successor when the coordinator refused it.
- *
- * @throws SwarmError NO_QUORUM when none is found within `--timeout`.
- */
-async function atCoordinator<T>(
-  options: ReachOptions,
-  work: (client: SwarmClient, clusterStatus: ClusterStatus) => Promise<T>,
-): Promise<T> {
-  const folder = await reachableFolder(options);
-  const attempt = async (): Promise<T> => {
-    const clusterStatus = await clusterStatusOf(folder);
-    const url = clusterStatus.nodes.find(({ id }) => id === clusterStatus.coordinator)?.url;
-    if (url == null) throw new SwarmError('NO_QUORUM', 'no coordinator is elected; see "raft-manager status"');
-    return withClient({ folder, url }, (client) => work(client, clusterStatus));
-  };
-  return retry(attempt, { when: isRefusedForNow, timeoutMs: options.timeout });
+function accessOf(options: ReachOptions): MembershipAccess {
+  const identity = { name: OPERATOR, version: packageVersion() };
+  return { locate: () => reachableFolder(options), identity, timeoutMs: options.timeout };
 }

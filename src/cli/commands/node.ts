@@ -1,13 +1,13 @@
-import { writeSync } from 'node:fs';
 import type { Command } from 'commander';
 import { pino } from 'pino';
 import { startInstance } from '../../compose.ts';
-import { hasCode, isSystemError, messageOf, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { reportSessions } from '../../shell/processes.ts';
 import { type ChildOrder, type ChildWord, INSTANCE_EXIT, instanceExitCode, named } from '../../swarm/cluster/child.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { HeldOutput } from '../held-output.ts';
 import { packageVersion } from '../own-package.ts';
 
 /** One instance of a swarm, started by its supervisor and never by hand. */
@@ -99,32 +99,4 @@ function tellUnfit(error: unknown, done: () => void): void {
   if (!(error instanceof SwarmError) || process.send === undefined || !process.connected) return done();
   const word: ChildWord = { type: 'unfit', code: error.code, message: error.message };
   process.send(word, () => done());
-}
-
-/** Limit of what waits for disk space; further lines are dropped. */
-const MAX_HELD_BYTES = 1024 * 1024;
-
-/**
- * Writes lines to a file synchronously and in order. On a full disk it keeps them until the next line comes: a logger
- * that retried at once would block the process for as long as the disk is full.
- */
-export class HeldOutput {
-  readonly #fd: number;
-  readonly #write: typeof writeSync;
-  #held: Buffer = Buffer.alloc(0);
-
-  constructor(fd: number, write: typeof writeSync = writeSync) {
-    this.#fd = fd;
-    this.#write = write;
-  }
-
-  write(line: string): void {
-    const bytes = Buffer.from(line);
-    if (this.#held.length + bytes.length <= MAX_HELD_BYTES) this.#held = Buffer.concat([this.#held, bytes]);
-    try {
-      while (this.#held.length > 0) this.#held = this.#held.subarray(this.#write(this.#fd, this.#held));
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-    }
-  }
 }

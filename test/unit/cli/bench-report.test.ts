@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type BenchReport, benchLines, benchPage, comparisonLines } from '../../../src/cli/view/bench.ts';
+import { type BenchReport, benchLines, comparisonLines } from '../../../src/cli/view/bench.ts';
+import { benchPage } from '../../../src/cli/view/bench-page.ts';
 import { table } from '../../../src/cli/view/table.ts';
 
 const times = { count: 9, mean: 2, p50: 1, p90: 2, p99: 3, p999: 4, p9999: 5, max: 6 };

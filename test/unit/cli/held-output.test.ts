@@ -1,6 +1,6 @@
 import type { writeSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { HeldOutput } from '../../../src/cli/commands/node.ts';
+import { HeldOutput } from '../../../src/cli/held-output.ts';
 
 /** A file on a disk with so much room: what it holds, and more of it. */
 function disk() {

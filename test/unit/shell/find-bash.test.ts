@@ -1,8 +1,8 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { ignoredTests } from '../../../src/agents/ignored-tests.ts';
 import { scanAgents } from '../../../src/agents/registry.ts';
-import { ignoredTests } from '../../../src/cli/commands/agents.ts';
 import { firstStrictBash, isStrict } from '../../../src/shell/bash.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

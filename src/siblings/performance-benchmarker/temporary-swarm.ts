@@ -1,24 +1,23 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { loadAgentFile } from '../agents/load.ts';
-import { PACKAGE_AGENTS } from '../agents/places.ts';
-import { SwarmError } from '../protocol/errors.ts';
-import type { Millis } from '../protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../protocol/limits.ts';
-import { rmSync } from '../shell/files.ts';
-import { installAuthority } from '../siblings/security-manager/authority.ts';
-import { SwarmClient } from '../swarm/client/client.ts';
-import { launchSwarm } from '../swarm/cluster/launch.ts';
-import { planSwarm } from '../swarm/cluster/plan-swarm.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
-import { takeOverProject } from '../swarm/cluster/take-over.ts';
-import { hasLiveNode, standingSwarm } from '../swarm/data-dir/discovery.ts';
-import { type SwarmFolder, swarmFolder } from '../swarm/data-dir/layout.ts';
-import { createSwarm } from '../swarm/data-dir/roster.ts';
-import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
-import { NODE_COMMAND, packageVersion } from './own-package.ts';
-import { clusterStatusOf, OPERATOR } from './reach.ts';
+import { loadAgentFile } from '../../agents/load.ts';
+import { PACKAGE_AGENTS } from '../../agents/places.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
+import { rmSync } from '../../shell/files.ts';
+import { type ClientOptions, SwarmClient } from '../../swarm/client/client.ts';
+import { fetchClusterStatus } from '../../swarm/cluster/fetch-status.ts';
+import { launchSwarm } from '../../swarm/cluster/launch.ts';
+import { planSwarm } from '../../swarm/cluster/plan-swarm.ts';
+import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import { takeOverProject } from '../../swarm/cluster/take-over.ts';
+import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
+import { createSwarm } from '../../swarm/data-dir/roster.ts';
+import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import { installAuthority } from '../security-manager/authority.ts';
 
 export interface FreshSwarmOptions {
   readonly dir: string | undefined;
@@ -26,6 +25,11 @@ export interface FreshSwarmOptions {
   readonly tls: boolean;
   /** Default: the performance benchmarker of this package. */
   readonly agentFile: string | undefined;
+  /** Program and arguments that start one instance. */
+  readonly nodeCommand: readonly string[];
+  /** How this process identifies itself to the swarm. */
+  readonly identity: Pick<ClientOptions, 'name' | 'version'>;
+  readonly onWarning: (message: string) => void;
 }
 
 /** How long the swarm could not be used, in ms. */
@@ -46,10 +50,13 @@ export interface FreshSwarm {
   transfer(): Promise<Interruption>;
 }
 
+type Target = Pick<ClientOptions, 'folder' | 'name' | 'version'>;
+
 const PREFIX = 'bench-';
 /** In every state folder. */
 const EMPTY: ReadonlySet<string> = new Set(['.gitignore', 'mark.json']);
 const READY_TIMEOUT_MS: Millis = 60_000;
+const STATUS_TIMEOUT_MS: Millis = 2_000;
 const POLL_MS: Millis = 50;
 
 /** Starts a swarm, and removes it when `work` has ended. */
@@ -61,7 +68,7 @@ export async function withFreshSwarm<T>(
   const { state } = project;
   if (hasLiveNode(standingSwarm(project))) {
     const advice = 'stop it for accurate results, or benchmark it with --here';
-    process.stderr.write(`raft-manager: this project's swarm is running on the same machine; ${advice}\n`);
+    options.onWarning(`this project's swarm is running on the same machine; ${advice}`);
   }
   const isNew = !existsSync(state);
   prepareStateFolder(state);
@@ -69,11 +76,12 @@ export async function withFreshSwarm<T>(
   const own = join(state, `${PREFIX}${process.pid}`);
   try {
     const folder = await layOut(own, options);
-    const launched = await launchSwarm({ folder, nodeCommand: NODE_COMMAND, onEvent: () => undefined });
+    const launched = await launchSwarm({ folder, nodeCommand: options.nodeCommand, onEvent: () => undefined });
     try {
-      const { coordinator } = await settledStatus(folder);
-      const client = clientOf(folder, coordinator);
-      const swarm = { client, fail: () => failOver(folder), transfer: () => transferLeadership(folder) };
+      const target = { folder, ...options.identity };
+      const { coordinator } = await settledStatus(target);
+      const client = clientOf(target, coordinator);
+      const swarm = { client, fail: () => failOver(target), transfer: () => transferLeadership(target) };
       return await work(swarm).finally(() => client.close());
     } finally {
       await launched.supervisor.halt();
@@ -106,25 +114,19 @@ async function layOut(dir: string, { agentFile, tls, voters }: FreshSwarmOptions
   return folder;
 }
 
-function clientOf(
-  folder: SwarmFolder,
-  only: string | null,
-  onNotice?: ConstructorParameters<typeof SwarmClient>[0]['onNotice'],
-) {
+function clientOf(target: Target, only: string | null, onNotice?: ClientOptions['onNotice']) {
   return new SwarmClient({
-    folder,
-    name: OPERATOR,
-    version: packageVersion(),
+    ...target,
     ...(only === null ? {} : { only }),
     ...(onNotice === undefined ? {} : { onNotice }),
   });
 }
 
 /** Waits until one instance leads and all others follow it without a lag. */
-async function settledStatus(folder: SwarmFolder): Promise<ClusterStatus> {
+async function settledStatus(target: Target): Promise<ClusterStatus> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   while (performance.now() < deadline) {
-    const status = await clusterStatusOf(folder);
+    const status = await fetchClusterStatus(target.folder, target.version, STATUS_TIMEOUT_MS);
     const isSettled = status.nodes.every(({ lag, role }) => role !== 'down' && role !== 'candidate' && lag < 10);
     if (status.quorum && isSettled) return status;
     await delay(POLL_MS);
@@ -132,32 +134,32 @@ async function settledStatus(folder: SwarmFolder): Promise<ClusterStatus> {
   throw new SwarmError('NO_QUORUM', `timed out after ${READY_TIMEOUT_MS / 1_000} s waiting for the instances to start`);
 }
 
-async function failOver(folder: SwarmFolder): Promise<Interruption> {
-  const { coordinator, nodes } = await settledStatus(folder);
+async function failOver(target: Target): Promise<Interruption> {
+  const { coordinator, nodes } = await settledStatus(target);
   const pid = nodes.find(({ id }) => id === coordinator)?.pid;
-  const interruption = await interrupt(folder, { coordinator, nodes }, async () => {
+  const interruption = await interrupt(target, { coordinator, nodes }, async () => {
     if (pid != null) process.kill(pid, 'SIGKILL');
   });
-  await settledStatus(folder);
+  await settledStatus(target);
   return interruption;
 }
 
-async function transferLeadership(folder: SwarmFolder): Promise<Interruption> {
-  const status = await settledStatus(folder);
-  const leader = clientOf(folder, status.coordinator);
+async function transferLeadership(target: Target): Promise<Interruption> {
+  const status = await settledStatus(target);
+  const leader = clientOf(target, status.coordinator);
   await leader.watch();
-  return interrupt(folder, status, () => leader.transfer(undefined)).finally(() => leader.close());
+  return interrupt(target, status, () => leader.transfer(undefined)).finally(() => leader.close());
 }
 
 /** Measured by a client of another instance, which need not connect again. */
 async function interrupt(
-  folder: SwarmFolder,
+  target: Target,
   { coordinator, nodes }: Pick<ClusterStatus, 'coordinator' | 'nodes'>,
   cause: () => Promise<unknown>,
 ): Promise<Interruption> {
   const other = nodes.find(({ id }) => id !== coordinator)?.id ?? null;
   let electedAt = Number.POSITIVE_INFINITY;
-  const client = clientOf(folder, other, (notice) => {
+  const client = clientOf(target, other, (notice) => {
     if (notice.type !== 'role') return;
     const { leaderId } = notice.status;
     if (leaderId !== undefined && leaderId !== coordinator) electedAt = Math.min(electedAt, performance.now());

@@ -1,0 +1,64 @@
+import { Argument, Command } from 'commander';
+import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
+import { type ReachOptions, withExamples } from '../options.ts';
+import { printResult, withSwarm } from '../reach.ts';
+import { claimantName, execute, recordOf, textOf } from '../task-requests.ts';
+
+/** A command that changes the task whose id is its first argument. */
+export function onTask(name: string, says: string, example: string): Command {
+  return withExamples(new Command(name).description(says).argument('<id>'), `raft-manager task ${name} ${example}`);
+}
+
+/** Executes a command on a task. Prints the task's record with `--json`, or what `words` makes of the result. */
+export async function change<C extends TaskCommand>(
+  id: string,
+  command: C,
+  options: ReachOptions,
+  words: (result: ResultValues[C['kind']]) => string,
+): Promise<void> {
+  await withSwarm(options, async (client) => {
+    const done = words(await execute(client, command));
+    printResult(options, options.json && (await recordOf(client, id)), done);
+  });
+}
+
+/** Change what becomes of a task. */
+export function stepInCommands(): Command[] {
+  return [
+    onTask('cancel', 'cancel a task and block the tasks that depend on it', 'build --reason "not needed"')
+      .option('--reason <text>', 'reason for cancelling', 'cancelled by hand')
+      .action((id: string, options: ReachOptions & { readonly reason: string }) =>
+        change(id, { kind: 'cancel', taskId: id, reason: options.reason }, options, () => `${id} is cancelled`),
+      ),
+    onTask('retry', 'requeue a failed, cancelled, parked or blocked task', 'build').action(
+      (id: string, options: ReachOptions) =>
+        change(id, { kind: 'retry', taskId: id }, options, ({ taskIds }) => `requeued: ${taskIds.join(', ')}`),
+    ),
+    onTask('prioritize', 'change the priority of a task', 'deploy high')
+      .addArgument(new Argument('<priority>').choices(PRIORITIES))
+      .action((id: string, priority: Priority, options: ReachOptions) =>
+        change(id, { kind: 'prioritize', taskId: id, priority }, options, () => `${id} now has priority ${priority}`),
+      ),
+    onTask(
+      'comment',
+      'send a comment to the agent, which receives it after its current turn',
+      'parser "Keep the error codes."',
+    )
+      .argument('<text>', 'comment text; "-" reads standard input')
+      .option('--as <name>', 'author of the comment (default: RAFT_MANAGER_AGENT, or USER-HOST)')
+      .action(async (id: string, given: string, options: ReachOptions & { readonly as?: string }) => {
+        const comment = {
+          kind: 'comment',
+          taskId: id,
+          by: claimantName(options.as),
+          text: await textOf(given),
+        } as const;
+        await change(id, comment, options, () => `comment queued for the agent of ${id}`);
+      }),
+    onTask('approve', 'approve a task that is held by a gate', 'deploy')
+      .option('--as <name>', 'name of the approver (default: RAFT_MANAGER_AGENT, or USER-HOST)')
+      .action((id: string, options: ReachOptions & { readonly as?: string }) =>
+        change(id, { kind: 'approve', taskId: id, by: claimantName(options.as) }, options, () => `${id} is approved`),
+      ),
+  ];
+}

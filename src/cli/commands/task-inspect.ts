@@ -1,0 +1,113 @@
+import { Command, Option } from 'commander';
+import { SwarmClient } from '../../swarm/client/client.ts';
+import { isSettled, TASK_STATES, type TaskJson } from '../../tasks/task.ts';
+import { EXIT } from '../exit.ts';
+import { collect, type ReachOptions } from '../options.ts';
+import { packageVersion } from '../own-package.ts';
+import { printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
+import { recordOf } from '../task-requests.ts';
+import { runLine } from '../view/run-display.ts';
+import { endEvents, type RunEvent, RunProgress } from '../view/run-progress.ts';
+import type { Column } from '../view/table.ts';
+import { recordLines } from '../view/task-record.ts';
+
+/** The read-only subcommands of `task`. */
+export function inspectCommands(): Command[] {
+  return [
+    new Command('list')
+      .description('list tasks and their states')
+      .addOption(
+        new Option('--state <state>', 'show only tasks in this state; repeatable')
+          .choices(TASK_STATES)
+          .argParser(collect),
+      )
+      .addHelpText('after', '\nExample:\n  raft-manager task list --state failed --state parked')
+      .action(listTasks),
+    new Command('show')
+      .description('show a task with its notes, hooks and output')
+      .argument('<id>')
+      .addHelpText('after', '\nExample:\n  raft-manager task show build')
+      .action(showTask),
+    new Command('watch')
+      .description('follow a task until it finishes (exit code 1 unless it completed), or all tasks until Ctrl-C')
+      .argument('[id]')
+      .addHelpText('after', '\nExample:\n  raft-manager task watch build')
+      .action(watchTasks),
+  ];
+}
+
+const COLUMNS: readonly Column<TaskJson>[] = [
+  { title: 'TASK', value: ({ id }) => id, least: 12 },
+  { title: 'STATE', value: ({ state }) => state },
+  { title: 'PRIORITY', value: ({ priority }) => priority },
+  { title: 'AGENT', value: ({ agent }) => agent ?? '-', least: 8 },
+  { title: 'FENCE', value: ({ fence }) => String(fence ?? '-'), align: 'right' },
+  { title: 'ATTEMPTS', value: ({ attempts }) => String(attempts), align: 'right' },
+  { title: 'TITLE', value: ({ title }) => title, least: 10 },
+];
+
+async function listTasks(options: ReachOptions & { readonly state?: readonly string[] }): Promise<void> {
+  const tasks = await withSwarm(options, (client) => client.query({ kind: 'tasks' }));
+  const wanted = tasks.filter(({ state }) => options.state?.includes(state) ?? true);
+  printResult(options, wanted, () => tableLines(wanted, COLUMNS));
+}
+
+/** Of each output, on a terminal. */
+const MAX_SHOWN_LINES = 100;
+
+async function showTask(id: string, options: ReachOptions): Promise<void> {
+  const task = await withSwarm(options, (client) => recordOf(client, id));
+  printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined));
+}
+
+/** Follows one task to its end, or all tasks until the command is interrupted. */
+async function watchTasks(id: string | undefined, options: ReachOptions): Promise<void> {
+  const progress = new RunProgress({ swarm: '', startedAt: Date.now() });
+  let end: (task: TaskJson | undefined) => void = () => undefined;
+  let fail: (error: unknown) => void = () => undefined;
+  const ended = new Promise<TaskJson | undefined>((resolve, reject) => {
+    end = resolve;
+    fail = reject;
+  });
+  let isOver = false;
+  const look = (task: TaskJson | undefined): void => {
+    if (task === undefined || !isSettled(task.state)) return;
+    isOver = true;
+    end(task);
+  };
+  const tell = (event: RunEvent): void => printResult(options, event, runLine(event));
+  // For a task that had ended before the command began to watch.
+  const lookBack = (task: TaskJson): void => {
+    if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) tell(event);
+    look(task);
+  };
+  const client: SwarmClient = new SwarmClient({
+    folder: await reachableFolder(options),
+    name: `watch-${process.pid}`,
+    version: packageVersion(),
+    timeoutMs: options.timeout,
+    onNotice(notice) {
+      if (isOver) return;
+      for (const event of progress.take(notice)) {
+        if (id === undefined || ('taskId' in event && event.taskId === id)) tell(event);
+      }
+      if (notice.type === 'applied') look(notice.tasks.find((task) => task.id === id));
+    },
+    // The task may have ended before this client was connected; its record shows that.
+    onRelinked() {
+      if (id !== undefined) recordOf(client, id).then(lookBack, fail);
+    },
+  });
+  process.once('SIGINT', () => end(undefined));
+  // Nothing is heard any more of a swarm that has gone: any node that answers will do, with a quorum or without.
+  const limits = { timeoutMs: options.timeout };
+  const pulse = setInterval(() => client.query({ kind: 'status' }, limits).catch(fail), options.timeout);
+  try {
+    await client.watch(options.timeout);
+    const task = await ended;
+    if (task !== undefined && task.state !== 'completed') process.exitCode = EXIT.failed;
+  } finally {
+    clearInterval(pulse);
+    await client.close();
+  }
+}

@@ -1,0 +1,128 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Command } from 'commander';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClaimCommand, ResultValues } from '../../tasks/command.ts';
+import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
+import { printResult, withSwarm } from '../reach.ts';
+import { claimantName, execute, type FenceOptions, fenceOption, recordOf, textOf } from '../task-requests.ts';
+import { plain } from '../view/table.ts';
+import { workLines } from '../view/task-record.ts';
+import { change, onTask } from './task-change.ts';
+
+/** Work on a task from outside the swarm's own instances. */
+export function workCommands(): Command[] {
+  return [
+    new Command('claim')
+      .description('claim a task, or the next ready one, and print its work and fence')
+      .argument('[id]')
+      .option('--as <name>', 'name to claim it under (default: RAFT_MANAGER_AGENT, or USER-HOST)')
+      .option('--capabilities <capability>', 'capability that you offer; repeatable', collect)
+      .option('--lease <time>', 'how long the claim lasts without renewal', parseTime)
+      .option('--wait <time>', 'how long to wait for a task to become ready', parseTime)
+      .addHelpText('after', '\nExample:\n  raft-manager task claim --as reviewer --capabilities review --json')
+      .action(claimTask),
+    onTask('renew', 'renew the lease of a claimed task', 'build --fence 17').addOption(fenceOption()).action(renewTask),
+    onTask(
+      'note',
+      'add a note to a claimed task, for users and the next attempt',
+      'build "half of it compiles" --fence 17',
+    )
+      .argument('<text>', 'note text; "-" reads standard input')
+      .addOption(fenceOption())
+      .action(async (id: string, given: string, { fence, ...options }: FenceOptions) => {
+        const text = await textOf(given);
+        await change(id, { kind: 'note', taskId: id, fence, text }, options, () => `note added to ${id}`);
+      }),
+    new Command('complete')
+      .description('mark a claimed task as completed')
+      .argument('<id>')
+      .addOption(fenceOption())
+      .option('--output <text>', 'task output; "-" reads standard input')
+      .option('--exit-code <n>', 'exit code to record', parseInteger(0, 255))
+      .addHelpText('after', '\nExample:\n  npm run build | raft-manager task complete build --fence 17 --output -')
+      .action(completeTask),
+    onTask(
+      'fail',
+      'mark the current attempt as failed; the task is retried if it has attempts left',
+      'build --fence 17 --reason "no compiler here"',
+    )
+      .addOption(fenceOption())
+      .option('--reason <text>', 'reason for the failure')
+      .option('--final', 'do not retry the task')
+      .option('--output <text>', 'task output; "-" reads standard input')
+      .option('--exit-code <n>', 'exit code to record', parseInteger(0, 255))
+      .action(failTask),
+  ];
+}
+
+interface ClaimOptions extends ReachOptions {
+  readonly as?: string;
+  readonly capabilities?: readonly string[];
+  readonly lease?: number;
+  readonly wait?: number;
+}
+
+const CLAIM_POLL_MS = 200;
+
+/** Takes a task from outside the swarm's own instances. Of several claims, one succeeds. */
+async function claimTask(id: string | undefined, options: ClaimOptions): Promise<void> {
+  const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
+  const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
+  await withSwarm(options, async (client) => {
+    const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0);
+    const record = await recordOf(client, taskId);
+    const head = `${taskId} claimed with fence ${fence}: ${plain(record.title)}`;
+    printResult(options, record, () => [head, ...workLines(record)]);
+  });
+}
+
+/** Repeats the claim until a task is ready or `waitMs` are over. */
+async function claimWithin(
+  client: SwarmClient,
+  wanted: Omit<ClaimCommand, 'kind' | 'requestId'>,
+  waitMs: number,
+): Promise<ResultValues['claim']> {
+  const deadline = performance.now() + waitMs;
+  for (;;) {
+    try {
+      return await execute(client, { kind: 'claim', requestId: randomUUID(), ...wanted });
+    } catch (error) {
+      const mayBecomeReady = hasCode(error, 'NOTHING_READY', 'NOT_CLAIMABLE');
+      if (!mayBecomeReady || performance.now() >= deadline) throw error;
+    }
+    await delay(CLAIM_POLL_MS);
+  }
+}
+
+async function renewTask(id: string, options: FenceOptions): Promise<void> {
+  const tasks = [{ taskId: id, fence: options.fence }];
+  await change(id, { kind: 'renew', tasks, reservations: [] }, options, ({ stale: [refused] }) => {
+    if (refused !== undefined) throw new SwarmError('STALE_FENCE', refused.why);
+    return `renewed the lease of ${id}`;
+  });
+}
+
+interface EndOptions extends FenceOptions {
+  readonly output?: string;
+  readonly exitCode?: number;
+  readonly reason?: string;
+  readonly final?: true;
+}
+
+async function completeTask(id: string, options: EndOptions): Promise<void> {
+  const command = { kind: 'complete', taskId: id, fence: options.fence, ...(await resultOf(options)) } as const;
+  await change(id, command, options, () => `${id} is completed`);
+}
+
+async function failTask(id: string, options: EndOptions): Promise<void> {
+  const { fence, final, reason = 'given up by hand' } = options;
+  const result = { ...(await resultOf(options)), reason, next: final ? 'final' : 'retry' } as const;
+  await change(id, { kind: 'fail', taskId: id, fence, ...result }, options, ({ state }) => `${id} is now ${state}`);
+}
+
+async function resultOf({ exitCode, output }: EndOptions) {
+  return { output: await textOf(output ?? ''), hooks: [], ...present({ exitCode }) };
+}

@@ -1,0 +1,30 @@
+import { writeSync } from 'node:fs';
+import { isSystemError } from '../protocol/errors.ts';
+
+/** Limit of what waits for disk space; further lines are dropped. */
+const MAX_HELD_BYTES = 1024 * 1024;
+
+/**
+ * Writes lines to a file synchronously and in order. On a full disk it keeps them until the next line comes: a logger
+ * that retried at once would block the process for as long as the disk is full.
+ */
+export class HeldOutput {
+  readonly #fd: number;
+  readonly #write: typeof writeSync;
+  #held: Buffer = Buffer.alloc(0);
+
+  constructor(fd: number, write: typeof writeSync = writeSync) {
+    this.#fd = fd;
+    this.#write = write;
+  }
+
+  write(line: string): void {
+    const bytes = Buffer.from(line);
+    if (this.#held.length + bytes.length <= MAX_HELD_BYTES) this.#held = Buffer.concat([this.#held, bytes]);
+    try {
+      while (this.#held.length > 0) this.#held = this.#held.subarray(this.#write(this.#fd, this.#held));
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+    }
+  }
+}

@@ -1,0 +1,15 @@
+import { ifCode } from '../../protocol/errors.ts';
+import type { SwarmClient } from '../../swarm/client/client.ts';
+import { crdt } from './client.ts';
+
+/** Writes the shared documents to the log, from where the snapshot has them. Returns their names. */
+export async function checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]> {
+  const documents = crdt(client);
+  const names = (await documents.list({ timeoutMs })).map(({ name }) => name);
+  for (const name of names) {
+    // It may have been cleared since it was listed.
+    const found = await documents.get(name, { strong: true, timeoutMs }).catch(ifCode('UNKNOWN_DOCUMENT'));
+    if (found !== undefined) await documents.checkpoint(name, { timeoutMs }).catch(ifCode('UNKNOWN_DOCUMENT'));
+  }
+  return names;
+}

@@ -1,0 +1,30 @@
+import { SwarmError } from '../../protocol/errors.ts';
+import type { NodeId } from '../../protocol/ids.ts';
+import { mkdirSync } from '../../shell/files.ts';
+import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
+import { loadRoster, updateRoster, updateToken } from '../../swarm/data-dir/roster.ts';
+import { isSecured, readBundle, writeBundle, writeKeyPair } from '../../swarm/data-dir/security-folder.ts';
+import { newSecret } from './authorization.ts';
+
+export interface ClientAccess {
+  /** The swarm that the client gets access to. */
+  readonly from: SwarmFolder;
+  readonly nodes: ClusterStatus['nodes'];
+  readonly credentials:
+    | { readonly token: string }
+    | { readonly name: NodeId; readonly pair: Parameters<typeof writeKeyPair>[2] };
+}
+
+/** Writes what commands need on a machine without the swarm: its id, addresses, trusted certificates and a token. */
+export function writeAccessFolder(place: string, { credentials, from, nodes }: ClientAccess): void {
+  const seeds = nodes.flatMap(({ url }) => url ?? []);
+  if (seeds.length === 0) throw new SwarmError('NOT_RUNNING', 'no node has reported its address');
+  const to = swarmFolder(place);
+  mkdirSync(place, { recursive: true, mode: 0o700 });
+  updateRoster(to, { ...loadRoster(from), nodes: [], seeds });
+  // Connections with a certificate need no token, but commands expect one in their directory.
+  updateToken(to, 'token' in credentials ? credentials.token : newSecret());
+  if (isSecured(from)) writeBundle(to, readBundle(from));
+  if ('pair' in credentials) writeKeyPair(to, credentials.name, credentials.pair);
+}

@@ -1,0 +1,86 @@
+import { dirname } from 'node:path';
+import { ifMissing, SwarmError } from '../../protocol/errors.ts';
+import type { ClusterId } from '../../protocol/ids.ts';
+import { rename, rm, syncFolder, writeFile } from '../../shell/files.ts';
+import { copySnapshot } from '../../storage/offline-log.ts';
+import { type ClientOptions, type SwarmClient, withClient } from '../client/client.ts';
+import { type LocalEndpoint, localEndpoints } from '../data-dir/endpoints.ts';
+import { loadRoster } from '../data-dir/roster.ts';
+import { type Backup, initialStateOf } from './backup-file.ts';
+import { readBlobFile } from './surviving-data.ts';
+
+export interface BackupSource extends Pick<ClientOptions, 'folder' | 'name' | 'version'> {
+  readonly timeoutMs: number;
+  /** Writes the shared documents to the log, and returns their names. */
+  checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]>;
+}
+
+/** A newer snapshot may take the place of the one that is being read. */
+const TRIES = 5;
+
+export interface Gathered {
+  readonly backup: Backup;
+  /** Names of the shared documents in it. */
+  readonly documents: readonly string[];
+  readonly missing: readonly string[];
+}
+
+/** @throws SwarmError NOT_RUNNING, NO_QUORUM */
+export async function gather(source: BackupSource): Promise<Gathered> {
+  let failure: SwarmError | undefined;
+  for (const place of localEndpoints(source.folder)) {
+    try {
+      return await gatherAt(source, place);
+    } catch (error) {
+      // Try the next instance.
+      if (!(error instanceof SwarmError)) throw error;
+      failure = error;
+    }
+  }
+  const message = 'no instance is running on this machine; run the backup on a machine with a running instance';
+  throw failure ?? new SwarmError('NOT_RUNNING', message);
+}
+
+function gatherAt({ checkpointDocuments, ...target }: BackupSource, { name, url }: LocalEndpoint): Promise<Gathered> {
+  const { folder, timeoutMs } = target;
+  const roster = loadRoster(folder);
+  return withClient({ ...target, url }, async (client) => {
+    // A linearizable read first, so that the snapshot contains every acknowledged command.
+    await client.query({ kind: 'overview' });
+    const documents = await checkpointDocuments(client, timeoutMs);
+    const { index } = await client.snapshot(timeoutMs);
+    for (let turn = 0; turn < TRIES; turn += 1) {
+      const copy = await copySnapshot(folder.wal(name), roster.clusterId as ClusterId).catch(ifMissing);
+      if (copy === undefined || copy.meta.index < index) continue;
+      const bare = {
+        createdAt: new Date().toISOString(),
+        roster,
+        last: { index: copy.meta.index, term: copy.meta.term },
+        snapshot: copy.bytes,
+      };
+      const { machine } = initialStateOf(folder.wal(name), { ...bare, tasks: {}, blobs: new Map() });
+      const named = [...machine.namedBlobs()];
+      const found = named.flatMap((sha256) => {
+        const content = readBlobFile(folder.blobs(name), sha256);
+        return content === undefined ? [] : [[sha256, content] as const];
+      });
+      const blobs = new Map(found);
+      const missing = named.filter((sha256) => !blobs.has(sha256));
+      return { backup: { ...bare, tasks: machine.counts, blobs }, documents, missing };
+    }
+    throw new SwarmError('BUSY', `${name} replaces its snapshots faster than they can be read`);
+  });
+}
+
+/** Writes a file so that it is complete or absent, even after a power cut. */
+export async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
+  const draft = `${path}.${process.pid}.draft`;
+  try {
+    await writeFile(draft, bytes, { flag: 'wx', mode: 0o600, flush: true });
+    await rename(draft, path);
+    await syncFolder(dirname(path));
+  } catch (error) {
+    await rm(draft, { force: true });
+    throw error;
+  }
+}

@@ -1,0 +1,86 @@
+import { existsSync } from 'node:fs';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import type { Millis, NodeId } from '../../protocol/ids.ts';
+import { rmSync } from '../../shell/files.ts';
+import { standingSwarm } from '../data-dir/discovery.ts';
+import { replaceRetention } from '../data-dir/etcd-retention.ts';
+import type { SwarmFolder } from '../data-dir/layout.ts';
+import { createSwarm, executorOf, loadRoster, type Roster } from '../data-dir/roster.ts';
+import { adoptPreparedSecurity, giveBackSecurity, hasSecurity } from '../data-dir/security-folder.ts';
+import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
+
+/** The parts of a start that depend on the caller's options. */
+export interface StartSteps {
+  /** Plans a new swarm. `secured`: its instances will use TLS. */
+  plan(swarm: { readonly secured: boolean }): Promise<Roster>;
+  /** Throws if the options do not apply to an existing swarm. */
+  checkUnchanged(): void;
+  /** The etcd retention to store; undefined keeps the stored one. */
+  retentionOf(swarm: Roster & { readonly isNew: boolean }): Millis | undefined;
+  start(): Promise<unknown>;
+  /** Whether `start` failed because of the options, so that the same options would fail again. */
+  isUsageError(error: unknown): boolean;
+  onWarning(message: string): void;
+}
+
+/** Creates the swarm unless it exists, checks it, and starts it. */
+export async function prepareAndStart(project: ProjectFolder, steps: StartSteps): Promise<void> {
+  const folder = standingSwarm(project);
+  const isNew = !existsSync(folder.roster);
+  let restoreRetention: () => void;
+  if (!isNew) {
+    await checkStanding(folder, steps);
+    restoreRetention = replaceRetention(folder, steps.retentionOf({ ...loadRoster(folder), isNew }));
+  } else {
+    const secured = hasSecurity(project.state, folder);
+    const roster = await steps.plan({ secured });
+    const retentionMs = steps.retentionOf({ ...roster, isNew });
+    prepareStateFolder(project.state);
+    restoreRetention = replaceRetention(createSwarm(folder.root, roster), retentionMs);
+    if (project.shared !== undefined) {
+      steps.onWarning(
+        `this repository now has its own swarm. The swarm in ${project.shared}, which the first release shared between neighbouring repositories, is unchanged: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"`,
+      );
+    }
+  }
+  adoptPreparedSecurity(project.state, folder);
+  try {
+    await steps.start();
+  } catch (error) {
+    // A command that has failed must not turn on compaction, which deletes the history of other programs.
+    restoreRetention();
+    // The swarm never started: the next "up" must not be bound to options that cannot be met. Unless another process started it.
+    const isUnfit = steps.isUsageError(error) || hasNoLog(folder);
+    if (isNew && !hasCode(error, 'ALREADY_RUNNING') && isUnfit) {
+      giveBackSecurity(project.state, folder);
+      rmSync(folder.root, { recursive: true, force: true });
+    }
+    throw error;
+  }
+}
+
+/** Checks a swarm that was up before, and reports what is wrong with instances that it can start without. */
+async function checkStanding(folder: SwarmFolder, steps: StartSteps): Promise<void> {
+  const { checkMajority, checkWritable } = await import('./doctor.ts');
+  const { checkAgentFile } = await import('./doctor-instance.ts');
+  const { checkExecutor, createWorkforce } = await import('../../executors/registry.ts');
+  // First, because a later error of the file system would name a file but no remedy.
+  const [hindrance] = checkWritable(folder.root);
+  if (hindrance !== undefined) {
+    throw new SwarmError('BAD_INPUT', `cannot use ${folder.root}: ${hindrance.what}; ${hindrance.advice}`);
+  }
+  steps.checkUnchanged();
+  const roster = loadRoster(folder);
+  // The swarm may start all the same: without some instances, or with members on other machines.
+  const findings = [...checkMajority(folder, roster), ...roster.nodes.flatMap(checkAgentFile)];
+  for (const { advice, instance, what } of findings) {
+    steps.onWarning(`${instance === null ? '' : `${instance}: `}${what}; ${advice}`);
+  }
+  await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), process.env);
+}
+
+/** True if no instance has reached the etcd that is to hold the log: its address may be wrong. */
+function hasNoLog(folder: SwarmFolder): boolean {
+  const { engine, nodes } = loadRoster(folder);
+  return engine !== undefined && !nodes.some(({ id }) => existsSync(folder.origin(id as NodeId)));
+}
