@@ -4,10 +4,10 @@ import { absolutePath } from '../shell/program.ts';
 import { type Diagnostic, toDiagnostics } from './diagnostic.ts';
 import type { RegisteredAgent } from './registry.ts';
 
-/** A `[[ … ]]` or `(( … ))` that is a command of its own. */
+/** A `[[ … ]]` or `(( … ))` used as a standalone command. */
 const BARE_TEST = /^[ \t]*(\[\[ .* \]\]|\(\(.*\)\))[ \t]*$/m;
 
-/** Tests in hooks after which the script goes on although they fail. `isStrictBash`: whether the bash of this machine stops. */
+/** Finds tests in hooks whose failure does not stop the script. `isStrictBash`: whether the local bash stops on them. */
 export function ignoredTests(agents: readonly RegisteredAgent[], isStrictBash: () => boolean): readonly Diagnostic[] {
   const scriptsOf = ({ definition }: RegisteredAgent) => [...definition.hooks.pre, ...definition.hooks.post];
   const affected = agents.filter((agent) => scriptsOf(agent).some((script) => BARE_TEST.test(script)));

@@ -24,10 +24,10 @@ import {
   parseTimeOrOff,
 } from './options.ts';
 
-/** Options of the two commands that make a swarm: `run` and `up`. */
-export interface FoundingOptions extends ExecutorOptions, BudgetOptions, CompactOptions {
+/** Options of the two commands that bootstrap a swarm: `run` and `up`. */
+export interface BootstrapOptions extends ExecutorOptions, BudgetOptions, CompactOptions {
   readonly agents?: number;
-  /** One for each instance. */
+  /** The executor of each instance. */
   readonly worker?: readonly ExecutorName[];
   readonly agentFile?: readonly string[];
   readonly engine?: string;
@@ -42,10 +42,10 @@ export interface FoundingOptions extends ExecutorOptions, BudgetOptions, Compact
 
 export const DEFAULT_INSTANCES = 3;
 
-/** For a swarm that is started without options, by the MCP server. */
-export const FOUNDING_DEFAULTS = { port: 0, lease: 300_000 } as const satisfies FoundingOptions;
+/** For a swarm that the MCP server starts without options. */
+export const BOOTSTRAP_DEFAULTS = { port: 0, lease: 300_000 } as const satisfies BootstrapOptions;
 
-export function foundingOptions(): Option[] {
+export function bootstrapOptions(): Option[] {
   return [
     new Option(
       '--agents <n>',
@@ -70,10 +70,10 @@ export function foundingOptions(): Option[] {
     ),
     new Option('--port <port>', 'first of the consecutive ports to listen on; 0 selects free ports')
       .argParser(parseInteger(0, 65_535))
-      .default(FOUNDING_DEFAULTS.port),
+      .default(BOOTSTRAP_DEFAULTS.port),
     new Option('--lease <time>', 'how long an unresponsive worker keeps its task')
       .argParser(parseTime)
-      .default(FOUNDING_DEFAULTS.lease, '5m'),
+      .default(BOOTSTRAP_DEFAULTS.lease, '5m'),
     new Option(
       '--verify-every <time>',
       'interval between consistency checks of the instances, or "off" (default: 1m)',
@@ -82,7 +82,7 @@ export function foundingOptions(): Option[] {
   ];
 }
 
-/** `codex=2` adds two instances to those that were named before. */
+/** `codex=2` appends two instances to those of earlier `--worker` options. */
 function parseWorkers(text: string, earlier: readonly ExecutorName[] | undefined): readonly ExecutorName[] {
   const [, name = '', count = ''] = /^(.+)=(\d+)$/s.exec(text) ?? [];
   if (name === '') throw new InvalidArgumentError('expected EXECUTOR=COUNT, such as codex=2');
@@ -90,15 +90,18 @@ function parseWorkers(text: string, earlier: readonly ExecutorName[] | undefined
   return [...(earlier ?? []), ...Array.from({ length: parseInteger(1, MAX_LOCAL_INSTANCES)(count) }, () => executor)];
 }
 
-interface Founding {
+interface NewSwarm {
   readonly project: ProjectFolder;
   readonly name: string;
-  /** The instances will speak TLS. */
+  /** The instances will use TLS. */
   readonly secured: boolean;
 }
 
 /** Reads the agent files and plans the instances of the swarm. Warns about hooks that will not run. */
-export async function planFromOptions(options: FoundingOptions, { project, name, secured }: Founding): Promise<Roster> {
+export async function planFromOptions(
+  options: BootstrapOptions,
+  { project, name, secured }: NewSwarm,
+): Promise<Roster> {
   const { planSwarm } = await import('../swarm/cluster/plan-swarm.ts');
   const { executorOf } = await import('../swarm/data-dir/roster.ts');
   const { checkExecutor, createWorkforce } = await import('../executors/registry.ts');
@@ -127,16 +130,16 @@ export async function planFromOptions(options: FoundingOptions, { project, name,
     executors,
   });
   await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), process.env);
-  await announceHooks(definitions, options);
+  await checkHooks(definitions, options);
   return roster;
 }
 
 /**
- * What the instances of these options can do.
+ * The combined abilities of the executors that these options select.
  *
  * @throws SwarmError BAD_INPUT or HOOK_DENIED, as `planFromOptions`.
  */
-export async function workforceFrom(options: FoundingOptions): Promise<Workforce> {
+export async function workforceFrom(options: BootstrapOptions): Promise<Workforce> {
   const { createWorkforce } = await import('../executors/registry.ts');
   const { agentFile = [], executor, worker } = options;
   checkWorkers(options);
@@ -148,7 +151,7 @@ export async function workforceFrom(options: FoundingOptions): Promise<Workforce
 }
 
 /** @throws SwarmError BAD_INPUT for options that contradict each other. */
-function checkWorkers({ agents, executor, worker }: FoundingOptions): void {
+function checkWorkers({ agents, executor, worker }: BootstrapOptions): void {
   if (worker === undefined) return;
   if (executor !== undefined) throw new SwarmError('BAD_INPUT', '--worker and --executor cannot be used together');
   if (agents === undefined || agents === worker.length) return;
@@ -164,7 +167,7 @@ async function loadDefinitions(files: readonly string[]): Promise<readonly Agent
   return agents.map(({ definition }) => definition);
 }
 
-async function announceHooks(definitions: readonly AgentDefinition[], options: FoundingOptions): Promise<void> {
+async function checkHooks(definitions: readonly AgentDefinition[], options: BootstrapOptions): Promise<void> {
   const { decideHooks } = await import('../swarm/worker/hook-policy.ts');
   for (const definition of definitions) {
     if (definition.hooks.pre.length + definition.hooks.post.length === 0) continue;

@@ -1,12 +1,12 @@
 import { writeSync } from 'node:fs';
 import { isSystemError } from '../protocol/errors.ts';
 
-/** Limit of what waits for disk space; further lines are dropped. */
+/** Limit for output that is buffered while the disk is full; further lines are dropped. */
 const MAX_HELD_BYTES = 1024 * 1024;
 
 /**
- * Writes lines to a file synchronously and in order. On a full disk it keeps them until the next line comes: a logger
- * that retried at once would block the process for as long as the disk is full.
+ * Writes lines to a file synchronously and in order. On a full disk it buffers them until the next write: a logger
+ * that retried immediately would block the process for as long as the disk is full.
  */
 export class HeldOutput {
   readonly #fd: number;

@@ -10,7 +10,7 @@ import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { type Column, plain } from '../view/table.ts';
 
-/** What agent files there are, and what is wrong with them. */
+/** Lists and validates agent files. */
 export function defineAgents(agents: Command): void {
   agents
     .command('list')
@@ -43,8 +43,8 @@ const COLUMNS: readonly Column<RegisteredAgent>[] = [
 
 async function listAgents(paths: readonly string[], options: PlaceOptions): Promise<void> {
   const { agents, diagnostics } = await scanAgents(placesOf(paths));
-  const told = agents.map(({ definition, owner }) => ({ ...definition, body: undefined, owner }));
-  printResult(options, told, () => tableLines(agents, COLUMNS));
+  const listed = agents.map(({ definition, owner }) => ({ ...definition, body: undefined, owner }));
+  printResult(options, listed, () => tableLines(agents, COLUMNS));
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length;
   if (errors > 0 && !options.json) {
     process.stderr.write(

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { checkpointDocuments } from '../../siblings/crdt-synchronizer/checkpoint-all.ts';
 import { encodeBackup } from '../../swarm/cluster/backup-file.ts';
-import { gather, writeDurably } from '../../swarm/cluster/create-backup.ts';
+import { createBackup, writeDurably } from '../../swarm/cluster/create-backup.ts';
 import { type ReachOptions, withReach } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { OPERATOR, printResult, reachableFolder } from '../reach.ts';
@@ -30,7 +30,7 @@ async function executeBackup(file: string, options: ReachOptions & { readonly fo
     throw new SwarmError('BAD_INPUT', `${path} already exists; specify another file, or use --force to overwrite`);
   }
   const folder = await reachableFolder(options);
-  const { backup, documents, missing } = await gather({
+  const { backup, documents, missing } = await createBackup({
     folder,
     name: OPERATOR,
     version: packageVersion(),
@@ -40,8 +40,16 @@ async function executeBackup(file: string, options: ReachOptions & { readonly fo
   const bytes = await encodeBackup(backup);
   await writeDurably(path, bytes);
   const { last, tasks, blobs } = backup;
-  const told = { file: path, bytes: bytes.length, ...last, tasks, blobs: blobs.size, documents, missingBlobs: missing };
-  printResult(options, told, () => [
+  const result = {
+    file: path,
+    bytes: bytes.length,
+    ...last,
+    tasks,
+    blobs: blobs.size,
+    documents,
+    missingBlobs: missing,
+  };
+  printResult(options, result, () => [
     `${path}: ${bytes.length} bytes, index ${last.index}, ${taskCounts(tasks)}`,
     ...(missing.length === 0
       ? []

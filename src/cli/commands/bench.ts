@@ -12,10 +12,10 @@ import {
 } from '../../siblings/performance-benchmarker/bench.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import {
-  type FreshSwarm,
-  type FreshSwarmOptions,
   type Interruption,
-  withFreshSwarm,
+  type TemporarySwarm,
+  type TemporarySwarmOptions,
+  withTemporarySwarm,
 } from '../../siblings/performance-benchmarker/temporary-swarm.ts';
 import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
@@ -39,12 +39,12 @@ import { benchPage } from '../view/bench-page.ts';
 const MAX_IN_FLIGHT = 10_000;
 const MAX_RATE = 100_000;
 const MAX_ROUNDS = 20;
-/** A longer one is no better than several rounds. */
+/** Several rounds give better results than one longer measurement. */
 const MAX_DURATION_MS = 60_000;
-/** Each instance may be killed so often without being given up: see `Supervisor`. */
+/** The supervisor stops restarting an instance that is killed more often; see `Supervisor`. */
 const FAILOVERS_PER_VOTER = 3;
 
-/** Measures how fast a swarm is. */
+/** Benchmarks a swarm. */
 export function defineBench(command: Command): void {
   withPlace(
     command,
@@ -173,7 +173,7 @@ async function runBenchmark(options: Options): Promise<void> {
     onProgress: progress,
   };
   try {
-    const measured = options.here ? await measureHere(options, settings) : await measureFresh(options, settings);
+    const measured = options.here ? await measureHere(options, settings) : await measureTemporary(options, settings);
     if (stopping.signal.aborted) {
       process.stderr.write('raft-manager: interrupted; the benchmark data was removed\n');
       process.exitCode = EXIT.failed;
@@ -198,19 +198,19 @@ function checkOptions({ agentFile, duration = 0, failovers, here, inFlight, rate
   if (duration > MAX_DURATION_MS) {
     throw new SwarmError('BAD_INPUT', '--duration must be at most 1m; use more --rounds to measure for longer');
   }
-  const founding = Object.entries({
+  const bootstrap = Object.entries({
     '--voters': voters,
     '--tls': tls,
     '--failovers': failovers,
     '--agent-file': agentFile,
   });
-  const [given] = founding.find(([, value]) => value !== undefined) ?? [];
+  const [given] = bootstrap.find(([, value]) => value !== undefined) ?? [];
   if (here && given !== undefined) {
     throw new SwarmError('BAD_INPUT', `${given} only applies to a temporary swarm and cannot be used with --here`);
   }
 }
 
-/** On a terminal only, on a line of its own that is removed at the end. */
+/** Shown only on a terminal, and erased at the end. */
 function progress(done: number, total: number): void {
   if (!process.stderr.isTTY) return;
   process.stderr.write(done < total ? `\rmeasured ${done} of ${total}` : '\r\u001B[K');
@@ -253,8 +253,8 @@ function withTls({ rows }: BenchRun, tls: boolean): Pick<Measured, 'rows'> {
   return { rows: rows.map((row) => ({ ...row, tls })) };
 }
 
-/** One swarm after another, so that they do not disturb each other. */
-async function measureFresh(options: Options, settings: BenchOptions): Promise<Measured> {
+/** Runs one swarm at a time, so that they do not interfere with each other. */
+async function measureTemporary(options: Options, settings: BenchOptions): Promise<Measured> {
   const { agentFile, dir, failovers = DEFAULT_FAILOVERS, tls: wanted = 'off', voters: sizes = [3] } = options;
   const measured: { -readonly [Key in keyof Measured]: Measured[Key] } = {
     rows: [],
@@ -266,7 +266,7 @@ async function measureFresh(options: Options, settings: BenchOptions): Promise<M
   for (const tls of wanted === 'both' ? [false, true] : [wanted === 'on']) {
     for (const voters of sizes) {
       if (settings.signal?.aborted) continue;
-      const founding: FreshSwarmOptions = {
+      const bootstrap: TemporarySwarmOptions = {
         dir,
         agentFile,
         voters,
@@ -275,7 +275,7 @@ async function measureFresh(options: Options, settings: BenchOptions): Promise<M
         identity,
         onWarning: warn,
       };
-      await withFreshSwarm(founding, async (swarm) => {
+      await withTemporarySwarm(bootstrap, async (swarm) => {
         const run = await performanceBenchmarker(swarm.client).bench({
           durationMs: 1_000,
           ...settings,
@@ -297,7 +297,11 @@ function load({ inFlight = [1, 64], rate, workload: workloads = DEFAULT_WORKLOAD
   return { workloads, ...(rate === undefined ? { inFlight } : {}) };
 }
 
-async function repeat(swarm: FreshSwarm, what: 'fail' | 'transfer', times: number): Promise<readonly Interruption[]> {
+async function repeat(
+  swarm: TemporarySwarm,
+  what: 'fail' | 'transfer',
+  times: number,
+): Promise<readonly Interruption[]> {
   const all: Interruption[] = [];
   while (all.length < times) all.push(await swarm[what]());
   return all;
@@ -308,7 +312,7 @@ interface CompareOptions extends Pick<PlaceOptions, 'json'> {
 }
 
 function compareResults(before: string, after: string, _options: unknown, command: Command): void {
-  // Commander gives "--json" to the command above, which has it, too.
+  // Commander assigns "--json" to the parent command, which also defines it.
   const options = command.optsWithGlobals<CompareOptions>();
   const comparison = compareRuns(readResult(before), readResult(after));
   if (comparison.rows.length === 0) {
@@ -322,7 +326,7 @@ function compareResults(before: string, after: string, _options: unknown, comman
   if (comparison.rows.some(({ worsePercent }) => worsePercent > failAbove)) process.exitCode = EXIT.failed;
 }
 
-/** @throws SwarmError BAD_INPUT with the place of what is wrong. */
+/** @throws SwarmError BAD_INPUT with the line and column of the error. */
 function readResult(file: string) {
   const read = readJsonText(readGiven(file, 'result').toString('utf8'), comparableSchema);
   if (read.ok) return read.value;

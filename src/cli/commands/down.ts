@@ -5,7 +5,7 @@ import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';
 import { printResult } from '../reach.ts';
 
-/** Stops the standing swarm; what it holds stays on disk. */
+/** Stops the background swarm and keeps its data. */
 export function defineDown(command: Command): void {
   withPlace(command, 'raft-manager down').action(executeDown);
 }

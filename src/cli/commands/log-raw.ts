@@ -21,9 +21,9 @@ import type { PlaceOptions } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { plain } from '../view/table.ts';
 
-/** Prints a log as it lies on the disk. Exit code 1: some of it is damaged. */
+/** Prints a log as it is stored on disk. Sets exit code 1 if it is corrupt. */
 export async function printRawLog(raw: string, options: PlaceOptions): Promise<void> {
-  const log = await findOfflineLog(placeOf(raw, options.dir));
+  const log = await findOfflineLog(resolveLogPath(raw, options.dir));
   const print = (line: RawLine): void => printResult(options, line, () => [readableLine(line)]);
   const { folder, segments, heldBy = null, durable = null } = log;
   print({ type: 'log', folder, segments: segments.length, heldBy, durable });
@@ -34,13 +34,13 @@ export async function printRawLog(raw: string, options: PlaceOptions): Promise<v
       print(line);
     }
   }
-  const verdict = await judge(log);
+  const verdict = await checkLog(log);
   print(verdict);
   process.exitCode = isDamaged || verdict.state === 'damaged' ? EXIT.failed : EXIT.ok;
 }
 
-/** A path; or the name of an instance of this project, where there is no such path. */
-function placeOf(raw: string, dir: string | undefined): string {
+/** Resolves `raw` as a path or, if no such path exists, as an instance of this project. */
+function resolveLogPath(raw: string, dir: string | undefined): string {
   if (existsSync(raw) || !isId(raw)) return raw;
   const project = openProject({ dir });
   const folder = findInstance(project, raw as NodeId);
@@ -57,7 +57,7 @@ function* segmentLines(path: string, { durable }: OfflineLog): Generator<RawLine
 }
 
 /** Whether the node could start from this log. */
-async function judge({ folder, heldBy, segments }: OfflineLog): Promise<Of<'verdict'>> {
+async function checkLog({ folder, heldBy, segments }: OfflineLog): Promise<Of<'verdict'>> {
   const owner = ownerOf(segments);
   if (owner === undefined) return { type: 'verdict', state: 'damaged', why: 'no segment has a readable header' };
   try {
@@ -66,7 +66,7 @@ async function judge({ folder, heldBy, segments }: OfflineLog): Promise<Of<'verd
     return { type: 'verdict', state: 'sound', why };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    // A node that is running writes and removes files meanwhile, which looks like damage.
+    // A running node writes and removes files during the check, which looks like corruption.
     return { type: 'verdict', state: heldBy === undefined ? 'damaged' : 'in-use', why: error.message };
   }
 }
@@ -77,7 +77,7 @@ type RawLine =
       readonly type: 'log';
       readonly folder: string;
       readonly segments: number;
-      /** Pid of the process that uses it now. */
+      /** Pid of the process that has the log open. */
       readonly heldBy: number | null;
       readonly durable: LogExtent | null;
     }
@@ -95,7 +95,7 @@ type RawLine =
       readonly term: number | null;
       readonly index: number | null;
       readonly bodyBytes: number;
-      /** The kind of a command, or the content of a record that is no entry. */
+      /** The kind of a command, or the content of a record that is not an entry. */
       readonly says: string;
     }
   | {
@@ -115,13 +115,13 @@ function rawLine(file: string, stretch: Stretch): RawLine {
     return { type, file, offset, bytes, why: 'left over from an earlier segment in the same file' };
   if (type !== 'record') return { type, file, offset, bytes, why: stretch.why };
   const { record, group, endsWrite, endsGroup, bodyBytes } = stretch;
-  const placed = { type, file, offset, bytes, group, endsWrite, endsGroup, crc: 'ok', bodyBytes } as const;
-  return { ...placed, ...toldOf(record) };
+  const common = { type, file, offset, bytes, group, endsWrite, endsGroup, crc: 'ok', bodyBytes } as const;
+  return { ...common, ...describeRecord(record) };
 }
 
 type Of<Type extends RawLine['type']> = Extract<RawLine, { readonly type: Type }>;
 
-function toldOf(record: RawRecord): Pick<Of<'record'>, 'kind' | 'term' | 'index' | 'says'> {
+function describeRecord(record: RawRecord): Pick<Of<'record'>, 'kind' | 'term' | 'index' | 'says'> {
   const { kind } = record;
   switch (record.kind) {
     case 'segment': {
@@ -172,11 +172,11 @@ function readableHead({ durable, folder, heldBy, segments }: Of<'log'>): string 
 }
 
 function readableRecord({ bytes, endsGroup, endsWrite, group, index, kind, offset, says, term }: Of<'record'>): string {
-  const place = `${index === null ? '' : ` index ${index}`}${term === null ? '' : ` term ${term}`}`;
+  const position = `${index === null ? '' : ` index ${index}`}${term === null ? '' : ` term ${term}`}`;
   const lastOfWrite = endsWrite ? ' end of write' : '';
   const ends = endsGroup ? ' end of group' : lastOfWrite;
-  const said = says === '' ? '' : `: ${plain(says)}`;
-  return `  ${offset}\t${kind}${place}, ${bytes} bytes, group ${group}${ends}, crc ok${said}`;
+  const suffix = says === '' ? '' : `: ${plain(says)}`;
+  return `  ${offset}\t${kind}${position}, ${bytes} bytes, group ${group}${ends}, crc ok${suffix}`;
 }
 
 const VERDICTS = {

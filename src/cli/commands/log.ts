@@ -35,7 +35,7 @@ corruption starts. Exit code 1: the log is corrupt.`,
 
 const PAGE = 1_000;
 const POLL_MS = 200;
-/** Of a command's JSON in the readable form; `--json` has all of it. */
+/** Limit for a command's JSON in text output; `--json` prints all of it. */
 const MAX_SHOWN_CHARS = 160;
 
 async function printLog(options: LogOptions): Promise<void> {
@@ -46,7 +46,7 @@ async function printLog(options: LogOptions): Promise<void> {
   });
 }
 
-/** The lines of the log, each once. An instance begins with the first that it still has, which may be far behind `from`. */
+/** Yields each line once. The instance starts at its first retained entry, which may be well after `from`. */
 export async function* linesFrom(
   ask: (from: number, limit: number) => Promise<readonly LogLine[]>,
   { follow, from, limit = Number.POSITIVE_INFINITY }: Pick<LogOptions, 'follow' | 'from' | 'limit'>,

@@ -3,11 +3,11 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { type Configuration, members } from '../../protocol/state.ts';
 import {
-  atCoordinator,
+  applyChange,
   type Changed,
-  carryOut,
   type MembershipAccess,
   promoteOnceReady,
+  withCoordinator,
 } from '../../swarm/cluster/change-members.ts';
 import type { MembershipRequest } from '../../swarm/cluster/membership.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
@@ -36,8 +36,8 @@ Examples:
   );
   const list = new Command('list').description('list the members known to the coordinator');
   command.addCommand(withReach(list, 'raft-manager members list').action(listMembers));
-  for (const { kind, says } of CHANGES) {
-    const bare = new Command(kind).description(says).argument('<ids...>', 'node ids');
+  for (const { kind, description } of CHANGES) {
+    const bare = new Command(kind).description(description).argument('<ids...>', 'node ids');
     const one = change(bare, `raft-manager members ${kind} builder.31`);
     if (kind === 'add') one.option('--voter', 'promote the nodes to voters once they have caught up');
     one.action((ids: readonly string[], options: ChangeOptions) => changeMembers({ kind, ids }, options));
@@ -57,10 +57,10 @@ Examples:
 }
 
 const CHANGES = [
-  { kind: 'add', says: 'add previously removed nodes on this machine back as learners' },
-  { kind: 'promote', says: 'promote learners to voters' },
-  { kind: 'demote', says: 'demote voters to learners' },
-  { kind: 'remove', says: 'remove nodes from the swarm and stop their processes' },
+  { kind: 'add', description: 'add previously removed nodes on this machine back as learners' },
+  { kind: 'promote', description: 'promote learners to voters' },
+  { kind: 'demote', description: 'demote voters to learners' },
+  { kind: 'remove', description: 'remove nodes from the swarm and stop their processes' },
 ] as const;
 
 function change(command: Command, example: string): Command {
@@ -93,20 +93,20 @@ const COLUMNS: readonly Column<MemberRow>[] = [
 ];
 
 async function listMembers(options: ReachOptions): Promise<void> {
-  await atCoordinator(accessOf(options), async (_client, clusterStatus) => showMembers(clusterStatus, options));
+  await withCoordinator(accessOf(options), async (_client, clusterStatus) => showMembers(clusterStatus, options));
 }
 
-/** Changes the membership in one step. A change that is in effect already is no error. */
-export async function changeMembers(wish: MembershipRequest, options: ChangeOptions): Promise<void> {
+/** Changes the membership in one step. A change that is already in effect is not an error. */
+export async function changeMembers(request: MembershipRequest, options: ChangeOptions): Promise<void> {
   const access = { ...accessOf(options), force: options.force === true };
-  const changed = await carryOut(wish, access);
-  if (wish.kind === 'add' && options.voter === true) {
-    const promoted = await promoteOnceReady(wish.ids, access);
-    tell({ ...promoted, changes: [...changed.changes, ...promoted.changes] }, options);
-  } else tell(changed, options);
+  const changed = await applyChange(request, access);
+  if (request.kind === 'add' && options.voter === true) {
+    const promoted = await promoteOnceReady(request.ids, access);
+    printChange({ ...promoted, changes: [...changed.changes, ...promoted.changes] }, options);
+  } else printChange(changed, options);
 }
 
-function tell({ changes, configuration }: Changed, options: ChangeOptions): void {
+function printChange({ changes, configuration }: Changed, options: ChangeOptions): void {
   const { voters, learners } = configuration;
   const changed = changes.length > 0;
   printResult(options, { changed, voters, learners }, () => [
@@ -131,14 +131,14 @@ function partOf(id: NodeId, config: Configuration): MemberRow['part'] {
   return members(config).includes(id) ? 'learner' : 'none';
 }
 
-/** Hands the coordinator's role to another voter. */
+/** Transfers leadership to another voter. */
 export function defineTransfer(command: Command): void {
   command.argument('[node]', 'id of the voter to transfer leadership to');
   withReach(command, 'raft-manager transfer raft-manager-2').action(executeTransfer);
 }
 
 async function executeTransfer(node: string | undefined, options: ReachOptions): Promise<void> {
-  await atCoordinator(accessOf(options), async (client, { coordinator, nodes }) => {
+  await withCoordinator(accessOf(options), async (client, { coordinator, nodes }) => {
     if (node !== undefined && !nodes.some(({ id, voter }) => id === node && voter)) {
       const voters = nodes.filter(({ voter }) => voter).map(({ id }) => id);
       throw new SwarmError('BAD_INPUT', `${node} is not a voter; the voters are ${voters.join(', ')}`);

@@ -10,31 +10,31 @@ import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { HeldOutput } from '../held-output.ts';
 import { packageVersion } from '../own-package.ts';
 
-/** One instance of a swarm, started by its supervisor and never by hand. */
+/** Runs one instance of a swarm. Only the supervisor calls this command. */
 export function defineNode(command: Command): void {
   command.requiredOption('--swarm <dir>', 'swarm directory').requiredOption('--id <id>', 'instance id').action(runNode);
 }
 
-/** For an instance without supervisor to hand back its work; without a quorum that may never succeed. */
+/** Time for an orphaned instance to release its tasks, which may never succeed without a quorum. */
 const ORPHAN_GRACE_MS = 10_000;
 
-const TELL_NEED_MS = 1_000;
-const MAX_TELL_NEED_MS = 10_000;
+const DEMAND_INTERVAL_MS = 1_000;
+const MAX_DEMAND_INTERVAL_MS = 10_000;
 
 const STDOUT = 1;
 
 export async function runNode({ swarm, id }: { readonly swarm: string; readonly id: string }): Promise<void> {
-  // A full disk must neither end nor block the instance.
+  // A full disk must neither crash nor block the instance.
   const log = pino({ base: { node: id } }, new HeldOutput(STDOUT));
-  const tell = (message: ChildWord): void => {
+  const notify = (message: ChildWord): void => {
     process.send?.(message);
   };
-  reportSessions((pid, change) => tell({ type: 'group', pid, change }));
+  reportSessions((pid, change) => notify({ type: 'group', pid, change }));
   const stopFor = (cause: unknown, what: string): void => {
     const error = named(cause);
     const exitCode = instanceExitCode(error);
     log.fatal({ err: error, exitCode }, `${what}: ${messageOf(error)}`);
-    tellUnfit(error, () => process.exit(exitCode));
+    reportFatal(error, () => process.exit(exitCode));
   };
   try {
     const running = await startInstance({
@@ -47,7 +47,7 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
       },
       onRoleChanged: ({ role, term, leaderId }) => log.info({ role, term, leaderId }, 'role'),
       onRoomChanged: (shortage) => {
-        tell({ type: 'room', shortage: shortage?.message ?? null });
+        notify({ type: 'room', shortage: shortage?.message ?? null });
         if (shortage === undefined) log.info('disk space is available again');
         else log.error({ err: shortage }, shortage.message);
       },
@@ -68,8 +68,8 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
     process.on('message', (order: ChildOrder) => {
       if (order.type === 'halt') process.exit(INSTANCE_EXIT.crashed);
       if (order.type === 'stop') void leave('at-once');
-      else if (order.type === 'withdraw') void running.instance.withdraw().then(() => tell({ type: 'withdrawn' }));
-      else void drain().then(() => tell({ type: 'drained' }));
+      else if (order.type === 'withdraw') void running.instance.withdraw().then(() => notify({ type: 'withdrawn' }));
+      else void drain().then(() => notify({ type: 'drained' }));
     });
     // The supervisor is gone: no process would restart or stop this one.
     process.on('disconnect', () => {
@@ -77,26 +77,34 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
       void leave('at-once');
     });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => void leave('hand-over'));
-    tell({ type: 'ready', url: running.url });
-    tellNeed(running.isNeeded, tell);
-    void running.instance.caughtUp.then(() => tell({ type: 'caught-up' }));
+    notify({ type: 'ready', url: running.url });
+    reportDemand(running.isNeeded, notify);
+    void running.instance.caughtUp.then(() => notify({ type: 'caught-up' }));
   } catch (error) {
     stopFor(error, 'cannot start');
   }
 }
 
-/** Tells the supervisor whether anything needs the swarm, ever more rarely while nothing does. */
-function tellNeed(isNeeded: () => boolean, tell: (word: ChildWord) => void, afterMs = TELL_NEED_MS): void {
+/** Reports to the supervisor whether the swarm is in use, with backoff while it is idle. */
+function reportDemand(
+  isNeeded: () => boolean,
+  notify: (report: ChildWord) => void,
+  afterMs = DEMAND_INTERVAL_MS,
+): void {
   setTimeout(() => {
-    const word = { type: 'needed', isNeeded: isNeeded() } as const;
-    tell(word);
-    tellNeed(isNeeded, tell, word.isNeeded ? TELL_NEED_MS : Math.min(2 * afterMs, MAX_TELL_NEED_MS));
+    const report = { type: 'needed', isNeeded: isNeeded() } as const;
+    notify(report);
+    reportDemand(
+      isNeeded,
+      notify,
+      report.isNeeded ? DEMAND_INTERVAL_MS : Math.min(2 * afterMs, MAX_DEMAND_INTERVAL_MS),
+    );
   }, afterMs).unref();
 }
 
-/** Tells the supervisor when a restart would not help, and calls `done` after the message is sent. */
-function tellUnfit(error: unknown, done: () => void): void {
+/** Reports an error that a restart would not fix, and calls `done` after the message is sent. */
+function reportFatal(error: unknown, done: () => void): void {
   if (!(error instanceof SwarmError) || process.send === undefined || !process.connected) return done();
-  const word: ChildWord = { type: 'unfit', code: error.code, message: error.message };
-  process.send(word, () => done());
+  const report: ChildWord = { type: 'unfit', code: error.code, message: error.message };
+  process.send(report, () => done());
 }

@@ -6,7 +6,7 @@ import { collect, engineOption, type PlaceOptions, readGiven, withPlace } from '
 import { printResult } from '../reach.ts';
 import { taskCounts } from '../view/status.ts';
 
-/** Makes a new swarm from a backup. */
+/** Creates a new swarm from a backup. */
 export function defineRestore(command: Command): void {
   command
     .argument('<file>', 'backup file, or an untrusted state directory')
@@ -53,8 +53,8 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
   const { index } = initialState.last;
   const tasks = initialState.machine.counts;
   const ids = roster.nodes.map(({ id }) => id);
-  const told = { restored: options.dryRun !== true, clusterId: roster.clusterId, index, instances: ids };
-  printResult(options, { ...told, tasks, createdAt }, () => [
+  const result = { restored: options.dryRun !== true, clusterId: roster.clusterId, index, instances: ids };
+  printResult(options, { ...result, tasks, createdAt }, () => [
     `${path}: created ${createdAt}, index ${index}, ${taskCounts(tasks)}`,
     options.dryRun
       ? `would create a swarm of ${ids.join(', ')} in ${root}`

@@ -56,7 +56,7 @@ export function accessCommands(): readonly Command[] {
   ];
 }
 
-/** Prints a token with which one instance may join. */
+/** Prints a single-use join token. */
 async function grantJoin(options: ReachOptions & { readonly life: number }): Promise<void> {
   const folder = await reachableFolder(options);
   const { token, expiresAt } = await withSwarm(options, (swarm) =>
@@ -72,50 +72,50 @@ async function grantJoin(options: ReachOptions & { readonly life: number }): Pro
 
 interface ClientOptions extends ReachOptions {
   readonly role: string;
-  /** In ms; 0: for ever. */
+  /** In ms; 0 means no expiry. */
   readonly life: number;
   readonly folder?: string;
   readonly certificate?: true;
 }
 
-/** Gives a client access: prints its token, or writes a folder with which it reaches the swarm from other machines. */
+/** Grants a client access: prints its token, or writes a credentials directory for use on another machine. */
 async function grantClient(name: string, options: ClientOptions): Promise<void> {
   const role = roleOf(options.role);
   if (options.certificate === true) return certify(name, role, options);
   const folder = await reachableFolder(options);
   const lifeMs = options.life === 0 ? null : options.life;
-  const made = await withSwarm(options, (swarm) =>
+  const created = await withSwarm(options, (swarm) =>
     createClient({ by: OPERATOR, swarm, folder }, { name, role, lifeMs }),
   );
-  const expiresAt = made.expiresAt === null ? null : new Date(made.expiresAt).toISOString();
+  const expiresAt = created.expiresAt === null ? null : new Date(created.expiresAt).toISOString();
   if (options.folder === undefined) {
-    if (options.json) return printJson({ name, role, token: made.token, expiresAt });
-    return printLine(made.token);
+    if (options.json) return printJson({ name, role, token: created.token, expiresAt });
+    return printLine(created.token);
   }
-  const place = resolve(options.folder);
+  const directory = resolve(options.folder);
   const { nodes } = await clusterStatusOf(folder);
-  writeAccessFolder(place, { from: folder, nodes, credentials: { token: made.token } });
-  printResult(options, { name, role, folder: place, expiresAt }, accessWords(place, role));
+  writeAccessFolder(directory, { from: folder, nodes, credentials: { token: created.token } });
+  printResult(options, { name, role, folder: directory, expiresAt }, accessMessage(directory, role));
 }
 
-/** Gives a client access by a certificate, whose key is written to `--folder` only. */
+/** Issues a client certificate. Its private key is written only to `--folder`. */
 async function certify(name: string, role: ClientRole, options: ClientOptions): Promise<void> {
   if (options.folder === undefined)
     throw new SwarmError('BAD_INPUT', '--certificate requires --folder, the directory for the private key');
   if (options.life === 0)
     throw new SwarmError('BAD_INPUT', 'a certificate must expire; specify a duration for --life, such as 720h');
   const folder = await reachableFolder(options);
-  const place = resolve(options.folder);
+  const directory = resolve(options.folder);
   const { pair, expiresAt } = await withSwarm(options, (swarm) =>
     certifyClient({ by: OPERATOR, swarm, folder }, { name, role, lifeMs: options.life }),
   );
   const { nodes } = await clusterStatusOf(folder);
-  writeAccessFolder(place, { from: folder, nodes, credentials: { name: name as NodeId, pair } });
-  const access = { name, role, folder: place, expiresAt: new Date(expiresAt).toISOString() };
-  printResult(options, access, accessWords(place, role));
+  writeAccessFolder(directory, { from: folder, nodes, credentials: { name: name as NodeId, pair } });
+  const access = { name, role, folder: directory, expiresAt: new Date(expiresAt).toISOString() };
+  printResult(options, access, accessMessage(directory, role));
 }
 
-function accessWords(folder: string, role: ClientRole): string {
+function accessMessage(folder: string, role: ClientRole): string {
   return `${folder} grants ${role} access; to use it, run: raft-manager status --dir ${folder}`;
 }
 
@@ -131,7 +131,7 @@ interface RevokeOptions extends ReachOptions {
   readonly force?: true;
 }
 
-/** Revokes a member or client: cuts its links everywhere, and then removes a member from the configuration. */
+/** Revokes and disconnects a member or client. A member is then removed from the configuration. */
 async function revokeAccess(who: string, options: RevokeOptions): Promise<void> {
   const folder = await reachableFolder(options);
   await withSwarm(options, (swarm) => revoke({ by: OPERATOR, swarm, folder }, who, options.why));

@@ -63,7 +63,7 @@ const AUDIT_COLUMNS: readonly Column<AuditRecord>[] = [
   { title: 'DETAIL', value: ({ detail }) => detail, least: 30 },
 ];
 
-/** Prints what was seen of misbehaviour, and what operators did; verifies it, or sets what is quarantined. */
+/** Prints or verifies the audit log, or sets the quarantine policy. */
 async function showAudit(options: AuditOptions): Promise<void> {
   const { follow, quarantine, verify } = options;
   if ([follow, quarantine, verify].filter((one) => one !== undefined).length > 1) {

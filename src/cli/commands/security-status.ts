@@ -16,7 +16,7 @@ export function statusCommand(): Command {
   ).action(showSecurity);
 }
 
-/** Shows who has access, by which certificate or token and until when, and the ciphers between the nodes. */
+/** Shows certificates, clients, tokens, their expiry, and the ciphers in use between nodes. */
 async function showSecurity(options: ReachOptions): Promise<void> {
   const folder = await reachableFolder(options);
   const state = await withSwarm(options, (swarm) => securityState({ swarm, folder }));
@@ -59,13 +59,13 @@ function expiryOf(expiresAt: string | null): string {
   return expiresAt === null ? 'no expiry' : `expires ${expiresAt.slice(0, 16)}`;
 }
 
-/** The links of one node; null when it does not answer. */
+/** The connections of one node; null if it does not respond. */
 interface NodeLinks {
   readonly id: string;
   readonly links: readonly LinkReport[] | null;
 }
 
-/** The cipher of a node's links, as the other nodes report it. */
+/** The cipher of the connections to a node, as reported by its peers. */
 function cipherOf(id: string, nodes: readonly NodeLinks[]): string | null {
   const all = nodes.flatMap(({ links }) => links ?? []);
   return all.find(({ peer, direction }) => peer === id && direction === 'out')?.cipher ?? null;

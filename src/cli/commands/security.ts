@@ -54,7 +54,7 @@ function daysOption(): Option {
   );
 }
 
-/** Makes the authority of this project's swarm, before its first start or between two starts. */
+/** Creates the certificate authority of this project's swarm. */
 async function initSecurity(options: PlaceOptions & { readonly certificateDays: number }): Promise<void> {
   const { certificateDays, dir, json } = options;
   const { directory, fingerprint, later } = await initAuthority({ dir }, certificateDays);
@@ -72,23 +72,23 @@ interface RotateOptions extends ReachOptions {
 
 const ROTATION_POLL_MS = 100;
 
-/** Replaces the authority, and every certificate after it, while the swarm works. Waits until that is done. */
+/** Rotates the certificate authority and all certificates, and waits for the rotation to finish. */
 async function rotateAuthority(options: RotateOptions): Promise<void> {
   const folder = await reachableFolder(options);
   const { certificateDays, without = [] } = options;
   const life = certificateDays === undefined ? {} : { lifeMs: certificateDays * DAY_MS };
   await withSwarm(options, (swarm) => beginRotation({ by: OPERATOR, swarm, folder }, { without, ...life }));
-  let said = '';
+  let lastLine = '';
   for (const deadline = performance.now() + options.timeout; ; await delay(ROTATION_POLL_MS)) {
     const { authorities, rotation } = await withSwarm(options, (swarm) => securityState({ swarm, folder }));
     if (rotation === null) {
       const fingerprint = authorities[0]?.fingerprint ?? null;
-      const words = `rotation complete: authority ${fingerprint} is active; the previous one is no longer trusted, and its key was deleted`;
-      return printResult(options, { fingerprint }, words);
+      const message = `rotation complete: authority ${fingerprint} is active; the previous one is no longer trusted, and its key was deleted`;
+      return printResult(options, { fingerprint }, message);
     }
     const line = progressOf(rotation);
-    if (line !== said && !options.json) printLine(line);
-    said = line;
+    if (line !== lastLine && !options.json) printLine(line);
+    lastLine = line;
     if (performance.now() > deadline) throw rotationTimeout(rotation);
   }
 }

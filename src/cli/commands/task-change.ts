@@ -5,25 +5,28 @@ import { printResult, withSwarm } from '../reach.ts';
 import { claimantName, execute, recordOf, textOf } from '../task-requests.ts';
 
 /** A command that changes the task whose id is its first argument. */
-export function onTask(name: string, says: string, example: string): Command {
-  return withExamples(new Command(name).description(says).argument('<id>'), `raft-manager task ${name} ${example}`);
+export function onTask(name: string, description: string, example: string): Command {
+  return withExamples(
+    new Command(name).description(description).argument('<id>'),
+    `raft-manager task ${name} ${example}`,
+  );
 }
 
-/** Executes a command on a task. Prints the task's record with `--json`, or what `words` makes of the result. */
+/** Executes a command on a task. Prints the task's record with `--json`, and the result of `describe` otherwise. */
 export async function change<C extends TaskCommand>(
   id: string,
   command: C,
   options: ReachOptions,
-  words: (result: ResultValues[C['kind']]) => string,
+  describe: (result: ResultValues[C['kind']]) => string,
 ): Promise<void> {
   await withSwarm(options, async (client) => {
-    const done = words(await execute(client, command));
+    const done = describe(await execute(client, command));
     printResult(options, options.json && (await recordOf(client, id)), done);
   });
 }
 
-/** Change what becomes of a task. */
-export function stepInCommands(): Command[] {
+/** The subcommands of `task` with which an operator controls a task. */
+export function controlCommands(): Command[] {
   return [
     onTask('cancel', 'cancel a task and block the tasks that depend on it', 'build --reason "not needed"')
       .option('--reason <text>', 'reason for cancelling', 'cancelled by hand')

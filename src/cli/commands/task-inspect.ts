@@ -52,7 +52,7 @@ async function listTasks(options: ReachOptions & { readonly state?: readonly str
   printResult(options, wanted, () => tableLines(wanted, COLUMNS));
 }
 
-/** Of each output, on a terminal. */
+/** Limit for each output when printing to a terminal. */
 const MAX_SHOWN_LINES = 100;
 
 async function showTask(id: string, options: ReachOptions): Promise<void> {
@@ -60,7 +60,7 @@ async function showTask(id: string, options: ReachOptions): Promise<void> {
   printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined));
 }
 
-/** Follows one task to its end, or all tasks until the command is interrupted. */
+/** Follows one task until it finishes, or all tasks until the command is interrupted. */
 async function watchTasks(id: string | undefined, options: ReachOptions): Promise<void> {
   const progress = new RunProgress({ swarm: '', startedAt: Date.now() });
   let end: (task: TaskJson | undefined) => void = () => undefined;
@@ -70,16 +70,16 @@ async function watchTasks(id: string | undefined, options: ReachOptions): Promis
     fail = reject;
   });
   let isOver = false;
-  const look = (task: TaskJson | undefined): void => {
+  const stopIfSettled = (task: TaskJson | undefined): void => {
     if (task === undefined || !isSettled(task.state)) return;
     isOver = true;
     end(task);
   };
-  const tell = (event: RunEvent): void => printResult(options, event, runLine(event));
-  // For a task that had ended before the command began to watch.
-  const lookBack = (task: TaskJson): void => {
-    if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) tell(event);
-    look(task);
+  const print = (event: RunEvent): void => printResult(options, event, runLine(event));
+  // For a task that finished before the watch started.
+  const reportIfSettled = (task: TaskJson): void => {
+    if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) print(event);
+    stopIfSettled(task);
   };
   const client: SwarmClient = new SwarmClient({
     folder: await reachableFolder(options),
@@ -89,25 +89,25 @@ async function watchTasks(id: string | undefined, options: ReachOptions): Promis
     onNotice(notice) {
       if (isOver) return;
       for (const event of progress.take(notice)) {
-        if (id === undefined || ('taskId' in event && event.taskId === id)) tell(event);
+        if (id === undefined || ('taskId' in event && event.taskId === id)) print(event);
       }
-      if (notice.type === 'applied') look(notice.tasks.find((task) => task.id === id));
+      if (notice.type === 'applied') stopIfSettled(notice.tasks.find((task) => task.id === id));
     },
-    // The task may have ended before this client was connected; its record shows that.
+    // The task may have finished while this client was disconnected; its record shows that.
     onRelinked() {
-      if (id !== undefined) recordOf(client, id).then(lookBack, fail);
+      if (id !== undefined) recordOf(client, id).then(reportIfSettled, fail);
     },
   });
   process.once('SIGINT', () => end(undefined));
-  // Nothing is heard any more of a swarm that has gone: any node that answers will do, with a quorum or without.
+  // A stopped swarm sends no notice, so poll it. A response from any node is enough, even without a quorum.
   const limits = { timeoutMs: options.timeout };
-  const pulse = setInterval(() => client.query({ kind: 'status' }, limits).catch(fail), options.timeout);
+  const heartbeat = setInterval(() => client.query({ kind: 'status' }, limits).catch(fail), options.timeout);
   try {
     await client.watch(options.timeout);
     const task = await ended;
     if (task !== undefined && task.state !== 'completed') process.exitCode = EXIT.failed;
   } finally {
-    clearInterval(pulse);
+    clearInterval(heartbeat);
     await client.close();
   }
 }

@@ -12,7 +12,7 @@ import { plain } from '../view/table.ts';
 import { workLines } from '../view/task-record.ts';
 import { change, onTask } from './task-change.ts';
 
-/** Work on a task from outside the swarm's own instances. */
+/** The subcommands of `task` for workers outside the swarm's instances. */
 export function workCommands(): Command[] {
   return [
     new Command('claim')
@@ -67,7 +67,7 @@ interface ClaimOptions extends ReachOptions {
 
 const CLAIM_POLL_MS = 200;
 
-/** Takes a task from outside the swarm's own instances. Of several claims, one succeeds. */
+/** Claims a task for an external worker. Only one of several concurrent claims succeeds. */
 async function claimTask(id: string | undefined, options: ClaimOptions): Promise<void> {
   const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
   const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
@@ -79,7 +79,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
   });
 }
 
-/** Repeats the claim until a task is ready or `waitMs` are over. */
+/** Retries the claim until a task is ready or `waitMs` has elapsed. */
 async function claimWithin(
   client: SwarmClient,
   wanted: Omit<ClaimCommand, 'kind' | 'requestId'>,

@@ -28,14 +28,14 @@ import {
 } from '../options.ts';
 import { printJson, printLine, withSwarm } from '../reach.ts';
 import { recordOf, textOf } from '../task-requests.ts';
-import { stepInCommands } from './task-change.ts';
+import { controlCommands } from './task-change.ts';
 import { importCommand } from './task-import.ts';
 import { inspectCommands } from './task-inspect.ts';
 import { workCommands } from './task-work.ts';
 
 /** Submits, imports, shows, works on, cancels and retries tasks. */
 export function defineTask(task: Command): void {
-  for (const command of [addCommand(), ...inspectCommands(), ...workCommands(), ...stepInCommands()])
+  for (const command of [addCommand(), ...inspectCommands(), ...workCommands(), ...controlCommands()])
     task.addCommand(withReach(command));
   task.addCommand(importCommand());
   withExamples(task, 'raft-manager task add build --run "npm run build"');

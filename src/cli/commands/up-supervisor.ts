@@ -4,8 +4,8 @@ import { hasCode, isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { isTemporary, markTemporary, unmarkTemporary } from '../../swarm/cluster/background-swarm.ts';
 import { named } from '../../swarm/cluster/child.ts';
-import type { Word } from '../../swarm/cluster/detach.ts';
-import { statusWithLeader } from '../../swarm/cluster/first-leader.ts';
+import type { StartupMessage } from '../../swarm/cluster/detach.ts';
+import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -21,39 +21,39 @@ export interface SupervisorOptions extends PlaceOptions {
   readonly temporary?: number;
 }
 
-export const UNUSED_TIME = '5m';
+export const DEFAULT_IDLE_TIMEOUT = '5m';
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const STATUS_TIMEOUT_MS = 1_000;
 
-/** @throws SwarmError NOT_RUNNING when no supervisor is up that could be replaced. */
-export function checkStandsBy(folder: SwarmFolder): void {
-  if (isToBeWatched(folder)) return;
+/** @throws SwarmError NOT_RUNNING if there is no supervisor to replace. */
+export function checkCanStandBy(folder: SwarmFolder): void {
+  if (hasSupervisor(folder)) return;
   throw new SwarmError(
     'NOT_RUNNING',
     `--standby requires a running swarm, but none is running in ${folder.root}; start it with "raft-manager up"`,
   );
 }
 
-/** Takes over the instances once the supervisor has died. Returns when that has stopped the swarm in order. */
+/** Takes over the instances if the supervisor dies. Returns if the supervisor shuts the swarm down cleanly. */
 export async function standBy(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
   const interrupts = new Interrupts();
-  let isTold = false;
+  let isInterrupted = false;
   void interrupts.first.then(() => {
-    isTold = true;
+    isInterrupted = true;
   });
   try {
     printLine(`standing by for process ${supervisorOf(folder) ?? 'none'} in ${folder.root}`);
-    tellStarter({ type: 'up' });
-    while (!isTold && supervisionOf(folder) === 'held') await delay(LOOK_MS);
+    notifyParent({ type: 'up' });
+    while (!isInterrupted && supervisionOf(folder) === 'held') await delay(POLL_MS);
   } finally {
     interrupts.close();
   }
-  if (isTold) return;
-  if (!isToBeWatched(folder)) return printLine('the swarm was shut down cleanly');
+  if (isInterrupted) return;
+  if (!hasSupervisor(folder)) return printLine('the swarm was shut down cleanly');
   printLine('the supervisor exited unexpectedly; taking over');
   try {
-    await superviseHere(folder, options);
+    await supervise(folder, options);
   } catch (error) {
     // Another standby was faster.
     if (!hasCode(error, 'ALREADY_RUNNING')) throw error;
@@ -61,34 +61,34 @@ export async function standBy(folder: SwarmFolder, options: SupervisorOptions): 
   }
 }
 
-function isToBeWatched(folder: SwarmFolder): boolean {
+function hasSupervisor(folder: SwarmFolder): boolean {
   return ['held', 'abandoned'].includes(supervisionOf(folder));
 }
 
-function tellFailure(cause: unknown): void {
+function reportFailure(cause: unknown): void {
   const error = named(cause);
-  if (error instanceof SwarmError) tellStarter({ type: 'failed', code: error.code, message: error.message });
+  if (error instanceof SwarmError) notifyParent({ type: 'failed', code: error.code, message: error.message });
 }
 
-function tellStarter(word: Word): void {
-  process.send?.(word);
+function notifyParent(report: StartupMessage): void {
+  process.send?.(report);
 }
 
 /** Ignores errors of the log file: when the disk is full or fails, the instances still need their supervisor. */
-function outliveTheLog(): void {
+function ignoreOutputErrors(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners('error').on('error', () => undefined);
   }
 }
 
-export async function superviseHere(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
-  if (process.send !== undefined) outliveTheLog();
+export async function supervise(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
+  if (process.send !== undefined) ignoreOutputErrors();
   const interrupts = new Interrupts();
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
   void interrupts.first.then(() => stopping.abort());
   const idle = new IdleTimer();
-  const { temporary: limitMs = parseTime(UNUSED_TIME) } = options;
+  const { temporary: limitMs = parseTime(DEFAULT_IDLE_TIMEOUT) } = options;
   const swarm = await launch(folder, (isNeeded) => {
     const isIdle = idle.look(isNeeded, performance.now()) >= limitMs;
     if (!isIdle || !isTemporary(folder) || stopping.signal.aborted) return;
@@ -97,21 +97,21 @@ export async function superviseHere(folder: SwarmFolder, options: SupervisorOpti
   });
   interrupts.onSecond(() => void swarm.supervisor.halt().then(() => process.exit(EXIT.failed)));
   try {
-    // A standby leaves it as it was.
+    // A standby leaves the marker unchanged.
     if (options.temporary !== undefined) markTemporary(folder);
     else if (!options.standby) unmarkTemporary(folder);
-    const clusterStatus = await statusWithLeader(swarm, {
+    const clusterStatus = await waitForLeader(swarm, {
       folder,
       stop: stopping.signal,
       fetchStatus: () => clusterStatusOf(folder, STATUS_TIMEOUT_MS),
-      onSlow: (message) => tellStarter({ type: 'waiting', message }),
+      onSlow: (message) => notifyParent({ type: 'waiting', message }),
     });
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
-    tellStarter({ type: 'up', ...present({ clusterStatus }) });
+    notifyParent({ type: 'up', ...present({ clusterStatus }) });
     await stopped;
   } catch (error) {
-    tellFailure(error);
-    // No instance has been given work, so there is none to hand back.
+    reportFailure(error);
+    // No tasks have been assigned yet, so none need to be released.
     await swarm.supervisor.halt();
     throw error;
   } finally {
@@ -124,7 +124,7 @@ async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void
     try {
       process.stderr.write(`raft-manager: ${text}\n`);
     } catch (error) {
-      // The log may lie on the disk of the instances; when that fails, they still need their supervisor.
+      // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
       if (!isSystemError(error)) throw error;
     }
   };
@@ -143,7 +143,7 @@ async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void
       },
     });
   } catch (error) {
-    tellFailure(error);
+    reportFailure(error);
     throw error;
   }
 }

@@ -12,7 +12,7 @@ import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
-import { FOUNDING_DEFAULTS, type FoundingOptions, foundingOptions, planFromOptions } from '../bootstrap-options.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, bootstrapOptions, planFromOptions } from '../bootstrap-options.ts';
 import { chooseRetention } from '../compact-etcd.ts';
 import { EXIT, exitCodeOf, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
@@ -20,14 +20,14 @@ import { RAFT_MANAGER } from '../own-package.ts';
 import { clusterStatusOf, printLine } from '../reach.ts';
 import {
   announce,
-  checkStandsBy,
+  checkCanStandBy,
+  DEFAULT_IDLE_TIMEOUT,
   type SupervisorOptions,
   standBy,
-  superviseHere,
-  UNUSED_TIME,
+  supervise,
 } from './up-supervisor.ts';
 
-/** Starts the swarm as a service, detached from the terminal unless `--foreground`. */
+/** Starts the swarm, in the background unless `--foreground` is given. */
 export function defineUp(command: Command): void {
   command
     .option('--foreground', 'run in the foreground')
@@ -37,15 +37,15 @@ export function defineUp(command: Command): void {
   withPlace(command, 'raft-manager up --agents 3 --agent-file .claude/agents/builder.md').action((options: UpOptions) =>
     executeUp(options, (name) => command.getOptionValueSource(name) === 'cli'),
   );
-  for (const option of foundingOptions()) command.addOption(option);
+  for (const option of bootstrapOptions()) command.addOption(option);
   // For the process that a session starts.
   const temporary = new Option('--temporary [time]', 'stop after the swarm has been idle for this long').hideHelp();
-  command.addOption(temporary.argParser(parseTime).preset(UNUSED_TIME));
+  command.addOption(temporary.argParser(parseTime).preset(DEFAULT_IDLE_TIMEOUT));
   command.addOption(new Option('--founded', 'skip the checks that the parent process has already run').hideHelp());
 }
 
-/** Options that only a new swarm takes. */
-const FOUNDING = [
+/** Options that only apply to a new swarm. */
+const BOOTSTRAP_ONLY = [
   'agents',
   'agentFile',
   'executor',
@@ -64,10 +64,10 @@ const FOUNDING = [
 ];
 
 /**
- * Commands of coding agents may run in a sandbox without network and with processes of its own (Codex). There the swarm
- * that gave the agent its task looks dead, and would be started a second time on the same data.
+ * A coding agent such as Codex may run commands in a sandbox without network access and with its own process namespace.
+ * From there the swarm that assigned the task appears dead, and would be started a second time on the same data.
  */
-function checkNotAtWork({ dir }: Pick<UpOptions, 'dir'>): void {
+function checkNotInsideTask({ dir }: Pick<UpOptions, 'dir'>): void {
   const { RAFT_MANAGER_DIR: swarm, [WORK_VARIABLE]: work } = process.env;
   if (work === undefined || swarm === undefined || dir !== undefined) return;
   const message = `the swarm in ${swarm} is already running and assigned this agent's task; if it is unreachable, the agent's commands have no network access`;
@@ -75,13 +75,13 @@ function checkNotAtWork({ dir }: Pick<UpOptions, 'dir'>): void {
 }
 
 async function executeUp(options: UpOptions, isGiven: (name: string) => boolean): Promise<void> {
-  checkNotAtWork(options);
+  checkNotInsideTask(options);
   const project = await takeOverProject({ dir: options.dir }, (doubt) => confirmOwner(doubt, options));
   const folder = standingSwarm(project);
   checkCanCompact(folder, options);
   if (options.standby) {
     checkUnchanged(folder, isGiven);
-    checkStandsBy(folder);
+    checkCanStandBy(folder);
     if (options.foreground) return standBy(folder, options);
     await detach(folder, options.dir, ['--standby']);
     printLine(`standby started: it takes over if the supervisor of ${folder.root} is killed`);
@@ -99,9 +99,9 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
       `the swarm in ${folder.root} is already running (pid ${running}); stop it with "raft-manager down"`,
     );
   }
-  if (options.founded) return superviseHere(folder, options);
-  await found(project, options, isGiven, async () => {
-    if (options.foreground) return superviseHere(folder, options);
+  if (options.founded) return supervise(folder, options);
+  await startWithOptions(project, options, isGiven, async () => {
+    if (options.foreground) return supervise(folder, options);
     const clusterStatus = await detach(folder, options.dir);
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
   });
@@ -132,26 +132,28 @@ async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<vo
 }
 
 /**
- * Starts the project's swarm for a session, and prints nothing: it ends some minutes after nothing needs it. When another
- * process starts it at the same moment, one of the two does and both succeed.
+ * Silently starts the project's swarm for a session; it stops after a few idle minutes. If another process starts it
+ * concurrently, only one swarm is started and both calls succeed.
  */
 export async function bringUp(
   where: Where,
-  options: Pick<FoundingOptions, 'engine' | 'compactEtcd'> = {},
+  options: Pick<BootstrapOptions, 'engine' | 'compactEtcd'> = {},
 ): Promise<void> {
   const project = await takeOverProject(where);
   const folder = standingSwarm(project);
   if (supervisorOf(folder) !== undefined) return;
-  // After a power failure, what a person has started stays up as before.
+  // A swarm that the user started stays permanent when it is restarted after a power failure.
   const isPermanent = supervisionOf(folder) === 'abandoned' && !isTemporary(folder);
   const start = () => detach(folder, project.state, isPermanent ? [] : ['--temporary']);
-  await found(project, { ...FOUNDING_DEFAULTS, ...options }, () => false, start).catch(ifCode('ALREADY_RUNNING'));
+  await startWithOptions(project, { ...BOOTSTRAP_DEFAULTS, ...options }, () => false, start).catch(
+    ifCode('ALREADY_RUNNING'),
+  );
 }
 
 /** Creates the swarm unless it exists, checks it, and starts it. */
-function found(
+function startWithOptions(
   project: ProjectFolder,
-  options: FoundingOptions,
+  options: BootstrapOptions,
   isGiven: (name: string) => boolean,
   start: () => Promise<unknown>,
 ): Promise<void> {
@@ -179,7 +181,7 @@ function detach(
 
 function checkUnchanged(folder: SwarmFolder, isGiven: (name: string) => boolean): void {
   loadRoster(folder);
-  const given = FOUNDING.find(isGiven);
+  const given = BOOTSTRAP_ONLY.find(isGiven);
   if (given === undefined) return;
   const option = `--${given.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   throw new SwarmError(
@@ -188,7 +190,7 @@ function checkUnchanged(folder: SwarmFolder, isGiven: (name: string) => boolean)
   );
 }
 
-interface UpOptions extends SupervisorOptions, FoundingOptions {
+interface UpOptions extends SupervisorOptions, BootstrapOptions {
   readonly foreground?: true;
   readonly adopt?: true;
   readonly founded?: true;

@@ -15,7 +15,7 @@ import {
 import { html, htmlPage, type Markup } from './html-page.ts';
 import type { Column } from './table.ts';
 
-/** In one plot. More lines could not be told apart. */
+/** More lines in one plot would be indistinguishable. */
 const MAX_LINES = 6;
 
 const STYLE = `
@@ -114,7 +114,7 @@ function plot(lines: readonly Line[], { isLogarithmic, marks, unit }: Axes): Mar
   );
 }
 
-/** Round numbers around the values: 1, 2 and 5 and their multiples of ten. */
+/** Axis ticks that cover the values: 1, 2 and 5 times a power of ten. */
 function stepsOf(min: number, max: number, isLogarithmic: boolean): readonly number[] {
   const round = Array.from({ length: 36 }, (_, at) => [1, 2, 5].map((digit) => digit * 10 ** (at - 6))).flat();
   if (isLogarithmic) {
@@ -136,7 +136,7 @@ function svg(height: number, parts: readonly Markup[], names: readonly string[])
 
 const PERCENTILES = ['p50', 'p90', 'p99', 'p999', 'p9999'] as const satisfies readonly (keyof Distribution)[];
 
-/** Each step to the right is a tenth of the requests that are left. */
+/** Each step to the right shows a ten times smaller tail of the requests. */
 function latencyPlot(rows: readonly ReportedRow[]): Markup {
   const lines = rows.map((row): Line => {
     const { latencyMs } = row;
@@ -156,7 +156,7 @@ function timePlot(rows: readonly ReportedRow[]): Markup {
   return plot(lines, { marks, isLogarithmic: false, unit: countText });
 }
 
-/** Those that follow each other; `commit` includes disk and followers. */
+/** The sequential phases; `commit` includes the disk write and replication. */
 const STEPS = ['queue', 'commit', 'apply', 'answer'] as const;
 
 function phasePlot(rows: readonly ReportedRow[]): Markup {

@@ -13,10 +13,10 @@ export interface ReportedRow extends BenchRow {
 /** The output of `bench --json`. */
 export interface BenchReport {
   readonly format: 1;
-  /** Of this package. */
+  /** The version of this package. */
   readonly version: string;
   readonly at: string;
-  /** On a swarm that others use. */
+  /** Measured on the running swarm, with `--here`. */
   readonly here: boolean;
   readonly machine: {
     readonly processors: number;
@@ -30,13 +30,13 @@ export interface BenchReport {
   readonly rows: readonly ReportedRow[];
   readonly failovers: readonly Interruption[];
   readonly transfers: readonly Interruption[];
-  /** Null where the whole swarm was removed. */
+  /** Null if the swarm was temporary. */
   readonly traces: Traces | null;
 }
 
 type Table = <Row>(rows: readonly Row[], columns: readonly Column<Row>[]) => readonly string[];
 
-/** The result for a terminal. */
+/** Renders the result as text. */
 export function benchLines(report: BenchReport, table: Table): readonly string[] {
   const { rows } = report;
   return [
@@ -82,7 +82,7 @@ export const SWARM: readonly Column<Case>[] = [
   { title: 'VOTERS', value: ({ tls, voters }) => `${voters}${tls ? ' TLS' : ''}`, align: 'right' },
 ];
 
-/** Without the columns in which all rows are alike. */
+/** Omits columns that have the same value in all rows. */
 function caseColumns(rows: readonly Case[]): readonly Column<Case>[] {
   return [...LOAD, ...SWARM.filter(({ value }) => new Set(rows.map(value)).size > 1)];
 }
@@ -107,7 +107,7 @@ export function timeText(ms: number | null | undefined): string {
   return ms == null ? '-' : durationText(ms);
 }
 
-/** Medians of where the time of a command goes on the coordinator. */
+/** Median time that a command spends in each phase on the coordinator. */
 const PHASE_COLUMNS: readonly Column<ReportedRow>[] = [
   { title: 'P50 OF', value: ({ workload }) => workload },
   { title: 'LOAD', value: loadText, align: 'right' },
@@ -116,7 +116,7 @@ const PHASE_COLUMNS: readonly Column<ReportedRow>[] = [
   }),
 ];
 
-/** The busiest process of each kind, as one of them limits the others. */
+/** The busiest process of each role, since that one is the bottleneck. */
 const PROCESS_COLUMNS: readonly Column<ReportedRow>[] = [
   { title: 'BUSIEST', value: ({ workload }) => workload },
   { title: 'LOAD', value: loadText, align: 'right' },
@@ -175,7 +175,7 @@ const COMPARED: readonly Column<ComparedRow>[] = [
   { title: 'P99', value: ({ p99 }) => changeText(p99, 'slower', 'faster') },
 ];
 
-/** `12 % faster (8 to 15)`, or that it may be chance. */
+/** `12 % faster (8 to 15)`, or `same` if the change is not significant. */
 function changeText({ interval, isReal, percent }: Change, up: string, down: string): string {
   if (interval === null) return 'too few rounds';
   const [low, high] = interval;
@@ -188,7 +188,7 @@ function signed(value: number): string {
   return value > 0 ? `+${value}` : String(value);
 }
 
-/** What `bench compare` says. */
+/** The output of `bench compare`. */
 export function comparisonLines({ rows, unmatched }: Comparison, table: Table): readonly string[] {
   const worse = rows.filter(({ worsePercent }) => worsePercent > 0).length;
   return [

@@ -2,7 +2,7 @@ import { ifCode } from '../../protocol/errors.ts';
 import type { SwarmClient } from '../../swarm/client/client.ts';
 import { crdt } from './client.ts';
 
-/** Writes the shared documents to the log, from where the snapshot has them. Returns their names. */
+/** Writes all shared documents to the log, so that the next snapshot contains them. Returns their names. */
 export async function checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]> {
   const documents = crdt(client);
   const names = (await documents.list({ timeoutMs })).map(({ name }) => name);

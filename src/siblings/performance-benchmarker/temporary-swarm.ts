@@ -19,7 +19,7 @@ import { createSwarm } from '../../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
 import { installAuthority } from '../security-manager/authority.ts';
 
-export interface FreshSwarmOptions {
+export interface TemporarySwarmOptions {
   readonly dir: string | undefined;
   readonly voters: number;
   readonly tls: boolean;
@@ -32,37 +32,37 @@ export interface FreshSwarmOptions {
   readonly onWarning: (message: string) => void;
 }
 
-/** How long the swarm could not be used, in ms. */
+/** How long the swarm was unavailable, in ms. */
 export interface Interruption {
-  /** Until another instance led. */
+  /** Until a new leader was elected. */
   readonly electedMs: Millis;
   /** Until the next command was committed. */
   readonly writeMs: Millis;
 }
 
-/** A swarm of its own processes, on the disk of the project, that no other command finds. */
-export interface FreshSwarm {
+/** A swarm of dedicated processes on the project's disk, hidden from other commands. */
+export interface TemporarySwarm {
   /** Connected to the coordinator. */
   readonly client: SwarmClient;
-  /** Kills the coordinator's process. Resolves when all instances are up again. */
+  /** Kills the coordinator's process. Resolves when all instances are running again. */
   fail(): Promise<Interruption>;
-  /** Makes another instance the coordinator. */
+  /** Transfers leadership to another instance. */
   transfer(): Promise<Interruption>;
 }
 
 type Target = Pick<ClientOptions, 'folder' | 'name' | 'version'>;
 
 const PREFIX = 'bench-';
-/** In every state folder. */
+/** Files that every state directory contains. */
 const EMPTY: ReadonlySet<string> = new Set(['.gitignore', 'mark.json']);
 const READY_TIMEOUT_MS: Millis = 60_000;
 const STATUS_TIMEOUT_MS: Millis = 2_000;
 const POLL_MS: Millis = 50;
 
-/** Starts a swarm, and removes it when `work` has ended. */
-export async function withFreshSwarm<T>(
-  options: FreshSwarmOptions,
-  work: (swarm: FreshSwarm) => Promise<T>,
+/** Starts a swarm, and removes it when `work` has finished. */
+export async function withTemporarySwarm<T>(
+  options: TemporarySwarmOptions,
+  work: (swarm: TemporarySwarm) => Promise<T>,
 ): Promise<T> {
   const project = await takeOverProject({ dir: options.dir });
   const { state } = project;
@@ -75,7 +75,7 @@ export async function withFreshSwarm<T>(
   removeAbandoned(state);
   const own = join(state, `${PREFIX}${process.pid}`);
   try {
-    const folder = await layOut(own, options);
+    const folder = await createSwarmDirectory(own, options);
     const launched = await launchSwarm({ folder, nodeCommand: options.nodeCommand, onEvent: () => undefined });
     try {
       const target = { folder, ...options.identity };
@@ -94,7 +94,7 @@ export async function withFreshSwarm<T>(
   }
 }
 
-/** Left by a benchmark that was killed. */
+/** Removes the swarms of benchmarks that were killed. */
 function removeAbandoned(state: string): void {
   for (const name of readdirSync(state).filter((one) => one.startsWith(PREFIX))) {
     const path = join(state, name);
@@ -102,13 +102,16 @@ function removeAbandoned(state: string): void {
   }
 }
 
-async function layOut(dir: string, { agentFile, tls, voters }: FreshSwarmOptions): Promise<SwarmFolder> {
+async function createSwarmDirectory(
+  dir: string,
+  { agentFile, tls, voters }: TemporarySwarmOptions,
+): Promise<SwarmFolder> {
   const definition = await loadAgentFile(resolve(agentFile ?? join(PACKAGE_AGENTS, 'performance-benchmarker.md')));
   const plan = { name: 'bench', definitions: [definition], instances: voters, port: 0, workspace: dir };
   const roster = planSwarm({ ...plan, requireHooks: false, leaseMs: DEFAULT_LEASE_MS });
   const folder = standingSwarm(await takeOverProject({ dir }));
   prepareStateFolder(dir);
-  // With any number of voters, also those that the quorum manager advises against.
+  // Allows any number of voters, even one that the quorum manager advises against.
   createSwarm(folder.root, { ...roster, nodes: roster.nodes.map((node) => ({ ...node, voter: true })) });
   if (tls) await installAuthority(folder, new Date());
   return folder;
@@ -122,7 +125,7 @@ function clientOf(target: Target, only: string | null, onNotice?: ClientOptions[
   });
 }
 
-/** Waits until one instance leads and all others follow it without a lag. */
+/** Waits until a leader is elected and all followers have caught up. */
 async function settledStatus(target: Target): Promise<ClusterStatus> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   while (performance.now() < deadline) {
@@ -151,7 +154,7 @@ async function transferLeadership(target: Target): Promise<Interruption> {
   return interrupt(target, status, () => leader.transfer(undefined)).finally(() => leader.close());
 }
 
-/** Measured by a client of another instance, which need not connect again. */
+/** Measures through a client of another instance, which does not have to reconnect. */
 async function interrupt(
   target: Target,
   { coordinator, nodes }: Pick<ClusterStatus, 'coordinator' | 'nodes'>,
@@ -167,11 +170,11 @@ async function interrupt(
   try {
     // Opens its session before the interruption.
     await client.execute({ kind: 'configure' });
-    const begun = performance.now();
+    const startedAt = performance.now();
     await cause();
     await client.execute({ kind: 'configure' }, { timeoutMs: READY_TIMEOUT_MS });
-    const writeMs = performance.now() - begun;
-    return { electedMs: Math.min(electedAt - begun, writeMs), writeMs };
+    const writeMs = performance.now() - startedAt;
+    return { electedMs: Math.min(electedAt - startedAt, writeMs), writeMs };
   } finally {
     await client.close();
   }

@@ -16,12 +16,12 @@ export interface ClientAccess {
     | { readonly name: NodeId; readonly pair: Parameters<typeof writeKeyPair>[2] };
 }
 
-/** Writes what commands need on a machine without the swarm: its id, addresses, trusted certificates and a token. */
-export function writeAccessFolder(place: string, { credentials, from, nodes }: ClientAccess): void {
+/** Writes what commands need on a remote machine: the swarm's id and addresses, trusted certificates and credentials. */
+export function writeAccessFolder(directory: string, { credentials, from, nodes }: ClientAccess): void {
   const seeds = nodes.flatMap(({ url }) => url ?? []);
   if (seeds.length === 0) throw new SwarmError('NOT_RUNNING', 'no node has reported its address');
-  const to = swarmFolder(place);
-  mkdirSync(place, { recursive: true, mode: 0o700 });
+  const to = swarmFolder(directory);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   updateRoster(to, { ...loadRoster(from), nodes: [], seeds });
   // Connections with a certificate need no token, but commands expect one in their directory.
   updateToken(to, 'token' in credentials ? credentials.token : newSecret());

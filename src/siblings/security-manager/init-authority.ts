@@ -22,25 +22,25 @@ export interface NewAuthority {
  */
 export async function initAuthority(where: Where, certificateDays: number): Promise<NewAuthority> {
   const project = await takeOverProject(where);
-  const standing = project.named === undefined ? standingSwarm(project) : findSwarm(project);
-  const isFounded = existsSync(standing.roster);
-  if (isFounded) {
-    if (loadRoster(standing).seeds !== undefined) {
+  const swarmDirectory = project.named === undefined ? standingSwarm(project) : findSwarm(project);
+  const exists = existsSync(swarmDirectory.roster);
+  if (exists) {
+    if (loadRoster(swarmDirectory).seeds !== undefined) {
       throw new SwarmError(
         'BAD_INPUT',
-        `${standing.root} belongs to a member that joined another swarm; run this command where that swarm was created`,
+        `${swarmDirectory.root} belongs to a member that joined another swarm; run this command where that swarm was created`,
       );
     }
-    // Half of the instances would speak TLS, and the other half would not understand them.
-    if (hasLiveNode(standing)) {
+    // Restarted instances would use TLS, and could not connect to those that are still running.
+    if (hasLiveNode(swarmDirectory)) {
       throw new SwarmError(
         'ALREADY_RUNNING',
-        `the swarm in ${standing.root} is running; run "raft-manager down" first, and "raft-manager up" afterwards`,
+        `the swarm in ${swarmDirectory.root} is running; run "raft-manager down" first, and "raft-manager up" afterwards`,
       );
     }
   } else prepareStateFolder(project.state);
-  // Without a swarm, the authority is kept beside the folder where the swarm will be created.
-  const folder = isFounded ? standing : preparedSecurity(project.state);
+  // Until the swarm exists, the authority is stored next to its future directory.
+  const folder = exists ? swarmDirectory : preparedSecurity(project.state);
   if (isSecured(folder)) {
     throw new SwarmError(
       'ALREADY_RUNNING',
@@ -49,7 +49,7 @@ export async function initAuthority(where: Where, certificateDays: number): Prom
   }
   const authority = await installAuthority(folder, new Date(), certificateDays * DAY_MS);
   const fingerprint = fingerprintOf(authority.certificate);
-  // The first "up" makes the swarm's folder, and takes the authority there.
-  const later = isFounded ? null : standing.security;
+  // The first "up" creates the swarm's directory and moves the authority into it.
+  const later = exists ? null : swarmDirectory.security;
   return { fingerprint, directory: folder.security, later };
 }

@@ -12,8 +12,8 @@ export async function executorsIn(
 }
 
 /**
- * The executor that an agent file asks for; undefined when it names none. The command line of another agent is a command
- * of the author of the file, and so needs the same permission as its hooks.
+ * The executor that an agent file specifies, if any. A custom executor is a command written by the file's author, so
+ * it requires the same permission as the file's hooks.
  *
  * @throws SwarmError BAD_INPUT for an unknown executor; HOOK_DENIED for a command that was not allowed on this machine.
  */
@@ -31,8 +31,8 @@ export async function executorIn({ extra, name, source }: AgentDefinition): Prom
 }
 
 /**
- * The commands `setup` and `verify` of agent files, for tasks in worktrees without their own. Of several files the first one
- * with such a command counts.
+ * The `setup` and `verify` commands of agent files, as defaults for tasks in worktrees. The first file that specifies
+ * a command takes precedence.
  *
  * @throws SwarmError HOOK_DENIED for commands that were not allowed on this machine.
  */

@@ -30,7 +30,7 @@ export function unmarkTemporary(folder: SwarmFolder): void {
 export async function stopBackgroundSwarm(folder: SwarmFolder): Promise<void> {
   const pids = holdersOf(folder);
   if (pids.length === 0) throw new SwarmError('NOT_RUNNING', `no swarm is running in ${folder.root}`);
-  // No session starts it again that was connected to it.
+  // Prevents connected sessions from restarting the swarm.
   unmarkTemporary(folder);
   for (const pid of pids) process.kill(pid, 'SIGTERM');
   const deadline = performance.now() + STOP_TIMEOUT_MS;

@@ -26,36 +26,36 @@ export interface MembershipOptions extends MembershipAccess {
 
 const STATUS_TIMEOUT_MS = 2_000;
 
-/** A node that was just added has to receive the log first, which takes longer than this. */
-const LOOK_AGAIN_MS = 200;
+/** A newly added node has to receive the log first, which takes longer than this. */
+const PROMOTE_RETRY_MS = 200;
 
 export interface Changed {
   readonly changes: readonly MembershipChange[];
   readonly configuration: Configuration;
 }
 
-export async function carryOut(wish: MembershipRequest, options: MembershipOptions): Promise<Changed> {
+export async function applyChange(request: MembershipRequest, options: MembershipOptions): Promise<Changed> {
   let attempted: readonly MembershipChange[] | undefined;
-  const changed = await atCoordinator(options, async (client, clusterStatus): Promise<Changed> => {
-    // A repeated request after a lost answer: the change may be in effect, and a removed node unknown by now.
-    const changes = attempted ?? changesFor(wish, clusterStatus);
+  const changed = await withCoordinator(options, async (client, clusterStatus): Promise<Changed> => {
+    // On a retry after a lost response, the change may be in effect and a removed node may already be unknown.
+    const changes = attempted ?? changesFor(request, clusterStatus);
     if (changes.length === 0) return { changes, configuration: clusterStatus.configuration };
     if (attempted === undefined && !options.force) checkDanger(changes, clusterStatus);
     attempted = changes;
     return { changes, configuration: await client.changeMembership(changes, options.timeoutMs) };
   });
-  await settle(wish, options);
+  await finishChange(request, options);
   return changed;
 }
 
 /**
- * The part of a membership change outside Raft: takes work back from removed nodes, and lets processes of added nodes
- * start again. Also when the configuration did not change: an earlier command may have been interrupted in between.
+ * The part of a membership change outside Raft: requeues the tasks of removed nodes, and allows added nodes to start
+ * again. Runs even if the configuration did not change, because an earlier command may have been interrupted.
  */
-async function settle(wish: MembershipRequest, options: MembershipOptions): Promise<void> {
-  const { coming, leaving } = whoMoves(wish);
+async function finishChange(request: MembershipRequest, options: MembershipOptions): Promise<void> {
+  const { joining, leaving } = affectedNodes(request);
   const folder = await options.locate();
-  for (const id of coming) letBackIn(folder, id);
+  for (const id of joining) letBackIn(folder, id);
   if (leaving.length === 0) return;
   await withClient(
     { ...options.identity, folder: await options.locate(), timeoutMs: options.timeoutMs },
@@ -65,19 +65,19 @@ async function settle(wish: MembershipRequest, options: MembershipOptions): Prom
   );
 }
 
-function whoMoves(wish: MembershipRequest): {
-  readonly coming: readonly string[];
+function affectedNodes(request: MembershipRequest): {
+  readonly joining: readonly string[];
   readonly leaving: readonly string[];
 } {
-  if (wish.kind === 'replace') return { coming: [wish.next], leaving: [wish.former] };
-  return { coming: wish.kind === 'add' ? wish.ids : [], leaving: wish.kind === 'remove' ? wish.ids : [] };
+  if (request.kind === 'replace') return { joining: [request.next], leaving: [request.former] };
+  return { joining: request.kind === 'add' ? request.ids : [], leaving: request.kind === 'remove' ? request.ids : [] };
 }
 
-/** @throws SwarmError TIMEOUT when they have not caught up within `timeoutMs`; they are members then all the same. */
+/** @throws SwarmError TIMEOUT if the nodes have not caught up within `timeoutMs`; they remain learners. */
 export async function promoteOnceReady(ids: readonly string[], options: MembershipOptions): Promise<Changed> {
-  for (const deadline = performance.now() + options.timeoutMs; ; await delay(LOOK_AGAIN_MS)) {
+  for (const deadline = performance.now() + options.timeoutMs; ; await delay(PROMOTE_RETRY_MS)) {
     try {
-      return await carryOut({ kind: 'promote', ids }, options);
+      return await applyChange({ kind: 'promote', ids }, options);
     } catch (error) {
       if (!hasCode(error, 'UNSAFE_CHANGE')) throw error;
       if (performance.now() < deadline) continue;
@@ -88,11 +88,11 @@ export async function promoteOnceReady(ids: readonly string[], options: Membersh
 }
 
 /**
- * Connects to the coordinator and does `work`; again with its successor when the coordinator refused it.
+ * Connects to the coordinator and runs `work`. Retries with its successor if the coordinator rejects the request.
  *
  * @throws SwarmError NO_QUORUM when none is found within `timeoutMs`.
  */
-export async function atCoordinator<T>(
+export async function withCoordinator<T>(
   options: MembershipAccess,
   work: (client: SwarmClient, clusterStatus: ClusterStatus) => Promise<T>,
 ): Promise<T> {

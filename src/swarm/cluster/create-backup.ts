@@ -15,22 +15,22 @@ export interface BackupSource extends Pick<ClientOptions, 'folder' | 'name' | 'v
   checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]>;
 }
 
-/** A newer snapshot may take the place of the one that is being read. */
-const TRIES = 5;
+/** A newer snapshot may replace the one that is being read. */
+const MAX_ATTEMPTS = 5;
 
-export interface Gathered {
+export interface CreatedBackup {
   readonly backup: Backup;
-  /** Names of the shared documents in it. */
+  /** Names of the shared documents in the backup. */
   readonly documents: readonly string[];
   readonly missing: readonly string[];
 }
 
-/** @throws SwarmError NOT_RUNNING, NO_QUORUM */
-export async function gather(source: BackupSource): Promise<Gathered> {
+/** Takes a backup from the first local instance that responds. @throws SwarmError NOT_RUNNING, NO_QUORUM */
+export async function createBackup(source: BackupSource): Promise<CreatedBackup> {
   let failure: SwarmError | undefined;
-  for (const place of localEndpoints(source.folder)) {
+  for (const endpoint of localEndpoints(source.folder)) {
     try {
-      return await gatherAt(source, place);
+      return await createBackupAt(source, endpoint);
     } catch (error) {
       // Try the next instance.
       if (!(error instanceof SwarmError)) throw error;
@@ -41,7 +41,10 @@ export async function gather(source: BackupSource): Promise<Gathered> {
   throw failure ?? new SwarmError('NOT_RUNNING', message);
 }
 
-function gatherAt({ checkpointDocuments, ...target }: BackupSource, { name, url }: LocalEndpoint): Promise<Gathered> {
+function createBackupAt(
+  { checkpointDocuments, ...target }: BackupSource,
+  { name, url }: LocalEndpoint,
+): Promise<CreatedBackup> {
   const { folder, timeoutMs } = target;
   const roster = loadRoster(folder);
   return withClient({ ...target, url }, async (client) => {
@@ -49,7 +52,7 @@ function gatherAt({ checkpointDocuments, ...target }: BackupSource, { name, url 
     await client.query({ kind: 'overview' });
     const documents = await checkpointDocuments(client, timeoutMs);
     const { index } = await client.snapshot(timeoutMs);
-    for (let turn = 0; turn < TRIES; turn += 1) {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       const copy = await copySnapshot(folder.wal(name), roster.clusterId as ClusterId).catch(ifMissing);
       if (copy === undefined || copy.meta.index < index) continue;
       const bare = {

@@ -7,9 +7,9 @@ import type { SwarmFolder } from '../data-dir/layout.ts';
 import { describeExit, openLog } from './child.ts';
 import type { ClusterStatus } from './status.ts';
 
-/** What a detached supervisor tells the command that started it. */
-export type Word =
-  /** `clusterStatus`: who was elected; none from one that only stands by. */
+/** What a detached supervisor reports to its parent process. */
+export type StartupMessage =
+  /** A standby sends no `clusterStatus`. */
   | { readonly type: 'up'; readonly clusterStatus?: ClusterStatus }
   /** There is no coordinator yet. */
   | { readonly type: 'waiting'; readonly message: string }
@@ -23,7 +23,7 @@ export interface DetachOptions {
   readonly onWarning: (message: string) => void;
 }
 
-/** Starts `up --foreground` in a detached process and waits until the swarm has a coordinator. */
+/** Starts a supervisor in a detached process, and waits until it reports a coordinator or is standing by. */
 export async function detachSupervisor(
   folder: SwarmFolder,
   { command, logName, onWarning }: DetachOptions,
@@ -38,19 +38,19 @@ export async function detachSupervisor(
     throw new SwarmError('STOPPED', `cannot start the supervisor: ${(await spawned.error).message}`);
   }
   const { child } = spawned;
-  const word = await new Promise<Exclude<Word, { type: 'waiting' }>>((resolve) => {
+  const report = await new Promise<Exclude<StartupMessage, { type: 'waiting' }>>((resolve) => {
     child.on('message', (message) => {
-      const said = message as Word;
-      if (said.type === 'waiting') onWarning(said.message);
-      else resolve(said);
+      const received = message as StartupMessage;
+      if (received.type === 'waiting') onWarning(received.message);
+      else resolve(received);
     });
     child.once('exit', (code, signal) => {
       const message = `the supervisor exited with ${describeExit({ code, signal })}; see ${logFile}`;
       resolve({ type: 'failed', code: 'STOPPED', message });
     });
   });
-  if (word.type === 'failed') throw new SwarmError(word.code, word.message);
+  if (report.type === 'failed') throw new SwarmError(report.code, report.message);
   child.disconnect();
   child.unref();
-  return word.clusterStatus;
+  return report.clusterStatus;
 }

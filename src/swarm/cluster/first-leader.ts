@@ -5,11 +5,11 @@ import type { ClusterStatus } from './status.ts';
 import type { LaunchedSwarm } from './supervisor.ts';
 
 const READY_TIMEOUT_MS = 60_000;
-/** Elections usually end within this; after it, a full disk is taken for the cause. */
-const USUAL_MS = 5_000;
+/** Elections normally finish within this time; after it, a full disk is reported as the cause. */
+const SLOW_ELECTION_MS = 5_000;
 const POLL_MS = 20;
-/** Until then all instances are expected to answer, and only one that does not takes the client of a swarm. */
-const HEALTHY_MS = 500;
+/** For this long a quorum is not enough: all instances are expected to respond. */
+const ALL_RESPOND_MS = 500;
 
 export interface WaitOptions {
   readonly folder: SwarmFolder;
@@ -19,25 +19,29 @@ export interface WaitOptions {
   readonly onSlow: (message: string) => void;
 }
 
-/** Waits for the first coordinator; undefined when told to stop before. */
-export async function statusWithLeader(
+/**
+ * Waits for the first coordinator. Returns undefined if `stop` is aborted first.
+ *
+ * @throws SwarmError DISK_FULL; NO_QUORUM after 60 s.
+ */
+export async function waitForLeader(
   { supervisor }: LaunchedSwarm,
   { fetchStatus, folder, onSlow, stop }: WaitOptions,
 ): Promise<ClusterStatus | undefined> {
-  const usual = performance.now() + HEALTHY_MS;
-  const suspicious = performance.now() + USUAL_MS;
-  let isTold = false;
+  const quorumSufficesAt = performance.now() + ALL_RESPOND_MS;
+  const slowAt = performance.now() + SLOW_ELECTION_MS;
+  let isReported = false;
   for (const deadline = performance.now() + READY_TIMEOUT_MS; performance.now() < deadline; ) {
     if (stop.aborted) return undefined;
     const clusterStatus = await fetchStatus();
     const isComplete = clusterStatus.nodes.every(({ role }) => role !== 'down');
-    if (clusterStatus.quorum && (isComplete || performance.now() >= usual)) return clusterStatus;
+    if (clusterStatus.quorum && (isComplete || performance.now() >= quorumSufficesAt)) return clusterStatus;
     const { shortage } = supervisor;
-    if (performance.now() > suspicious) {
+    if (performance.now() > slowAt) {
       if (shortage !== undefined) throw new SwarmError('DISK_FULL', shortage);
-      if (!isTold) {
-        onSlow(whatIsMissing(clusterStatus, folder));
-        isTold = true;
+      if (!isReported) {
+        onSlow(describeDelay(clusterStatus, folder));
+        isReported = true;
       }
     }
     await delay(POLL_MS);
@@ -48,8 +52,8 @@ export async function statusWithLeader(
   );
 }
 
-function whatIsMissing({ nodes }: ClusterStatus, folder: SwarmFolder): string {
+function describeDelay({ nodes }: ClusterStatus, folder: SwarmFolder): string {
   const down = nodes.filter(({ role, voter }) => voter && role === 'down').map(({ id }) => id);
-  const who = down.length === 0 ? 'the election is taking longer than usual' : `no response from ${down.join(', ')}`;
-  return `waiting for a coordinator: ${who}; see the node.log files in ${folder.root}/nodes`;
+  const cause = down.length === 0 ? 'the election is taking longer than usual' : `no response from ${down.join(', ')}`;
+  return `waiting for a coordinator: ${cause}; see the node.log files in ${folder.root}/nodes`;
 }

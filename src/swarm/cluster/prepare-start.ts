@@ -29,7 +29,7 @@ export async function prepareAndStart(project: ProjectFolder, steps: StartSteps)
   const isNew = !existsSync(folder.roster);
   let restoreRetention: () => void;
   if (!isNew) {
-    await checkStanding(folder, steps);
+    await checkExisting(folder, steps);
     restoreRetention = replaceRetention(folder, steps.retentionOf({ ...loadRoster(folder), isNew }));
   } else {
     const secured = hasSecurity(project.state, folder);
@@ -47,9 +47,10 @@ export async function prepareAndStart(project: ProjectFolder, steps: StartSteps)
   try {
     await steps.start();
   } catch (error) {
-    // A command that has failed must not turn on compaction, which deletes the history of other programs.
+    // A failed command must not enable compaction, which deletes the history of other programs.
     restoreRetention();
-    // The swarm never started: the next "up" must not be bound to options that cannot be met. Unless another process started it.
+    // Remove a swarm that never started, so that the next "up" is not bound to unusable options. Keep it if another
+    // process started it.
     const isUnfit = steps.isUsageError(error) || hasNoLog(folder);
     if (isNew && !hasCode(error, 'ALREADY_RUNNING') && isUnfit) {
       giveBackSecurity(project.state, folder);
@@ -59,19 +60,19 @@ export async function prepareAndStart(project: ProjectFolder, steps: StartSteps)
   }
 }
 
-/** Checks a swarm that was up before, and reports what is wrong with instances that it can start without. */
-async function checkStanding(folder: SwarmFolder, steps: StartSteps): Promise<void> {
+/** Checks an existing swarm, and warns about problems that do not prevent it from starting. */
+async function checkExisting(folder: SwarmFolder, steps: StartSteps): Promise<void> {
   const { checkMajority, checkWritable } = await import('./doctor.ts');
   const { checkAgentFile } = await import('./doctor-instance.ts');
   const { checkExecutor, createWorkforce } = await import('../../executors/registry.ts');
-  // First, because a later error of the file system would name a file but no remedy.
-  const [hindrance] = checkWritable(folder.root);
-  if (hindrance !== undefined) {
-    throw new SwarmError('BAD_INPUT', `cannot use ${folder.root}: ${hindrance.what}; ${hindrance.advice}`);
+  // Checked first, because a later file system error would name a file but no remedy.
+  const [problem] = checkWritable(folder.root);
+  if (problem !== undefined) {
+    throw new SwarmError('BAD_INPUT', `cannot use ${folder.root}: ${problem.what}; ${problem.advice}`);
   }
   steps.checkUnchanged();
   const roster = loadRoster(folder);
-  // The swarm may start all the same: without some instances, or with members on other machines.
+  // The swarm may still start: without some instances, or with members on other machines.
   const findings = [...checkMajority(folder, roster), ...roster.nodes.flatMap(checkAgentFile)];
   for (const { advice, instance, what } of findings) {
     steps.onWarning(`${instance === null ? '' : `${instance}: `}${what}; ${advice}`);
@@ -79,7 +80,7 @@ async function checkStanding(folder: SwarmFolder, steps: StartSteps): Promise<vo
   await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), process.env);
 }
 
-/** True if no instance has reached the etcd that is to hold the log: its address may be wrong. */
+/** True if no instance has connected to the configured etcd, whose address may be wrong. */
 function hasNoLog(folder: SwarmFolder): boolean {
   const { engine, nodes } = loadRoster(folder);
   return engine !== undefined && !nodes.some(({ id }) => existsSync(folder.origin(id as NodeId)));

@@ -51,7 +51,7 @@ export async function restoreSwarm(path: string, request: RestoreRequest): Promi
     initialState,
     roster: former,
   } = isFolder ? await readRefusedState(path) : await readBackup(path, request.read(path));
-  const here = await rosterHere(former, project.project, agentFiles);
+  const here = await localRoster(former, project.project, agentFiles);
   const roster = { ...here, ...present({ engine }) };
   const retentionMs = request.retentionOf(roster);
   if (!dryRun) {
@@ -67,8 +67,8 @@ async function readBackup(path: string, bytes: Buffer): Promise<RestoredState> {
   return { roster: backup.roster, initialState: initialStateOf(path, backup), createdAt: backup.createdAt };
 }
 
-/** The roster of the backup, for a new swarm on this machine. */
-async function rosterHere(roster: Roster, workspace: string, files: readonly string[]): Promise<Roster> {
+/** Adapts the roster of the backup to a new swarm on this machine. */
+async function localRoster(roster: Roster, workspace: string, files: readonly string[]): Promise<Roster> {
   const given = await Promise.all(files.map((file) => loadAgentFile(resolve(file))));
   const nodes = roster.nodes.map(({ advertised, ...node }) => {
     const definition = given.find(({ name }) => name === node.agent);
