@@ -21,6 +21,7 @@ export const STORIES = [
   'backup',
   'bad-input',
   'claude-swarm',
+  'confirm',
   'consumer-types',
   'failover',
   'import',
@@ -44,6 +45,7 @@ export const STORIES = [
 
 /** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
 export const LINUX_ONLY = [
+  'test/e2e/cli/confirm.test.ts',
   'test/e2e/cli/init-terminal.test.ts',
   'test/unit/shell/marked-processes.test.ts',
   'test/security/trust/task-environment.test.ts',

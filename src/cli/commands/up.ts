@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline/promises';
 import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, SwarmError } from '../../protocol/errors.ts';
@@ -14,7 +13,8 @@ import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, bootstrapOptions, planFromOptions } from '../bootstrap-options.ts';
 import { chooseRetention } from '../compact-etcd.ts';
-import { EXIT, exitCodeOf, warn } from '../exit.ts';
+import { confirm } from '../confirm.ts';
+import { EXIT, exitCodeOf, printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
 import { RAFT_MANAGER } from '../own-package.ts';
 import { clusterStatusOf, printLine } from '../reach.ts';
@@ -114,21 +114,15 @@ function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOption
   throw new SwarmError(standby ? 'BAD_INPUT' : 'ALREADY_RUNNING', message);
 }
 
-/** Asks the user whether a state folder of unknown origin is theirs. */
+/** Asks the user whether to trust a state directory of unknown origin. */
 async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<void> {
   if (adopt) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     const message = `${doubt.message}. To confirm without a terminal, run "raft-manager up --adopt"`;
     throw new SwarmError(doubt.code, message, doubt.details);
   }
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const closed = new AbortController();
-  terminal.once('close', () => closed.abort());
-  process.stderr.write(`raft-manager: ${doubt.message}\n`);
-  const question = 'Is it yours, and shall its open tasks run? [y/N] ';
-  const answer = await terminal.question(question, { signal: closed.signal }).catch(() => '');
-  terminal.close();
-  if (!/^y(es)?$/i.test(answer.trim())) throw doubt;
+  warn(printable(doubt.message));
+  if (!(await confirm('Trust this state directory and run its pending tasks?'))) throw doubt;
 }
 
 /**
