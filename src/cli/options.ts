@@ -117,7 +117,7 @@ export function executorOptions(): Option[] {
   return [
     new Option(
       '--executor <kind>',
-      'how tasks are executed: "command" runs only shell commands; the other choices, and "exec: COMMAND" for a custom agent, also run prompts (default: from the agent file, or command)',
+      'executor for tasks, or "exec: COMMAND" for a custom agent; all except "command" can run prompts. Defaults to the executor in the agent file, or "command"',
     )
       .choices(EXECUTOR_NAMES)
       .argParser(parseExecutor),

@@ -207,8 +207,7 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
   }
   program.commandsGroup('Shell:').helpCommand(true);
   if (completes) (await import('./completion.ts')).addCompletion(program);
-  else
-    program.command('completion').arguments('<shell>').description('print a completion script for bash, zsh or fish');
+  else program.command('completion').arguments('<shell>').description('print a shell completion script');
   const completion = program.commands.find((command) => command.name() === 'completion');
   completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  source <(raft-manager completion bash)');
   return inherit(program);

@@ -86,7 +86,7 @@ function writers(): readonly Command[] {
       .addOption(positionOption())
       .option('--count <n>', 'number of elements to remove, starting at --at', parseInteger(1, 1_000_000))
       .action(removeFrom),
-    change('insert board/log "schema decided"', 'insert into a list or text, at the end or at --at')
+    change('insert board/log "schema decided"', 'insert into a list or text, at the end unless --at is given')
       .argument('<values...>', 'JSON values or strings; a single string for an rga-text')
       .addOption(positionOption())
       .addOption(typeOption())

@@ -60,7 +60,9 @@ function parts(): readonly Command[] {
       .argument('[plan]', 'output file of "quorum plan --json"')
       .action(applyPlan),
     part('auto', auto, [...wishOptions(), ...timeOptions()], ' on --voters 3 --replace-after 5m', ' status')
-      .addArgument(new Argument('<action>', 'on, off or status').choices(['on', 'off', 'status']))
+      .addArgument(
+        new Argument('<action>', 'enable, disable or show automatic management').choices(['on', 'off', 'status']),
+      )
       .action(setAuto),
     part('weight', weight, [], ' raft-manager-2 1.5')
       .argument('<node>', 'member id')

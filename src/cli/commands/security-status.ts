@@ -31,7 +31,7 @@ async function showSecurity(options: ReachOptions): Promise<void> {
   }
   if (certificateLifeMs !== null) printLine(`member certificates are valid for ${certificateLifeMs / DAY_MS} days`);
   if (rotation !== null)
-    printLine(`rotation: ${rotation.phase}, waiting for ${rotation.waitingFor.join(', ') || 'no member'}`);
+    printLine(`rotation: ${rotation.phase}, waiting for ${rotation.waitingFor.join(', ') || 'no members'}`);
   const rows = state.certificates.map((one) => ({ ...one, cipher: cipherOf(one.id, nodes) }));
   if (secured) for (const line of tableLines(rows, CERTIFICATE_COLUMNS)) printLine(line);
   for (const { name, role, expiresAt } of clients) printLine(`client ${name}: ${role}, ${expiryOf(expiresAt)}`);

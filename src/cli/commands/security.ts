@@ -96,7 +96,7 @@ async function rotateAuthority(options: RotateOptions): Promise<void> {
 type Rotation = NonNullable<SecurityState['rotation']>;
 
 function progressOf({ phase, waitingFor }: Rotation): string {
-  const who = waitingFor.join(', ') || 'no member';
+  const who = waitingFor.join(', ') || 'no members';
   return phase === 'overlap'
     ? `distributing the new certificate authority; waiting for ${who}`
     : `reissuing member certificates one at a time; waiting for ${who}`;

@@ -7,7 +7,7 @@ import { claimantName, execute, recordOf, textOf } from '../task-requests.ts';
 /** A command that changes the task whose id is its first argument. */
 export function onTask(name: string, description: string, example: string): Command {
   return withExamples(
-    new Command(name).description(description).argument('<id>'),
+    new Command(name).description(description).argument('<id>', 'task id'),
     `raft-manager task ${name} ${example}`,
   );
 }
@@ -38,7 +38,7 @@ export function controlCommands(): Command[] {
         change(id, { kind: 'retry', taskId: id }, options, ({ taskIds }) => `requeued: ${taskIds.join(', ')}`),
     ),
     onTask('prioritize', 'change the priority of a task', 'deploy high')
-      .addArgument(new Argument('<priority>').choices(PRIORITIES))
+      .addArgument(new Argument('<priority>', 'new priority').choices(PRIORITIES))
       .action((id: string, priority: Priority, options: ReachOptions) =>
         change(id, { kind: 'prioritize', taskId: id, priority }, options, () => `${id} now has priority ${priority}`),
       ),

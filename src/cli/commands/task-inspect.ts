@@ -25,12 +25,12 @@ export function inspectCommands(): Command[] {
       .action(listTasks),
     new Command('show')
       .description('show a task with its notes, hooks and output')
-      .argument('<id>')
+      .argument('<id>', 'task id')
       .addHelpText('after', '\nExample:\n  raft-manager task show build')
       .action(showTask),
     new Command('watch')
       .description('follow a task until it finishes (exit code 1 unless it completed), or all tasks until Ctrl-C')
-      .argument('[id]')
+      .argument('[id]', 'task id (default: all tasks)')
       .addHelpText('after', '\nExample:\n  raft-manager task watch build')
       .action(watchTasks),
   ];

@@ -16,8 +16,8 @@ import { change, onTask } from './task-change.ts';
 export function workCommands(): Command[] {
   return [
     new Command('claim')
-      .description('claim a task, or the next ready one, and print its work and fence')
-      .argument('[id]')
+      .description('claim a task and print its command or prompt, and the fence')
+      .argument('[id]', 'task id (default: the next ready task)')
       .option('--as <name>', 'name to claim it under (default: RAFT_MANAGER_AGENT, or USER-HOST)')
       .option('--capabilities <capability>', 'capability that you offer; repeatable', collect)
       .option('--lease <time>', 'how long the claim lasts without renewal', parseTime)
@@ -38,7 +38,7 @@ export function workCommands(): Command[] {
       }),
     new Command('complete')
       .description('mark a claimed task as completed')
-      .argument('<id>')
+      .argument('<id>', 'task id')
       .addOption(fenceOption())
       .option('--output <text>', 'task output; "-" reads standard input')
       .option('--exit-code <n>', 'exit code to record', parseInteger(0, 255))

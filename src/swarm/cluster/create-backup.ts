@@ -71,7 +71,7 @@ function createBackupAt(
       const missing = named.filter((sha256) => !blobs.has(sha256));
       return { backup: { ...bare, tasks: machine.counts, blobs }, documents, missing };
     }
-    throw new SwarmError('BUSY', `${name} replaces its snapshots faster than they can be read`);
+    throw new SwarmError('BUSY', `cannot read a snapshot of ${name}: it was replaced during every attempt`);
   });
 }
 

@@ -194,7 +194,9 @@ describe('an account that waits is told in the time of the person', () => {
     { why: 'rounded up', until: new Date(2030, 4, 6, 14, 0, 1), shown: '14:01' },
     { why: 'tomorrow', until: new Date(2030, 4, 7, 9, 5), shown: '2030-05-07 09:05' },
   ])('$why', ({ shown, until }) => {
-    expect(told(['claude-code@mac', until])).toEqual([`account    claude-code waits until ${shown}: limit reached`]);
+    expect(told(['claude-code@mac', until])).toEqual([
+      `account    claude-code is paused until ${shown}: limit reached`,
+    ]);
   });
 
   test('with the host only if there are several, and when it is available again', () => {
