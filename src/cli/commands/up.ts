@@ -84,7 +84,7 @@ async function executeUp(options: UpOptions, isGiven: (name: string) => boolean)
     checkCanStandBy(folder);
     if (options.foreground) return standBy(folder, options);
     await detach(folder, options.dir, ['--standby']);
-    printLine(`standby started: it takes over if the supervisor of ${folder.root} is killed`);
+    printLine(`standing by to take over if the supervisor of ${folder.root} is killed`);
     return;
   }
   const running = supervisorOf(folder);

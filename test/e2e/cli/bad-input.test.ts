@@ -65,12 +65,12 @@ describe('options that cannot be met', () => {
     {
       why: 'no instances',
       args: ['--agents', '0'],
-      told: /'--agents <n>' argument '0' is invalid\. expected a whole number from 1 to/,
+      told: /'--agents <n>' argument '0' is invalid\. expected an integer from 1 to/,
     },
     {
       why: 'too many',
       args: ['--agents', '2000'],
-      told: /argument '2000' is invalid\. expected a whole number from 1 to 64/,
+      told: /argument '2000' is invalid\. expected an integer from 1 to 64/,
     },
     {
       why: 'a proof for tasks that have no branches',
@@ -85,7 +85,7 @@ describe('options that cannot be met', () => {
     {
       why: 'a budget of nothing',
       args: ['--budget-usd', '0'],
-      told: /'--budget-usd <amount>' argument '0' is invalid\. expected an amount of dollars/,
+      told: /'--budget-usd <amount>' argument '0' is invalid\. expected an amount in US dollars/,
     },
     {
       why: 'a model that is an option',
