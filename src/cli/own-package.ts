@@ -30,7 +30,7 @@ export const RAFT_MANAGER: readonly string[] = [process.execPath, fileURLToPath(
 /** The same for one instance of a swarm; its folder and id follow. */
 export const NODE_COMMAND: readonly string[] = [...RAFT_MANAGER, 'node'];
 
-/** The options of an instance that is called as its supervisor does; undefined for all else. */
+/** The options in `args` if they are exactly those with which a supervisor starts an instance; otherwise undefined. */
 export function instanceOptions(args: readonly string[]): { readonly swarm: string; readonly id: string } | undefined {
   const [command, first, swarm, second, id, ...more] = args;
   if (swarm === undefined || id === undefined || more.length > 0) return undefined;

@@ -2,14 +2,16 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { ifSwarmError } from '../../protocol/errors.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
+import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
+import type { Overview } from '../../swarm/port.ts';
+import { noTasks } from '../../tasks/task.ts';
 import { NO_USAGE } from '../../tasks/usage.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
-import { type Look, linesOf, type ShowOptions, showOnce } from '../quick-status.ts';
-import { clusterStatusOf, folderOfSwarm, printLine, withClient } from '../reach.ts';
-import { changedLines } from '../view/status.ts';
+import { clusterStatusOf, folderOfSwarm, printLine, printResult, tableOptions, withClient } from '../reach.ts';
+import { briefLine, changedLines, statusLines, wordLines } from '../view/status.ts';
 
 /** Shows nodes, roles, lag and task counts. */
 export function defineStatus(command: Command): void {
@@ -90,4 +92,36 @@ function watching({ json }: StatusOptions): (look: Look, options: StatusOptions)
 interface StatusOptions extends ReachOptions, ShowOptions {
   readonly watch?: true;
   readonly interval: number;
+}
+
+/** Everything that `status` shows. */
+interface Look {
+  readonly clusterStatus: ClusterStatus;
+  readonly overview: Overview | undefined;
+  /** As the instance that answers knows it; undefined when none does. */
+  readonly blackboard: BlackboardJson | undefined;
+}
+
+interface ShowOptions extends Pick<ReachOptions, 'json'> {
+  readonly brief?: true;
+  readonly verbose?: true;
+}
+
+function linesOf({ blackboard, clusterStatus, overview }: Look, { verbose }: ShowOptions): readonly string[] {
+  return [...statusLines(clusterStatus, overview, { verbose, ...tableOptions() }), ...wordLines(blackboard)];
+}
+
+function showOnce(look: Look, options: ShowOptions): void {
+  const { blackboard, clusterStatus, overview } = look;
+  if (options.brief) return printLine(briefLine(clusterStatus));
+  const {
+    budget = null,
+    counts: tasks = noTasks(),
+    holds = [],
+    paused = null,
+    stateHash = null,
+    usage = null,
+  } = overview ?? {};
+  const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
+  printResult(options, result, () => linesOf(look, options));
 }

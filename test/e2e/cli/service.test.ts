@@ -29,7 +29,6 @@ test('all processes are killed: the next "up" finds tasks, identities and state 
   expect(await project.run(['swarm', 'pause', '--reason', 'until later'])).toMatchObject({ exitCode: 0 });
   for (const id of ['three', 'four']) expect(await addTask(project, id)).toMatchObject({ exitCode: 0 });
   const before = await jsonOf(project, ['task', 'list', '--json']);
-  await expectOneStatus(project);
   await killEverything(project);
 
   await bringUp(project);
@@ -176,23 +175,6 @@ function addTask(project: Project, id: string): Promise<{ readonly exitCode: num
 
 async function countsOf(folder: SwarmFolder): Promise<Readonly<Record<string, number>>> {
   return (await ask(folder, { kind: 'overview' })).counts;
-}
-
-/** `status` has a quick way for healthy swarms, which must show what the whole command does. */
-async function expectOneStatus(project: Project): Promise<void> {
-  const shown = async (args: readonly string[]): Promise<string> => {
-    const { exitCode, stdout, stderr } = await project.run(['status', ...args]);
-    expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
-    // Times since the last contact, and the blackboard as one or another node knows it.
-    return stdout.replace(/ +[0-9]+ ms|"lastContactMs":[0-9.]+|"blackboard":.*/g, '');
-  };
-  for (const option of ['--json', '--verbose', '--brief']) {
-    // The quick way knows no timeout. Between two looks the log may grow.
-    await eventually(
-      `the same ${option}`,
-      async () => (await shown([option])) === (await shown([option, '--timeout', '5s'])),
-    );
-  }
 }
 
 async function jsonOf<T>(project: Project, args: readonly string[]): Promise<T> {
