@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
-import { licences, root } from './bundle.js';
+import { root } from './root.js';
 
 const source = join(root, 'src/board/page');
 const TYPES = {
@@ -12,7 +12,7 @@ const TYPES = {
   svg: 'image/svg+xml',
 };
 
-/** The files of the page by name. */
+/** Returns the files of the page by name, and esbuild's list of inputs. */
 export async function buildBoard() {
   const bundled = await build({
     absWorkingDir: root,
@@ -34,6 +34,5 @@ export async function buildBoard() {
   for (const { path, text } of bundled.outputFiles) files.set(basename(path), text);
   const served = [...files.keys()].map((path) => ({ path, type: TYPES[path.split('.').at(-1)] }));
   files.set('manifest.json', `${JSON.stringify({ files: served }, null, 2)}\n`);
-  files.set('LICENSES.txt', licences(bundled));
-  return files;
+  return { files, metafile: bundled.metafile };
 }

@@ -1,20 +1,35 @@
-// Makes dist/plugin, or the given folder: the files of a built checkout that Claude Code needs, which can be copied anywhere.
-import { cpSync, rmSync } from 'node:fs';
+// Makes dist/plugin, or the given directory: a built Claude Code plugin with its runtime dependencies, which can be copied
+// to any machine and needs only Node.
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { root } from './bundle.js';
+import { root } from './root.js';
+import { INSTALLED_LIST, lockedPackages } from './setup/state.js';
 
 const PARTS = [
   '.claude-plugin/plugin.json',
   'agents',
-  'hooks',
-  'skills',
   'bin',
   'dist/bin',
-  'package.json',
+  'dist/board',
+  'dist/index.js',
+  'dist/LICENSES.txt',
+  'hooks',
+  'scripts/root.js',
+  'scripts/setup',
+  'scripts/setup.js',
+  'skills',
   'README.md',
   'LICENSE',
 ];
 
 const plugin = resolve(process.argv[2] ?? join(root, 'dist/plugin'));
 rmSync(plugin, { recursive: true, force: true });
-for (const part of PARTS) cpSync(join(root, part), join(plugin, part), { recursive: true });
+const copy = (from, to = from) => cpSync(join(root, from), join(plugin, to), { recursive: true });
+for (const part of PARTS) copy(part);
+for (const name of ['package.json', 'package-lock.json']) copy(`plugin/${name}`, name);
+
+// Optional packages are native code for one platform, and none of them is used.
+const packages = lockedPackages(plugin).filter(([, { dev }]) => !dev);
+for (const [path] of packages) copy(path);
+const installed = { lockfileVersion: 3, packages: Object.fromEntries(packages) };
+writeFileSync(join(plugin, INSTALLED_LIST), `${JSON.stringify(installed, null, 2)}\n`);

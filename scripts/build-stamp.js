@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './bundle.js';
+import { root } from './root.js';
 
 const INPUTS = ['src', 'scripts', 'package.json', 'tsconfig.json', 'node_modules/.package-lock.json'];
-const OUTPUTS = ['dist/bin', 'dist/board', 'dist/index.js', 'dist/index.d.ts'];
+const OUTPUTS = ['dist/bin', 'dist/board', 'dist/index.js', 'dist/index.d.ts', 'dist/LICENSES.txt'];
 const STAMP = join(root, 'dist/types/.stamp');
 
 /** A hash of the sources, the build scripts and the versions of the installed packages. */

@@ -1,5 +1,5 @@
-// Makes dist/index.d.ts: all types of the public API in one file that imports no package, so that programs compile without
-// installing our dependencies.
+// Makes dist/index.d.ts: all types of the public API in one file that imports no package, so that a consumer's compilation
+// does not depend on the types of our dependencies.
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -21,7 +21,7 @@ export async function writeTypes(entry, target) {
   const packages = importsIn(types).filter((name) => !name.startsWith('node:'));
   if (packages.length > 0) {
     throw new Error(
-      `public types need ${packages.join(', ')}, which users of this package do not have: declare what src/index.ts exports without it`,
+      `public types must not import packages, but import ${packages.join(', ')}; declare the exports of src/index.ts without them`,
     );
   }
   writeFileSync(target, types);

@@ -19,23 +19,20 @@ const manifestSchema: z.ZodType<PageManifest> = z.object({
   files: z.array(z.object({ path: z.string().regex(/^[\w.-]+$/), type: z.string() })),
 });
 
-/** Of this package: built, or as Claude Code installs it from git. */
-const FOLDERS = ['../../dist/board/', '../../vendor/board/'].map((path) =>
-  fileURLToPath(new URL(path, import.meta.url)),
-);
+/** Relative to `dist/bin`, and to `src/board` when run from source. */
+const PAGE_DIRECTORY = fileURLToPath(new URL('../../dist/board/', import.meta.url));
 
 /**
- * The files of the page by the path of their URL. Nothing else is ever read for a request.
+ * The files of the page by the path of their URL. No other file is ever read for a request.
  *
  * @throws SwarmError BAD_INPUT when the page was not built.
  */
-export function loadPage(folders: readonly string[] = FOLDERS): ReadonlyMap<string, PageFile> {
-  const folder = folders.find((one) => existsSync(join(one, 'manifest.json')));
-  if (folder === undefined) {
-    throw new SwarmError('BAD_INPUT', `this package has no page for the board in ${folders[0]}; run "npm run build"`);
+export function loadPage(folder: string = PAGE_DIRECTORY): ReadonlyMap<string, PageFile> {
+  if (!existsSync(join(folder, 'manifest.json'))) {
+    throw new SwarmError('BAD_INPUT', `cannot find the board's web page in ${folder}; run "npm run build"`);
   }
   const manifest = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'));
-  const { files } = checked(manifestSchema, manifest, `${folder}: not the files of a page`, 'DATA_DAMAGED');
+  const { files } = checked(manifestSchema, manifest, `${folder}: invalid manifest.json`, 'DATA_DAMAGED');
   return new Map(
     files.map(({ path, type }) => {
       const content = readFileSync(join(folder, path));

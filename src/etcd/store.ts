@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import * as z from 'zod/mini';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { LogIndex, Millis, Term } from '../protocol/ids.ts';

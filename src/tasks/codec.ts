@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
 import type { Usage } from './usage.ts';

@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits.ts';
 import { checkFormat } from '../protocol/stored-format.ts';

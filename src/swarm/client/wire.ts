@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import { type ErrorCode, messageOf, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import type { MembershipChange } from '../../raft/membership.ts';
 import type { TaskJson } from '../../tasks/task.ts';

@@ -36,7 +36,7 @@ const MAX_LINES = 500;
 const PURE_FOLDERS = ['protocol', 'raft', 'tasks'];
 
 /** Packages without input, output or a clock. */
-const PURE_PACKAGES = ['zod', 'msgpackr'];
+const PURE_PACKAGES = ['zod', 'msgpackr/pack'];
 
 const IMPURE_NAMES = new Set([
   'Date',

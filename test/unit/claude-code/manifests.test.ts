@@ -64,12 +64,7 @@ const manifest = z.strictObject({
   mcpServers: z.record(name, z.strictObject({ command: z.string(), args: z.array(z.string()) })),
 });
 
-/** The fields that Claude Code reads. */
-const packageFile = z.object({
-  version: z.string(),
-  dependencies: z.record(z.string(), z.string()).default({}),
-  overrides: z.record(z.string(), z.string()),
-});
+const packageFile = z.object({ version: z.string() });
 
 const marketplace = z.strictObject({
   name,
@@ -99,7 +94,7 @@ describe('the plugin', () => {
   test("is listed in this repository's marketplace", () => {
     const { plugins } = marketplace.parse(json(join(ROOT, '.claude-plugin/marketplace.json')));
     const { author: _, ...rest } = about;
-    expect(plugins).toEqual([{ ...rest, source: './', category: 'productivity' }]);
+    expect(plugins).toEqual([{ ...rest, source: './plugin', category: 'productivity' }]);
   });
 
   test('has an MCP server', () => {
@@ -142,12 +137,5 @@ describe('the plugin', () => {
     const [, frontmatter = '', body = ''] = /^---\n(.*?)\n---\n(.*)$/s.exec(text) ?? [];
     expect(skill.parse(parse(frontmatter))).toMatchObject({ name: folder });
     expect(body.length).toBeGreaterThan(200);
-  });
-
-  // Claude Code runs `npm ci`, development packages included, for every plugin with a lock file, and gives up after a
-  // minute. It leaves out those whose package.json has overrides, and warns only where packages are needed at run time.
-  test('is installed without packages', () => {
-    expect(Object.keys(npm.overrides)).not.toEqual([]);
-    expect(npm.dependencies).toEqual({});
   });
 });

@@ -1,0 +1,27 @@
+// Makes the text of dist/LICENSES.txt.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './root.js';
+
+const HEADING = `The hook and instance bundles in bin/ and the page in board/ contain code from the packages below.
+All other dependencies are installed in node_modules, each with its own licence file.
+`;
+
+/** The licences of all packages among the inputs of these esbuild metafiles, which must be distributed with them. */
+export function licences(metafiles) {
+  const directories = new Set(metafiles.flatMap(packagesIn));
+  return [HEADING, ...[...directories].sort().map(notice)].join(`\n${'-'.repeat(80)}\n\n`);
+}
+
+function packagesIn({ inputs }) {
+  const directory = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/;
+  return Object.keys(inputs).flatMap((path) => directory.exec(path)?.[0] ?? []);
+}
+
+function notice(directory) {
+  const read = (path) => readFileSync(join(root, directory, path), 'utf8');
+  const { name, version, license } = JSON.parse(read('package.json'));
+  const file = readdirSync(join(root, directory)).find((one) => /^(licen[cs]e|copying)/i.test(one));
+  const text = file === undefined ? '' : read(file).replaceAll('\r\n', '\n').trim();
+  return `${name} ${version}: ${license}\n\n${text}\n`;
+}

@@ -1,0 +1,81 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Metafile } from 'esbuild';
+import { describe, expect, test } from 'vitest';
+import { readSource } from '../../support/architecture/source.ts';
+import { ROOT } from '../../support/process/harness.ts';
+
+interface LockEntry {
+  readonly version: string;
+  readonly integrity?: string;
+  readonly resolved?: string;
+}
+
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+const manifest = JSON.parse(read('package.json'));
+const lockOf = (path: string) =>
+  Object.entries<LockEntry>(JSON.parse(read(path)).packages).filter(([key]) => key !== '');
+
+/** `zod` for `zod/mini`. */
+const packageOf = (specifier: string): string => /^(@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
+
+test('src imports only packages in dependencies, apart from the page of the board', () => {
+  const imported = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts') && !path.startsWith('board/page/'))
+    .flatMap((path) => readSource(path, read(`src/${path}`)).imports.map(({ name }) => packageOf(name)))
+    .filter((name) => !name.startsWith('.') && !name.startsWith('node:'));
+  const isOnlyTypes = (name: string): boolean => name === 'mdast';
+  expect(imported.filter((name) => !(name in manifest.dependencies) && !isOnlyTypes(name))).toEqual([]);
+});
+
+describe('the bundles', async () => {
+  const { bundleProgram } = await import(join(ROOT, 'scripts/bundle.js'));
+  const bundles: Record<string, { readonly metafile: Metafile }> = await bundleProgram();
+  const inlinedIn = (name: string): readonly string[] => {
+    const inputs = Object.keys(bundles[name]?.metafile.inputs ?? { 'node_modules/no such bundle': {} });
+    const paths = inputs.filter((path) => path.includes('node_modules/'));
+    return [...new Set(paths.map((path) => packageOf(path.split('node_modules/').at(-1) ?? '')))];
+  };
+
+  test('inline packages only into the hook and the instance', () => {
+    expect(Object.keys(bundles).filter((name) => inlinedIn(name).length > 0)).toEqual(['hook', 'instance']);
+  });
+
+  test('load only dependencies from node_modules', () => {
+    const imports = Object.values(bundles.commands?.metafile.outputs ?? {}).flatMap((output) => output.imports);
+    const packages = imports.filter(({ external, path }) => external && !path.startsWith('node:'));
+    expect(Object.keys(manifest.dependencies)).toEqual(
+      expect.arrayContaining(packages.map(({ path }) => packageOf(path))),
+    );
+  });
+
+  test('are accompanied by the licence of every inlined package', () => {
+    const listed = [...read('dist/LICENSES.txt').matchAll(/^-{80}\n\n(\S+) \d/gm)].map(([, name]) => name);
+    const inlined = [...inlinedIn('hook'), ...inlinedIn('instance'), 'preact', '@preact/signals'];
+    expect(inlined).toContain('ws');
+    expect(listed).toEqual(expect.arrayContaining(inlined));
+  });
+});
+
+test('package.json has no overrides, which would patch dependencies and make Claude Code skip their installation', () => {
+  expect(manifest).not.toHaveProperty('overrides');
+});
+
+test.each(['package-lock.json', 'plugin/package-lock.json', '.ci/tools/package-lock.json'])(
+  '%s names no registry',
+  (path) => {
+    expect(lockOf(path).filter(([, { resolved }]) => resolved !== undefined)).toEqual([]);
+  },
+);
+
+describe('plugin/', () => {
+  test('is in sync with the manifests and the lock file of the repository', () => {
+    const { status, stderr } = spawnSync(process.execPath, [join(ROOT, 'scripts/sync-plugin.js'), '--check']);
+    expect({ status, stderr: String(stderr) }).toEqual({ status: 0, stderr: '' });
+  });
+
+  test('pins the content of every package', () => {
+    expect(lockOf('plugin/package-lock.json').filter(([, { integrity }]) => integrity === undefined)).toEqual([]);
+  });
+});
