@@ -53,6 +53,8 @@ const projects: Record<ProjectName, Options> = {
   etcd: { fileParallelism: false },
   // Needs the public files in the directory CONFORMANCE_DATA.
   conformance: {},
+  // Needs the npm registry and Claude Code. An installation from git compiles the package.
+  install: { testTimeout: 600_000 },
   // Each test has a process of its own.
   mutants: { maxConcurrency: availableParallelism() },
   chaos: { fileParallelism: false, sequence: { groupOrder: 2 } },

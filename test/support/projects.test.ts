@@ -33,6 +33,7 @@ describe('the scripts of package.json', () => {
     { path: 'test/e2e/cli/backup.test.ts', script: 'test:stories' },
     { path: 'test/e2e/browser/page.test.ts', script: 'test:board' },
     { path: 'test/e2e/agent-clients/executor.test.ts', script: 'test:client' },
+    { path: 'test/e2e/install/package.test.ts', script: 'test:install' },
     { path: 'test/e2e/etcd/refusals.test.ts', script: 'test:etcd' },
     { path: 'test/correctness/conformance/quorum.test.ts', script: 'test:conformance' },
     { path: 'test/correctness/mutants/mutants.test.ts', script: 'test:mutants' },

@@ -9,6 +9,7 @@ export type ProjectName =
   | 'stories'
   | 'board'
   | 'client'
+  | 'install'
   | 'etcd'
   | 'conformance'
   | 'mutants'
@@ -35,7 +36,6 @@ export const STORIES = [
   'mixed-swarm',
   'older-release',
   'operators',
-  'plugin',
   'quorum',
   'review',
   'service',
@@ -66,6 +66,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/correctness\/chaos\//, 'chaos'],
   [/^test\/correctness\/conformance\//, 'conformance'],
   [/^test\/e2e\/agent-clients\//, 'client'],
+  [/^test\/e2e\/install\//, 'install'],
   [/^test\/e2e\/etcd\//, 'etcd'],
   [/^test\/correctness\/faults\//, 'faults'],
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],

@@ -1,35 +1,26 @@
-import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openProject, type Project, ROOT } from '../../support/process/harness.ts';
-import { copyRepository, openPlugin } from './claude-plugin.ts';
+import { copyRepository, openPlugin } from '../../support/claude-code/plugin.ts';
+import { ROOT } from '../../support/process/harness.ts';
+import { expectBoard, NPM_ENVIRONMENT, openIsolatedProject, outputOf } from './installation.ts';
 
-/** What `npm run build:plugin` makes. */
-function copyOfBuild(project: Project): string {
-  const root = join(project.folder, 'plugin');
-  const { status, stderr } = spawnSync(process.execPath, ['scripts/build-plugin.js', root], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-  return root;
-}
+const INITIALIZE = { protocolVersion: '2025-11-25', capabilities: {}, clientInfo: { name: 'test', version: '1' } };
 
-test('the plugin works straight from git, with nothing but Node', async () => {
-  const project = openProject();
+test('a plugin whose installation timed out is repaired by concurrent first starts, and then works', async () => {
+  const project = openIsolatedProject();
   const root = join(project.folder, 'plugin');
-  copyRepository(root);
-  const { ask, hook, run } = openPlugin(project, root);
-  // The first two that need it come at once.
-  const [{ stdout: version }, server] = await Promise.all([
+  // Claude Code copies the targets of the links. Its npm was killed after the first package.
+  copyRepository(join(project.folder, 'clone'));
+  await outputOf(project, ['cp', '-RL', 'clone/plugin', root]);
+  cpSync(join(ROOT, 'node_modules/commander'), join(root, 'node_modules/commander'), { recursive: true });
+  const { ask, hook, run } = openPlugin(project, root, NPM_ENVIRONMENT);
+  const [{ stdout: version }, server, early] = await Promise.all([
     run(`"${root}/bin/raft-manager" --version`),
-    ask('initialize', {
-      protocolVersion: '2025-11-25',
-      capabilities: {},
-      clientInfo: { name: 'test', version: '1' },
-    }),
+    ask('initialize', INITIALIZE),
+    hook('SessionStart'),
   ]);
+  expect(early).toMatchObject({ exitCode: 0, stderr: '' });
   expect(server).toMatchObject({ serverInfo: { name: 'raft-manager', version: version.trim() } });
   expect(await run(`"${root}/bin/raft-manager" up --agents 1`)).toMatchObject({ exitCode: 0, stderr: '' });
 
@@ -55,22 +46,24 @@ test('the plugin works straight from git, with nothing but Node', async () => {
   expect(await run(`"${root}/bin/raft-manager" down`)).toMatchObject({ exitCode: 0 });
 });
 
-test('dist/plugin works from any folder, and its agents are trusted', async () => {
-  const project = openProject();
-  const root = copyOfBuild(project);
+test('dist/plugin works in any directory without an installation, and its agents are trusted', async () => {
+  const project = openIsolatedProject();
+  const root = join(project.folder, 'plugin');
+  await outputOf(project, [process.execPath, join(ROOT, 'scripts/build-plugin.js'), root]);
   expect(readdirSync(join(root, 'agents'))).toEqual(readdirSync(join(ROOT, 'agents')));
+  const { ask, hook } = openPlugin(project, root);
   // Without a swarm the agent's own hook fails. It ran without being allowed: the package's own agents are trusted.
-  const refused = await openPlugin(project, root).hook('PreToolUse', {
-    tool_name: 'Agent',
-    tool_input: agentCall(),
-  });
-  expect(refused).toMatchObject({ exitCode: 2, stdout: '' });
-  expect(refused.stderr).toContain('pre hook of raft-manager');
-});
+  const rejected = await hook('PreToolUse', { tool_name: 'Agent', tool_input: agentCall() });
+  expect(rejected).toMatchObject({ exitCode: 2, stdout: '' });
+  expect(rejected.stderr).toContain('pre hook of raft-manager');
 
-test.each(['dist/bin', 'vendor/packages'])('%s names the terms of what it bundles', (folder) => {
-  const notices = readFileSync(join(ROOT, folder, 'LICENSES.txt'), 'utf8');
-  for (const name of ['ws', 'zod', 'yaml', 'execa']) expect(notices).toMatch(new RegExp(`^${name} \\d+\\.`, 'm'));
+  const executable = join(root, 'bin/raft-manager');
+  await outputOf(project, [executable, 'up', '--agents', '1']);
+  expect((await hook('SessionStart')).stdout).toContain('coordinator raft-manager-1');
+  expect(await ask('initialize', INITIALIZE)).toMatchObject({ serverInfo: { name: 'raft-manager' } });
+  await expectBoard(project, executable);
+  await outputOf(project, [executable, 'down']);
+  expect(existsSync(join(root, '.setup'))).toBe(false);
 });
 
 function agentCall() {

@@ -1,8 +1,8 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Ended, type Project, ROOT } from '../../support/process/harness.ts';
-import { waitFor } from '../../support/waits.ts';
+import { type Ended, type Project, ROOT } from '../process/harness.ts';
+import { waitFor } from '../waits.ts';
 
 const RECORDED = join(ROOT, 'test/fixtures/claude-code/hook-events.json');
 
@@ -24,7 +24,8 @@ interface Manifest {
   readonly mcpServers: Record<string, { command: string; args: string[] }>;
 }
 
-export function openPlugin(project: Project, root: string): Plugin {
+/** `more`: additional environment variables of the plugin's processes. */
+export function openPlugin(project: Project, root: string, more: NodeJS.ProcessEnv = {}): Plugin {
   mkdirSync(join(project.folder, '.git'), { recursive: true });
   const env = {
     PATH: process.env.PATH,
@@ -35,6 +36,7 @@ export function openPlugin(project: Project, root: string): Plugin {
     CLAUDE_PLUGIN_ROOT: root,
     RAFT_MANAGER_DIR: project.state,
     RAFT_MANAGER_TRUST_DIR: join(project.folder, 'trust'),
+    ...more,
   };
   const run: Plugin['run'] = (command, input = '') => {
     const child = spawn('sh', ['-c', command], { cwd: project.folder, env, stdio: 'pipe' });
@@ -69,7 +71,7 @@ export function copyRepository(folder: string): void {
   const list = ['ls-files', '-z', '--cached', '--others', '--exclude-standard', '--', ':!test'];
   const files = execFileSync('git', list, { cwd: ROOT, encoding: 'utf8' }).split('\0');
   for (const file of files.filter((name) => name !== '' && existsSync(join(ROOT, name)))) {
-    cpSync(join(ROOT, file), join(folder, file));
+    cpSync(join(ROOT, file), join(folder, file), { recursive: true, verbatimSymlinks: true });
   }
 }
 
@@ -87,7 +89,8 @@ function commandsOf({ hooks }: HooksFile) {
   );
 }
 
-function endOf(child: ReturnType<typeof spawn>): Promise<Ended> {
+/** The exit code and the output of a process that was started with pipes. */
+export function endOf(child: ReturnType<typeof spawn>): Promise<Ended> {
   let [stdout, stderr] = ['', ''];
   child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     stdout += text;
