@@ -12,24 +12,24 @@ const MODEL = process.env.ANTHROPIC_MODEL ?? 'claude-haiku-5-5';
 const SYSTEM: Anthropic.TextBlockParam[] = [
   {
     type: 'text',
-    text: 'Do every task of the swarm, one after the other, until nothing is left. Then say in one line what you did.',
+    text: 'Work through the tasks of the swarm one at a time until none remain. Then summarize your work in one line.',
   },
 ];
 
 const TOOLS: Anthropic.Tool[] = [
   {
     name: 'next_task',
-    description: 'Take the next task of the swarm. Answers with its text, or that nothing is left.',
+    description: 'Claim the next task. Returns its prompt, or reports that no tasks remain.',
     input_schema: { type: 'object', properties: {} },
   },
   {
     name: 'finish_task',
-    description: 'Hand in the result of the task you have taken.',
+    description: 'Submit the result of the claimed task.',
     input_schema: { type: 'object', properties: { result: { type: 'string' } }, required: ['result'] },
   },
   {
     name: 'give_up_task',
-    description: 'Say why the task you have taken cannot be done.',
+    description: 'Mark the claimed task as failed, with a reason.',
     input_schema: { type: 'object', properties: { reason: { type: 'string' } }, required: ['reason'] },
   },
 ];
@@ -54,13 +54,13 @@ class SwarmTools {
     if (name === 'next_task') return this.#next();
     if (name === 'finish_task') return this.#finish({ output: result });
     if (name === 'give_up_task') return this.#finish({ failed: reason, next: 'final' });
-    return `there is no tool ${name}`;
+    return `unknown tool ${name}`;
   }
 
   async #next(): Promise<string> {
     if (this.#taken !== undefined) return `finish ${this.#taken.claim.taskId} first`;
     const claim = await this.#client.claim();
-    if (claim === undefined) return 'nothing is left to do';
+    if (claim === undefined) return 'no tasks remain';
     let settle: (result: WorkResult) => void = () => undefined;
     const result = new Promise<WorkResult>((resolve) => {
       settle = resolve;
@@ -79,7 +79,7 @@ class SwarmTools {
 
   async #finish(result: WorkResult): Promise<string> {
     const taken = this.#taken;
-    if (taken === undefined) return 'you have not taken a task; call next_task';
+    if (taken === undefined) return 'no task is claimed; call next_task first';
     this.#taken = undefined;
     const end = await taken.finish(result);
     return end.outcome === 'lost' ? `not recorded: ${end.reason}` : `recorded as ${end.outcome}`;

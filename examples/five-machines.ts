@@ -66,7 +66,7 @@ async function found({ a }: World['on'], { places }: Cables<Name>): Promise<void
   const { advertised, host, port } = places.a;
   const address = ['--host', host, '--port', String(port), '--advertise', advertised];
   await a.run('up', '--agents', '1', '--lease', '3s', ...address);
-  tell(`a has founded a swarm at wss://${advertised}`);
+  tell(`a bootstrapped a swarm at wss://${advertised}`);
 }
 
 /** Each of the others joins with a token that is good once, and with it has its own certificate signed. */
@@ -93,7 +93,7 @@ async function letQuorumManagerChoose({ on, status }: World): Promise<void> {
     const now = votersOf(await status());
     return now.length === 3 && now;
   });
-  tell(`the quorum manager has made them three voters: ${voters.join(', ')}`);
+  tell(`the quorum manager selected three voters: ${voters.join(', ')}`);
 }
 
 /** The power of a voter's machine goes, and its disk with it. */
@@ -101,14 +101,14 @@ async function loseOneForGood({ on, ids, status }: World): Promise<Name> {
   const voters = votersOf(await status());
   const lost = NAMES.find((name) => name !== 'a' && voters.includes(ids[name])) ?? 'b';
   await on[lost].stopAgent('SIGKILL');
-  tell(`${ids[lost]} is killed for good`);
-  const now = await until('another to vote in its place', async () => {
+  tell(`${ids[lost]} was killed permanently`);
+  const now = await until('a replacement voter', async () => {
     const voting = votersOf(await status());
     return voting.length === 3 && !voting.includes(ids[lost]) && voting;
   });
-  tell(`its vote went to another: ${now.join(', ')}`);
+  tell(`it was replaced as a voter; the voters are now ${now.join(', ')}`);
   await on.a.run('security', 'revoke', ids[lost], '--why', 'the machine is lost');
-  tell(`its certificate is revoked, and it is no member any more`);
+  tell(`its certificate was revoked, and it was removed from the swarm`);
   return lost;
 }
 
@@ -121,19 +121,19 @@ async function cutTwoOff({ cables, ids, on, status }: World, work: SteadyWork, a
   const island = [leader, learner];
   const mainland = alive.filter((name) => !island.includes(name));
   cables.partition(island, 'silent');
-  tell(`${ids[leader]}, which coordinates, and ${ids[learner]} are cut off`);
+  tell(`the coordinator ${ids[leader]} and ${ids[learner]} are partitioned from the rest`);
   const rotation = on.a.run('security', 'rotate', '--timeout', '60s');
-  const { coordinator, term } = await until('another coordinator', async () => {
+  const { coordinator, term } = await until('a new coordinator', async () => {
     const now = await status();
     return now.quorum && now.coordinator !== ids[leader] && now;
   });
-  tell(`${coordinator} coordinates in term ${term}, and makes a new authority known`);
+  tell(`${coordinator} is the coordinator in term ${term}, and announces a new certificate authority`);
   await Promise.all(alive.map((name) => on[name].run('crdt', 'note', `${name} was here`, '--as', name)));
   const refused = await on[leader].attempt('task', 'add', 'nowhere', '--run', 'true', '--timeout', '1s');
-  tell(`all have left notes, each on its side; the two can decide nothing (exit code ${refused.exitCode})`);
+  tell(`both sides wrote notes; the minority cannot commit (exit code ${refused.exitCode})`);
   const before = work.done;
   await work.goesOn(10);
-  tell(`${work.done - before} more tasks are done by ${mainland.join(' and ')}`);
+  tell(`${work.done - before} more tasks were completed by ${mainland.join(' and ')}`);
   const clients = await Promise.all(alive.map((name) => on[name].connect()));
   cables.heal();
   const healed = performance.now();
@@ -142,9 +142,9 @@ async function cutTwoOff({ cables, ids, on, status }: World, work: SteadyWork, a
     return boards.every(({ notes }) => notes.length === alive.length);
   });
   await Promise.all(clients.map((client) => client.close()));
-  tell(`the cables are whole; every machine has the notes of all, ${Math.round(performance.now() - healed)} ms later`);
+  tell(`the partition healed; all notes reached every machine after ${Math.round(performance.now() - healed)} ms`);
   const [, signs] = /^authority (\w{12})/m.exec(await rotation) ?? [];
-  tell(`all certificates are new: authority ${signs}… signs, and the key of the one before is gone`);
+  tell(`all certificates were reissued by authority ${signs}…, and the previous authority's key was deleted`);
 }
 
 interface Verdicts {
@@ -160,7 +160,7 @@ async function expectAllIsWell(
   const equal = nodes.filter(({ verdict }) => verdict === 'equal').length;
   if (equal !== alive.length) throw new Error(`the states differ: ${JSON.stringify(nodes)}`);
   const { coordinator, term } = await status();
-  tell(`the states of all ${equal} are equal; ${coordinator} coordinates in term ${term}`);
+  tell(`all ${equal} instances have the same state; ${coordinator} is the coordinator in term ${term}`);
   const client = await on.a.connect();
   const tasks = await client.tasks();
   await client.close();
@@ -171,7 +171,7 @@ async function expectAllIsWell(
   const lost = taskIds.filter((id) => done.get(id)?.state !== 'completed');
   if (!isRight || lost.length > 0) throw new Error(`the log and the files differ: ${lost}`);
   const again = lines.length - recorded.length;
-  tell(`${taskIds.length} tasks: none lost, none recorded twice; attempts that came too late to count: ${again}`);
+  tell(`${taskIds.length} tasks: none lost, none recorded twice; stale attempts discarded: ${again}`);
 }
 
 function votersOf({ nodes }: Awaited<ReturnType<World['status']>>): readonly string[] {

@@ -11,7 +11,7 @@ const swarm = await createSwarm({
   // Stands for whatever does the work: a model, a build, a call to somewhere. It gives up when its signal is given.
   executor: async ({ prompt, worker, signal }) => {
     await sleep(50, undefined, { signal });
-    return `${prompt}, says ${worker}`;
+    return `${prompt} (${worker})`;
   },
 });
 
@@ -25,7 +25,7 @@ try {
   const { coordinator } = await client.status();
   await instances.find(({ id }) => id === coordinator)?.stop();
   const { coordinator: successor, term } = await client.status();
-  console.log(`${coordinator} has left; ${successor} coordinates in term ${term}`);
+  console.log(`${coordinator} stopped; ${successor} is the coordinator in term ${term}`);
 
   for (const { id, state, output } of await finished) console.log(`${id} ${state}: ${output}`);
 } finally {

@@ -3,13 +3,13 @@
 #
 #   raft-manager run examples/map-reduce.yaml
 #
-# Intermediate files lie in .raft-manager/work/<swarm>/, written under another name first and then renamed:
+# Intermediate files are in .raft-manager/work/<swarm>/, written under another name first and then renamed:
 # a task that runs twice, because its first worker vanished, leaves the same file behind.
 
 retries: 0
 tasks:
   - id: split
-    title: Deal the files out to the shards
+    title: Distribute the files across the shards
     priority: high
     run: |
       work=".raft-manager/work/$SWARM_ID"
@@ -29,7 +29,7 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: map-1
     title: Count the words of shard 1
@@ -41,7 +41,7 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: map-2
     title: Count the words of shard 2
@@ -53,7 +53,7 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: map-3
     title: Count the words of shard 3
@@ -65,7 +65,7 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: map-4
     title: Count the words of shard 4
@@ -77,7 +77,7 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: map-5
     title: Count the words of shard 5
@@ -89,20 +89,20 @@ tasks:
       awk -v shard="$SHARD" 'NR % 6 == shard' files | tr '\n' '\0' | (cd "$OLDPWD" && xargs -0 cat /dev/null) |
         { grep -oE '[[:alpha:]]{3,}' || true; } | sort | uniq -c >"map-$SHARD.$FENCE"
       mv "map-$SHARD.$FENCE" "map-$SHARD"
-      echo "$(wc -l <"map-$SHARD") different words"
+      echo "$(wc -l <"map-$SHARD") distinct words"
 
   - id: reduce
-    title: Add up the shards
+    title: Sum the shard counts
     dependsOn: [map-0, map-1, map-2, map-3, map-4, map-5]
     run: |
       cd ".raft-manager/work/$SWARM_ID"
       awk '{ count[$2] += $1 } END { for (word in count) print count[word], word }' map-? | sort -k1,1nr -k2 >"total.$FENCE"
       mv "total.$FENCE" total
-      echo "$(wc -l <total) different words; the most frequent:"
+      echo "$(wc -l <total) distinct words; the most frequent:"
       sed -n 1,10p total
 
   - id: check
-    title: Make sure that no word was lost on the way
+    title: Verify the total against the shards
     dependsOn: [reduce]
     run: |
       cd ".raft-manager/work/$SWARM_ID"

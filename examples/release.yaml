@@ -1,15 +1,15 @@
-# A release of this repository, up to the point where a person would press the button: everything is
-# checked, packed, described and staged, and nothing leaves the machine.
+# A dry run of a release of this repository: the package is checked, packed, documented and staged, and nothing
+# leaves the machine.
 #
 #   raft-manager run examples/release.yaml
 #
-# What the tasks make lies in .raft-manager/work/<swarm>/. Tasks run in the project's folder, under
-# `bash -eu -o pipefail`, and know who they are: TASK_ID, TASK_ATTEMPT, FENCE, AGENT_ID, SWARM_ID.
+# The tasks write to .raft-manager/work/<swarm>/. They run in the project directory under `bash -eu -o pipefail`,
+# with TASK_ID, TASK_ATTEMPT, FENCE, AGENT_ID and SWARM_ID set.
 
 retries: 0
 tasks:
   - id: preflight
-    title: Look at the tools and the tree
+    title: Check the tools and the working tree
     priority: critical
     requires: [leader_election]
     run: |
@@ -18,11 +18,11 @@ tasks:
         const wanted = require("./package.json").engines.node.match(/\d+(\.\d+)*/)[0].split(".").map(Number);
         const have = process.versions.node.split(".").map(Number);
         const order = wanted.map((part, i) => have[i] - part).find((difference) => difference !== 0) ?? 0;
-        console.log(`node ${process.versions.node}, at least ${wanted.join(".")} is needed`);
+        console.log(`node ${process.versions.node} (requires ${wanted.join(".")} or newer)`);
         if (order < 0) process.exit(1);
       '
       echo "npm $(npm --version), $(git --version)"
-      echo "commit $(git rev-parse --short HEAD), $(git status --porcelain | wc -l) files changed since"
+      echo "commit $(git rev-parse --short HEAD), $(git status --porcelain | wc -l) files with uncommitted changes"
 
   - id: metadata
     title: Check the fields of package.json
@@ -32,21 +32,21 @@ tasks:
       node -e '
         const manifest = require("./package.json");
         const lock = require("./package-lock.json");
-        const faults = [];
+        const errors = [];
         for (const field of ["name", "version", "description", "license", "engines", "bin", "exports", "files"]) {
-          if (manifest[field] === undefined) faults.push(`package.json has no ${field}`);
+          if (manifest[field] === undefined) errors.push(`package.json has no ${field}`);
         }
-        if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(manifest.version)) faults.push(`${manifest.version} is no version`);
-        if (lock.version !== manifest.version) faults.push(`the lock file says ${lock.version}`);
+        if (!/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(manifest.version)) errors.push(`${manifest.version} is not a valid version`);
+        if (lock.version !== manifest.version) errors.push(`the lock file has version ${lock.version}, expected ${manifest.version}`);
         for (const script of ["preinstall", "install", "postinstall"]) {
-          if (manifest.scripts?.[script]) faults.push(`it runs a script on ${script}`);
+          if (manifest.scripts?.[script]) errors.push(`package.json must not have a ${script} script`);
         }
-        console.log(faults.length === 0 ? `${manifest.name} ${manifest.version} is described well` : faults.join("\n"));
-        if (faults.length > 0) process.exit(1);
+        console.log(errors.length === 0 ? `${manifest.name} ${manifest.version}: package.json is valid` : errors.join("\n"));
+        if (errors.length > 0) process.exit(1);
       '
 
   - id: exports
-    title: Import what the package exports
+    title: Import the package's exports
     dependsOn: [metadata]
     requires: [consistency_verification]
     run: |
@@ -68,27 +68,34 @@ tasks:
       licence=$(node -p 'require("./package.json").license')
       head -n 1 LICENSE | grep -qi "^$licence license"
       grep -q 'Permission is hereby granted, free of charge' LICENSE
-      echo "LICENSE is the $licence licence, as package.json says"
+      echo "LICENSE is the $licence licence, matching package.json"
 
   - id: dependency-licences
-    title: Accept the licence of every dependency
+    title: Check the licence of every dependency
     dependsOn: [preflight]
     requires: [consistency_verification]
     env:
-      ACCEPTED: MIT ISC Apache-2.0 BSD-2-Clause BSD-3-Clause 0BSD BlueOak-1.0.0 Unlicense
+      ACCEPTED: MIT ISC Apache-2.0 BSD-2-Clause BSD-3-Clause 0BSD BlueOak-1.0.0 Unlicense Zlib
     run: |
       node -e '
         const accepted = new Set(process.env.ACCEPTED.split(" "));
-        const packages = Object.entries(require("./package-lock.json").packages);
-        const shipped = packages.filter(([path, info]) => path !== "" && !info.dev && !info.optional);
-        const refused = shipped.filter(([, { license }]) => !accepted.has(license));
-        for (const [path, { license }] of refused) console.log(`${path}: ${license ?? "no licence"}`);
-        console.log(`${shipped.length - refused.length} of ${shipped.length} dependencies have an accepted licence`);
-        if (refused.length > 0) process.exit(1);
+        const isAccepted = (license = "") =>
+          license.replace(/^\((.*)\)$/, "$1").split(" AND ").every((id) => accepted.has(id));
+        const { packages } = require("./package-lock.json");
+        const shipped = Object.entries(packages).filter(([path, info]) => path !== "" && !info.dev);
+        const rejected = shipped.filter(([, { license }]) => !isAccepted(license));
+        const errors = rejected.map(([path, { license }]) => `${path}: ${license ?? "no licence"} is not accepted`);
+        for (const name of Object.keys(require("./package.json").dependencies ?? {})) {
+          if (!shipped.some(([path]) => path === `node_modules/${name}`)) errors.push(`${name} is not in the lock file`);
+        }
+        if (shipped.length === 0) errors.push("the lock file lists no runtime dependencies");
+        console.log(`${shipped.length - rejected.length} of ${shipped.length} dependencies have an accepted licence`);
+        for (const error of errors) console.error(error);
+        if (errors.length > 0) process.exit(1);
       '
 
   - id: file-sizes
-    title: Measure the source, floor by floor
+    title: Count source lines per directory
     dependsOn: [preflight]
     requires: [follower_management]
     run: |
@@ -100,16 +107,16 @@ tasks:
       [ "$(awk '{ print $1 }' <<<"$longest")" -le 500 ]
 
   - id: leftovers
-    title: Look for notes that were meant to go
+    title: Check for leftover TODO comments and debugger statements
     priority: low
     dependsOn: [preflight]
     requires: [follower_management]
     run: |
       if grep -rnE '\b(TODO|FIXME|XXX)\b|debugger;' src; then exit 1; fi
-      echo "no loose ends in $(find src -name '*.ts' | wc -l) files"
+      echo "no leftovers in $(find src -name '*.ts' | wc -l) files"
 
   - id: links
-    title: Follow the links between the documents
+    title: Check the links in the documentation
     priority: low
     dependsOn: [preflight]
     requires: [consistency_verification]
@@ -126,47 +133,51 @@ tasks:
             if (!existsSync(`${file.slice(0, file.lastIndexOf("/"))}/${target}`)) broken.push(`${file}: ${target}`);
           }
         }
-        console.log(broken.length === 0 ? `${count} links lead somewhere` : `broken links:\n${broken.join("\n")}`);
+        console.log(broken.length === 0 ? `${count} links are valid` : `broken links:\n${broken.join("\n")}`);
         if (broken.length > 0) process.exit(1);
       '
 
   - id: release-notes
-    title: Cut the release notes out of the changelog
+    title: Extract the release notes from the changelog
     dependsOn: [metadata]
     requires: [log_replication]
     run: |
       notes=".raft-manager/work/$SWARM_ID/release-notes.md"
       awk '/^## \[/ { if (inside) exit; inside = 1; next } inside' CHANGELOG.md >"$notes"
       changes=$(grep -c '^- ' "$notes")
-      echo "$changes changes to tell people about"
+      echo "$changes changes in the release notes"
 
   - id: sbom
-    title: List what the package is made of (CycloneDX)
+    title: Generate the SBOM (CycloneDX)
     dependsOn: [dependency-licences]
     requires: [log_replication]
     run: |
+      work=".raft-manager/work/$SWARM_ID"
+      sbom="$work/sbom.json"
+      # `npm sbom --omit dev` also omits runtime dependencies that a development tool shares, so it gets a pruned copy.
+      mkdir -p "$work/runtime"
       node -e '
         const { writeFileSync } = require("node:fs");
-        const { name, version, packages } = require("./package-lock.json");
-        const components = Object.entries(packages)
-          .filter(([path, info]) => path !== "" && !info.dev)
-          .map(([path, info]) => {
-            const component = path.slice(path.lastIndexOf("node_modules/") + "node_modules/".length);
-            return {
-              type: "library",
-              name: component,
-              version: info.version,
-              purl: `pkg:npm/${component.replace("@", "%40")}@${info.version}`,
-              licenses: info.license === undefined ? [] : [{ license: { id: info.license } }],
-            };
-          });
-        const bill = { bomFormat: "CycloneDX", specVersion: "1.5", version: 1, metadata: { component: { type: "application", name, version } }, components };
-        writeFileSync(`.raft-manager/work/${process.env.SWARM_ID}/sbom.json`, JSON.stringify(bill, null, 2));
+        const { devDependencies, ...manifest } = require("./package.json");
+        const lock = require("./package-lock.json");
+        const runtime = Object.entries(lock.packages).filter(([, info]) => !info.dev);
+        lock.packages = { ...Object.fromEntries(runtime), "": manifest };
+        writeFileSync(`${process.argv[1]}/package.json`, JSON.stringify(manifest));
+        writeFileSync(`${process.argv[1]}/package-lock.json`, JSON.stringify(lock));
+      ' "$work/runtime"
+      (cd "$work/runtime" && npm sbom --sbom-format cyclonedx --package-lock-only) >"$sbom"
+      node -e '
+        const { components = [] } = JSON.parse(require("node:fs").readFileSync(process.argv[1], "utf8"));
+        const direct = Object.keys(require("./package.json").dependencies ?? {});
+        const missing = direct.filter((name) => !components.some((component) => component.name === name));
         console.log(`${components.length} components`);
-      '
+        if (components.length === 0) console.error("the SBOM is empty");
+        if (missing.length > 0) console.error(`missing from the SBOM: ${missing.join(", ")}`);
+        if (components.length === 0 || missing.length > 0) process.exit(1);
+      ' "$sbom"
 
   - id: pack
-    title: Pack the package
+    title: Create the tarball
     priority: high
     timeout: 2m
     dependsOn: [exports, licence-text]
@@ -175,20 +186,20 @@ tasks:
       npm pack --silent --ignore-scripts --pack-destination ".raft-manager/work/$SWARM_ID"
 
   - id: contents
-    title: Look into the packed package
+    title: Check the contents of the tarball
     dependsOn: [pack]
     requires: [consistency_verification]
     run: |
       cd ".raft-manager/work/$SWARM_ID"
       tar -tzf ./*.tgz | sort >contents.txt
-      for wanted in package.json README.md LICENSE CHANGELOG.md dist/bin/main.js dist/index.d.ts agents/raft-manager.md; do
+      for wanted in package.json README.md LICENSE CHANGELOG.md dist/LICENSES.txt dist/bin/main.js dist/index.d.ts agents/raft-manager.md; do
         grep -qx "package/$wanted" contents.txt || { echo "$wanted is missing"; exit 1; }
       done
       if grep -E '^package/(test|src|bench|\.ci)/' contents.txt; then exit 1; fi
       echo "$(wc -l <contents.txt) files"
 
   - id: checksums
-    title: Take the checksums
+    title: Compute the checksums
     dependsOn: [pack, sbom, release-notes]
     requires: [consistency_verification]
     run: |
@@ -202,25 +213,25 @@ tasks:
       ' ./*.tgz sbom.json release-notes.md | tee SHA256SUMS
 
   - id: stage
-    title: Bring everything to the staging folder, which is slow to wake up
+    title: Copy the artifacts to the staging directory
     priority: high
     timeout: 30s
     retries: 2
     dependsOn: [contents, checksums]
     requires: [membership_changes]
     run: |
-      # A remote that refuses the first connection: what retries are for.
+      # Simulates a remote that refuses the first connection, to demonstrate retries.
       if [ "$TASK_ATTEMPT" -eq 1 ]; then
-        echo "staging does not answer yet" >&2
+        echo "staging is not available yet" >&2
         exit 75
       fi
       cd ".raft-manager/work/$SWARM_ID"
       mkdir -p staging
       cp ./*.tgz sbom.json release-notes.md SHA256SUMS staging/
-      echo "$AGENT_ID staged $(find staging -type f | wc -l) files at attempt $TASK_ATTEMPT"
+      echo "$AGENT_ID staged $(find staging -type f | wc -l) files on attempt $TASK_ATTEMPT"
 
   - id: verify-staging
-    title: Check what arrived against the checksums
+    title: Verify the staged files against the checksums
     dependsOn: [stage]
     requires: [consistency_verification]
     run: |
@@ -232,10 +243,10 @@ tasks:
           console.log(`${createHash("sha256").update(readFileSync(file)).digest("hex")}  ${file}`);
         }
       ' ./*.tgz sbom.json release-notes.md | diff SHA256SUMS -
-      echo "all arrived as they left"
+      echo "all checksums match"
 
   - id: ready
-    title: Say that the release is ready
+    title: Report that the release is ready
     priority: critical
     dependsOn: [verify-staging, file-sizes, leftovers, links]
     requires: [leader_election]

@@ -36,7 +36,7 @@ export class Machine {
   async run(...args: readonly string[]): Promise<string> {
     const { exitCode, stdout, stderr } = await this.attempt(...args);
     if (exitCode === 0) return stdout.trim();
-    throw new Error(`${this.name}: raft-manager ${args.join(' ')} ended with ${exitCode}: ${stderr}`);
+    throw new Error(`${this.name}: raft-manager ${args.join(' ')} exited with code ${exitCode}: ${stderr}`);
   }
 
   /** As `run`, but a failure is not an error. */
@@ -94,5 +94,5 @@ export async function until<T>(
     if (found !== undefined && found !== false) return found;
     await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
   }
-  throw new Error(`waited in vain for ${what}`);
+  throw new Error(`timed out waiting for ${what}`);
 }

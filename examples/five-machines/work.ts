@@ -53,7 +53,7 @@ export async function startWork(machine: Machine): Promise<SteadyWork> {
 
 /** Retries while the swarm elects a leader or its nodes are disconnected. */
 function retry<T>(ask: () => Promise<T>): Promise<T> {
-  return until('an answer of the swarm', async () => {
+  return until('a response from the swarm', async () => {
     try {
       return await ask();
     } catch (error) {

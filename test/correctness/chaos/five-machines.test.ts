@@ -44,19 +44,19 @@ test(
     const { exitCode, stdout, stderr } = await play(project);
     expect({ exitCode, stderr }, stdout).toEqual({ exitCode: 0, stderr: '' });
     const told = [
-      /founded a swarm at wss:/,
+      /bootstrapped a swarm at wss:/,
       /b, c, d and e have joined/,
       /three voters/,
-      /is killed for good/,
-      /its vote went to another/,
-      /certificate is revoked/,
-      /are cut off/,
-      /coordinates in term \d+, and makes a new authority known/,
-      /the two can decide nothing \(exit code 3\)/,
-      /\d\d more tasks are done/,
-      /every machine has the notes of all/,
-      /all certificates are new: authority [0-9a-f]{12}… signs/,
-      /the states of all 4 are equal/,
+      /was killed permanently/,
+      /it was replaced as a voter/,
+      /certificate was revoked/,
+      /are partitioned from the rest/,
+      /is the coordinator in term \d+, and announces a new certificate authority/,
+      /the minority cannot commit \(exit code 3\)/,
+      /\d\d more tasks were completed/,
+      /all notes reached every machine/,
+      /all certificates were reissued by authority [0-9a-f]{12}…/,
+      /all 4 instances have the same state/,
       /tasks: none lost, none recorded twice/,
     ];
     let at = 0;

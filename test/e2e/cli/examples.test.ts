@@ -42,7 +42,7 @@ const WELL = { exitCode: 0, stderr: '', left: [] };
 test('in-process-swarm: the coordinator leaves, and every task is done once', async () => {
   const { lines, ...end } = await runExample('in-process-swarm');
   expect(end).toEqual(WELL);
-  expect(lines[0]).toMatch(/^raft-manager-\d has left; \S+ coordinates in term \d+$/);
+  expect(lines[0]).toMatch(/^raft-manager-\d stopped; \S+ is the coordinator in term \d+$/);
   const rows = lines.slice(1).map((line) => /^(row-\d+) completed: Row \d+ is watered/.exec(line)?.[1]);
   expect(rows).toEqual(Array.from({ length: 12 }, (_, at) => `row-${at + 1}`));
 });
@@ -63,7 +63,7 @@ const rule: Step = ({ body }) => {
   const heard = JSON.stringify(body.messages.at(-1));
   if (heard.includes('task rhyme')) return wants(use('finish_task', { result: 'craft' }));
   if (heard.includes('task sum')) return wants(use('give_up_task', { reason: 'no abacus' }));
-  if (heard.includes('nothing is left')) return says('I rhymed, and could not reckon.');
+  if (heard.includes('no tasks remain')) return says('I rhymed, and could not reckon.');
   return wants(use('next_task', {}));
 };
 
