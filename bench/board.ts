@@ -66,7 +66,7 @@ try {
     return (100 * (used() - before)) / (performance.now() - begun);
   };
   const alone = await shareOf(nodes, () => delay(MEASURE_MS / 2));
-  print('three nodes, no board', `${alone.toFixed(0)} % of a processor`);
+  print('three nodes, no board', `${alone.toFixed(0)} % of a core`);
 
   board = spawn(process.execPath, [main, 'board', '--json'], {
     cwd: folder,
@@ -100,8 +100,8 @@ try {
   await page.locator('[data-column="at-work"] .face').first().click();
   await page.getByRole('tab', { name: 'Output' }).click();
   print('frames with live output', await framesOf(page, processes, MEASURE_MS / 2));
-  print('three nodes, one page open', `${nodesShare.toFixed(0)} % of a processor`);
-  print('server of the board', `${serverShare.toFixed(0)} % of a processor, ${residentMiB(server).toFixed(0)} MiB`);
+  print('three nodes, one page open', `${nodesShare.toFixed(0)} % of a core`);
+  print('server of the board', `${serverShare.toFixed(0)} % of a core, ${residentMiB(server).toFixed(0)} MiB`);
   const tools = await page.context().newCDPSession(page);
   await tools.send('HeapProfiler.collectGarbage');
   const { usedSize } = await tools.send('Runtime.getHeapUsage');
@@ -176,5 +176,5 @@ async function framesOf(page: Page, processes: CDPSession, ms: number): Promise<
   gaps.sort((a, b) => a - b);
   const gapAt = (part: number): string => (gaps[Math.floor(gaps.length * part)] ?? 0).toFixed(0);
   const perSecond = (1000 * gaps.length) / gaps.reduce((sum, gap) => sum + gap, 0);
-  return `${perSecond.toFixed(0)} a second; between two: median ${gapAt(0.5)} ms, p99 ${gapAt(0.99)} ms; ${share.toFixed(0)} % of a processor`;
+  return `${perSecond.toFixed(0)} a second; between two: median ${gapAt(0.5)} ms, p99 ${gapAt(0.99)} ms; ${share.toFixed(0)} % of a core`;
 }

@@ -31,7 +31,7 @@ process.on('message', async ({ inFlight, durationMs }: { inFlight: number; durat
     };
     for (let at = 0; at < count; at += 1) {
       link.request(1, entry, (status) => {
-        if (status !== 0) throw new Error('a proposal was refused');
+        if (status !== 0) throw new Error('a proposal was rejected');
         answered += 1;
         if (answered === 1) queueMicrotask(acknowledge);
       });

@@ -1,63 +1,120 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 
 /**
- * `npm run bench:start`: how long a command takes from start to end, and how much processor time, beside a bare start
- * of Node in the same run. Other processes of the machine disturb the processor time least.
+ * `npm run bench:compare -- --baseline DIR [--rounds N]`: this checkout against another built one, for the Claude Code
+ * hook, `status`, `up` and log throughput. The two take turns, so that changing load affects both alike.
  */
 
-const RUNS = Number(process.env.RUNS ?? 20);
-const MAIN = fileURLToPath(new URL('../bin/raft-manager', import.meta.url));
+const ROOT = resolve(import.meta.dirname, '..');
+const { values } = parseArgs({ options: { baseline: { type: 'string' }, rounds: { type: 'string', default: '5' } } });
+const ROUNDS = Number(values.rounds);
+/** Calls of the hook and of `status` per round. */
+const CALLS = 8;
+const LOG_BENCHMARK = 'bench --workload submit --in-flight 64 --duration 2s --rounds 3 --failovers 0 --json'.split(' ');
 
-const folder = mkdtempSync(join(tmpdir(), 'raft-manager-bench-'));
-const env = { PATH: process.env.PATH, HOME: folder };
-
-interface Cost {
-  readonly wallMs: number;
-  readonly processorMs: number;
+interface Build {
+  readonly checkout: string;
+  /** The project in which its commands run. */
+  readonly project: string;
+  readonly samples: Map<string, number[]>;
 }
 
+if (values.baseline === undefined || !existsSync(join(values.baseline, 'dist/bin/main.js')) || !(ROUNDS >= 1)) {
+  console.error('usage: npm run bench:compare -- --baseline BUILT_CHECKOUT [--rounds N]');
+  process.exit(2);
+}
+
+const events = JSON.parse(readFileSync(join(ROOT, 'test/fixtures/claude-code/hook-events.json'), 'utf8'));
+const baseline = openBuild(resolve(values.baseline));
+const current = openBuild(ROOT);
 try {
-  compare({ '--help': [MAIN, '--help'], 'status, no swarm': [MAIN, 'status'] });
-  run([MAIN, 'up', '--agents', '3']);
-  compare({ 'status of three instances': [MAIN, 'status'] });
+  for (let round = 0; round < ROUNDS; round++)
+    measureRound(round % 2 === 0 ? [baseline, current] : [current, baseline]);
+  printMedians();
 } finally {
-  run([MAIN, 'down']);
-  rmSync(folder, { recursive: true, force: true });
-}
-
-/** Prints the least of all runs. The commands take turns. */
-function compare(commands: Readonly<Record<string, readonly string[]>>): void {
-  const rows = Object.entries({ 'node -e 0': ['-e', '0'], ...commands }).map(([name, args]) => ({
-    name,
-    args,
-    costs: [] as Cost[],
-  }));
-  for (let turn = 0; turn < RUNS; turn++) for (const { args, costs } of rows) costs.push(run(args));
-  const [bare] = rows;
-  for (const { name, costs } of rows) {
-    const columns = (['wallMs', 'processorMs'] as const).map((key) => {
-      const [ms, bareMs] = [costs, bare?.costs ?? []].map((all) => Math.min(...all.map((cost) => cost[key])));
-      return `${ms?.toFixed(0).padStart(7)} ms ${((ms ?? 0) / (bareMs ?? 0)).toFixed(2).padStart(5)} ×`;
-    });
-    console.log(`${name.padEnd(28)}${columns.join('   processor')}`);
+  for (const build of [baseline, current]) {
+    run(build, ['down']);
+    rmSync(build.project, { recursive: true, force: true });
   }
 }
 
-/** Runs Node in a shell, whose `times` prints the processor time of its children in the second line. */
-function run(args: readonly string[]): Cost {
-  const begun = performance.now();
-  const script = '"$@" >/dev/null 2>&1; times';
-  const { stdout } = spawnSync('bash', ['-c', script, 'bash', process.execPath, ...args], {
-    cwd: folder,
-    env,
+function openBuild(checkout: string): Build {
+  const project = mkdtempSync(join(tmpdir(), 'raft-manager-bench-'));
+  mkdirSync(join(project, '.git'));
+  return { checkout, project, samples: new Map() };
+}
+
+function measureRound(builds: readonly Build[]): void {
+  for (const build of builds) {
+    record(build, 'up, three instances: ms', succeed(build, ['up', '--agents', '3']).wallMs);
+    succeed(build, ['down']);
+  }
+  for (const build of builds) succeed(build, ['up']);
+  for (let call = 0; call < CALLS; call++) for (const build of builds) measureCalls(build);
+  for (const build of builds) {
+    succeed(build, ['down']);
+    rmSync(join(build.project, '.raft-manager'), { recursive: true });
+  }
+  for (const build of builds) {
+    record(
+      build,
+      'log, 64 in flight: submissions/s',
+      JSON.parse(succeed(build, LOG_BENCHMARK).stdout).rows[0].perSecond,
+    );
+  }
+}
+
+function measureCalls(build: Build): void {
+  const edit = { tool_name: 'Edit', tool_input: { file_path: join(build.project, 'a.ts') }, cwd: build.project };
+  const hook = succeed(build, ['hook'], JSON.stringify({ ...events.PreToolUse[0], ...edit }));
+  if (hook.stdout !== '') throw new Error(`the hook did not check the edit: ${hook.stdout}`);
+  for (const [name, { wallMs, cpuMs }] of Object.entries({ hook, status: succeed(build, ['status']) })) {
+    record(build, `${name}: ms`, wallMs);
+    record(build, `${name}: CPU ms`, cpuMs);
+  }
+}
+
+function record({ samples }: Build, name: string, value: number): void {
+  samples.set(name, [...(samples.get(name) ?? []), value]);
+}
+
+function printMedians(): void {
+  const print = (name: string, cells: readonly string[]): void =>
+    console.log(name.padEnd(36) + cells.map((cell) => cell.padStart(10)).join(''));
+  print('median', ['baseline', 'current', 'ratio']);
+  for (const name of current.samples.keys()) {
+    const [before, after] = [medianOf(baseline, name), medianOf(current, name)];
+    print(name, [before.toFixed(0), after.toFixed(0), (after / before).toFixed(2)]);
+  }
+}
+
+function medianOf({ samples }: Build, name: string): number {
+  const sorted = (samples.get(name) ?? []).toSorted((a, b) => a - b);
+  return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
+}
+
+function succeed(build: Build, args: readonly string[], input = ''): ReturnType<typeof run> {
+  const result = run(build, args, input);
+  if (result.status !== 0) throw new Error(`${build.checkout}: ${args.join(' ')} failed: ${result.stderr}`);
+  return result;
+}
+
+/** Runs the command in bash, whose `times` prints the CPU time of its children in the last line. */
+function run({ checkout, project }: Build, args: readonly string[], input = '') {
+  const command = [process.execPath, join(checkout, 'bin/raft-manager'), ...args];
+  const startedAt = performance.now();
+  const { status, stdout, stderr } = spawnSync('bash', ['-c', '"$@"; s=$?; times >&2; exit $s', 'bash', ...command], {
+    cwd: project,
+    env: { PATH: process.env.PATH, HOME: project },
     encoding: 'utf8',
+    input,
   });
-  const wallMs = performance.now() - begun;
-  const [, children = ''] = stdout.split('\n');
-  const seconds = [...children.matchAll(/(\d+)m([\d.]+)s/g)].map(([, m, s]) => Number(m) * 60 + Number(s));
-  return { wallMs, processorMs: 1_000 * seconds.reduce((sum, one) => sum + one, 0) };
+  const wallMs = performance.now() - startedAt;
+  const times = [...(stderr.trim().split('\n').at(-1) ?? '').matchAll(/(\d+)m([\d.]+)s/g)];
+  const cpuMs = 1_000 * times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
+  return { status, stdout, stderr, wallMs, cpuMs };
 }

@@ -72,7 +72,7 @@ async function writeEverywhere(connections: readonly Connection[], round: number
 
 /** Milliseconds after the network was healed. */
 async function measure(connections: readonly Connection[], how: Cut, round: number) {
-  await until('all to be equal', () => areEqual(connections));
+  await until('all replicas to converge', () => areEqual(connections));
   cables.partition(ISLAND, how);
   await writeEverywhere(connections, round);
   await delay(CUT_MS.least + Math.random() * CUT_MS.spread);
@@ -105,13 +105,13 @@ try {
     for (let round = 0; round < CUTS / 2; round += 1) times.push(await measure(connections, how, round));
     console.log(
       row(
-        `documents equal everywhere, cables ${how}`,
+        `documents converged, connections ${how}`,
         times.map(({ equal }) => equal),
       ),
     );
     console.log(
       row(
-        `log read by one that was cut off, cables ${how}`,
+        `log read on a partitioned instance, connections ${how}`,
         times.map(({ read }) => read),
       ),
     );

@@ -134,7 +134,7 @@ async function single(instances: readonly Instance[]): Promise<string> {
   }
   times.sort((a, b) => a - b);
   const at = (share: number): string => (times[Math.floor(times.length * share)] ?? 0).toFixed(0);
-  return `one operation, durable at its instance and known to the four others: median ${at(0.5)} ms, 99 of 100 within ${at(0.99)} ms`;
+  return `one operation, durable locally and replicated to the other four instances: median ${at(0.5)} ms, p99 ${at(0.99)} ms`;
 }
 
 try {

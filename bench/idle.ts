@@ -49,10 +49,10 @@ async function measure(size: number): Promise<void> {
       [
         `${size} instances and their supervisor are up after ${upMs.toFixed(0)} ms`,
         `the first write is acknowledged after ${writtenMs.toFixed(0)} ms`,
-        `processor ${(total('processorMs') / 10).toFixed(2)} % of a core`,
+        `CPU ${(total('processorMs') / 10).toFixed(2)} % of a core`,
         `${total('wakeUps').toFixed(0)} wake-ups a second`,
         `an instance has ${Math.min(...(resident ?? []))} to ${Math.max(...(resident ?? []))} MB resident`,
-        `all have ${shared?.reduce((sum, one) => sum + one, 0)} MB, with what they share counted once`,
+        `${shared?.reduce((sum, one) => sum + one, 0)} MB in total (PSS)`,
       ].join('; '),
     );
   } finally {

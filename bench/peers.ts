@@ -33,7 +33,7 @@ try {
   for (const peer of [log, tasks, etcd, nats, bullmq]) {
     const missing = peer.missing();
     if (missing === undefined) running.push({ peer, at: await startPeer(peer) });
-    else console.log(`left out: ${peer.name}. To install it: ${missing}`);
+    else console.log(`skipped: ${peer.name}. To install it: ${missing}`);
   }
   await compare();
   const [processor] = cpus();

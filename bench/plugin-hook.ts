@@ -35,15 +35,15 @@ const EVENTS: Readonly<Record<string, (call: number) => Event>> = {
     ...recorded.PreToolUse?.[1],
     tool_input: { prompt: 'look', subagent_type: 'Explore' },
   }),
-  'a subagent begins': (call) => ({ ...recorded.SubagentStart?.[0], agent_id: `agent-${call}` }),
-  'a subagent ends': (call) => ({
+  'a subagent starts': (call) => ({ ...recorded.SubagentStart?.[0], agent_id: `agent-${call}` }),
+  'a subagent stops': (call) => ({
     ...recorded.SubagentStop?.[0],
     agent_id: `agent-${call}`,
     agent_type: 'Explore',
   }),
   'a task is created': (call) => ({ ...recorded.TaskCreated?.[0], task_id: String(call) }),
   'a task is completed': (call) => ({ ...recorded.TaskCompleted?.[0], task_id: String(call) }),
-  'the session begins': () => recorded.SessionStart?.[0] ?? {},
+  'the session starts': () => recorded.SessionStart?.[0] ?? {},
   'the session ends': () => recorded.SessionEnd?.[0] ?? {},
 };
 
@@ -63,14 +63,14 @@ async function measure(): Promise<void> {
   mkdirSync(join(folder, '.git'));
   command('up', '--agents', '3');
   console.log(`${CALLS} calls each, ms from start to end of the process${' '.repeat(9)}p50    p99`);
-  print('node alone', await times(() => run(['-e', '0'], '')));
+  print('node -e 0', await times(() => run(['-e', '0'], '')));
   let slowest = 0;
   for (const [name, eventOf] of Object.entries(EVENTS)) {
     const ms = await times((call) => run([main, 'hook'], JSON.stringify({ ...eventOf(call), cwd: folder })));
     print(name, ms);
     slowest = Math.max(slowest, quantile(ms, 0.5));
   }
-  console.log(`the slowest p50 is ${slowest.toFixed(0)} ms of ${LIMIT}`);
+  console.log(`the slowest p50 is ${slowest.toFixed(0)} ms; the limit is ${LIMIT} ms`);
   if (slowest > LIMIT) process.exitCode = 1;
 }
 

@@ -39,7 +39,7 @@ for (const [what, ms] of Object.entries({
   'capture the state': capture.ms,
   'encode one chunk': making.ms,
   'decode one chunk': taking.ms,
-  'change over': finish.ms,
+  'switch to the restored state': finish.ms,
 })) {
   console.log(`  ${what.padEnd(20)} ${ms.toFixed(1)}`);
 }

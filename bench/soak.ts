@@ -161,11 +161,11 @@ function judge(samples: readonly Sample[], restarts: readonly Restart[]): boolea
   const last = samples.at(-1);
   const checks = [
     {
-      what: `memory of the second half of the warm run over that of the first: ${memory.toFixed(2)}`,
+      what: `memory after warm-up, second half / first half: ${memory.toFixed(2)}`,
       ok: memory <= MOST_GROWTH,
     },
     {
-      what: `the same of the disk: ${disk.toFixed(2)}, at most ${peak.toFixed(0)} MiB`,
+      what: `disk after warm-up, second half / first half: ${disk.toFixed(2)}, at most ${peak.toFixed(0)} MiB`,
       ok: disk <= MOST_GROWTH,
     },
     {
@@ -174,7 +174,7 @@ function judge(samples: readonly Sample[], restarts: readonly Restart[]): boolea
     },
   ];
   console.log(`${last?.acknowledged} commands in ${last?.seconds.toFixed(0)} s`);
-  console.log(`of processor time, in all processes of the swarm: ${listed(({ cpuMs }) => cpuMs)} ms`);
+  console.log(`CPU time of all swarm processes: ${listed(({ cpuMs }) => cpuMs)} ms`);
   for (const { what, ok } of checks) console.log(`${ok ? 'ok ' : 'NOT'} ${what}`);
   return checks.every(({ ok }) => ok);
 }

@@ -1,9 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { ifCode } from '../src/protocol/errors.ts';
 import type { SwarmClient } from '../src/swarm/client/client.ts';
 import type { TaskFence, TaskSpec } from '../src/tasks/command.ts';
@@ -11,30 +9,18 @@ import { Service } from './soak/service.ts';
 import { bullJobs, type JobsPerSecond, startBull } from './tasks/bull.ts';
 
 /**
- * `npm run bench:tasks`: what a task costs.
+ * `npm run bench:tasks`: tasks per second that external agents claim and complete, with three instances and with one,
+ * compared with the jobs of BullMQ on a Redis that syncs each write.
  *
- * - Tasks with `run: "true"` on three instances, beside as many starts of bash by xargs.
- * - `task add --file` with 2,000 tasks, from the start of the command to its end.
- * - Tasks that outside agents claim and complete, with three instances and with one, beside the jobs of BullMQ on a Redis
- *   that syncs each write.
- *
- * The last part needs `redis-server` on the PATH, and installs BullMQ in a temporary folder. `--only run,add,claim` names
- * parts.
+ * Requires `redis-server` on the PATH, and installs BullMQ in a temporary directory.
  */
 
-const { values } = parseArgs({ options: { only: { type: 'string' }, tasks: { type: 'string' } } });
-const PARTS = values.only?.split(',') ?? ['run', 'add', 'claim'];
-const RUNS = Number(values.tasks ?? 1_000);
-const FILE_TASKS = 2_000;
-const FILE_ROUNDS = 5;
 const AGENTS = [1, 16, 64, 256];
 const CLAIM_MS = 2_000;
 /** More than are completed in that time. */
 const ENOUGH_TASKS = 30_000;
 /** Not printed: V8 compiles the code of both sides for seconds, and a swarm at work has done that. */
 const WARM_UP = [256, 16, 1, 1];
-/** Between two questions whether all is done. Each costs the nodes six messages. */
-const LOOK_MS = 100;
 /** For the snapshots that follow the submission of many tasks. */
 const SETTLE_MS = 2_000;
 const TIMEOUT = { timeoutMs: 60_000 };
@@ -44,93 +30,12 @@ const service = new Service(root);
 /** One instance has as many copies of a task as one Redis. */
 const single = new Service(join(root, 'single'));
 
-interface Cost {
-  readonly wallMs: number;
-  readonly processorMs: number;
-}
-
-/** `times` of bash prints the processor time of its children in the second line. */
-function costOfBash(script: string): Cost {
-  const begun = performance.now();
-  const { stdout } = spawnSync('bash', ['-c', `${script}; times`], { encoding: 'utf8' });
-  const wallMs = performance.now() - begun;
-  const seconds = [...(stdout.split('\n').at(1) ?? '').matchAll(/(\d+)m([\d.]+)s/g)];
-  const processorMs = 1_000 * seconds.reduce((sum, [, m, s]) => sum + 60 * Number(m) + Number(s), 0);
-  return { wallMs, processorMs };
-}
-
-function specs(count: number, work: Pick<TaskSpec, 'run'> | Pick<TaskSpec, 'prompt'>): readonly TaskSpec[] {
+function specs(count: number, work: Pick<TaskSpec, 'prompt'>): readonly TaskSpec[] {
   const name = randomUUID().slice(0, 8);
   return Array.from({ length: count }, (_, at) => {
     const id = `${name}-${at}`;
     return { id, title: id, requires: [], priority: 'medium', dependsOn: [], env: {}, ...work };
   });
-}
-
-/** Submits tasks that instances run, and waits for the last one. */
-async function costOfRuns(client: SwarmClient): Promise<Cost & { readonly entries: number }> {
-  const before = service.cpuMs();
-  const { appliedIndex: from } = await lookAt(client);
-  const begun = performance.now();
-  await client.execute({ kind: 'submit', key: randomUUID(), tasks: specs(RUNS, { run: 'true' }) }, TIMEOUT);
-  let seen = await lookAt(client);
-  while (seen.counts.queued + seen.counts.assigned + seen.counts.running > 0) {
-    await delay(LOOK_MS);
-    seen = await lookAt(client);
-  }
-  const wallMs = performance.now() - begun;
-  return { wallMs, processorMs: service.cpuMs() - before, entries: seen.appliedIndex - from };
-}
-
-function lookAt(client: SwarmClient) {
-  return client.query({ kind: 'brief', holders: [], capabilities: [], since: null }, TIMEOUT);
-}
-
-async function compareRuns(): Promise<void> {
-  const client = service.client();
-  await costOfRuns(client);
-  const bash = costOfBash(`seq ${RUNS} | xargs -P3 -I{} bash -c true`);
-  const ours = await costOfRuns(client);
-  await client.close();
-  console.log(`${RUNS} × run: "true" on three instances, ${(ours.entries / RUNS).toFixed(2)} log entries a task`);
-  const rows = { 'xargs -P3 bash -c true': bash, 'tasks of the swarm': ours };
-  for (const [name, { wallMs, processorMs }] of Object.entries(rows)) {
-    const wall = `${wallMs.toFixed(0).padStart(7)} ms ${(wallMs / bash.wallMs).toFixed(1).padStart(5)} ×`;
-    const processor = `${processorMs.toFixed(0).padStart(7)} ms ${(processorMs / bash.processorMs).toFixed(1).padStart(5)} ×`;
-    console.log(`  ${name.padEnd(26)}${wall}   processor ${processor}`);
-  }
-}
-
-/** Tasks with the texts and dependencies of real ones. They need a model, so no instance begins them. */
-function taskFile(round: number): string {
-  const tasks = Array.from({ length: FILE_TASKS }, (_, at) => {
-    const after = at % 10 === 0 ? '' : `\n    dependsOn: [change-${round}-${at - 1}]`;
-    return `  - id: change-${round}-${at}\n    title: Change number ${at}\n    prompt: Rename the option in file ${at} and adapt its tests.${after}\n`;
-  });
-  return `tasks:\n${tasks.join('')}`;
-}
-
-async function timeAdds(): Promise<void> {
-  const times: number[] = [];
-  for (let round = 0; round < FILE_ROUNDS; round += 1) {
-    const file = join(root, `tasks-${round}.yaml`);
-    writeFileSync(file, taskFile(round));
-    const begun = performance.now();
-    await service.run('task', 'add', '--file', file);
-    times.push(performance.now() - begun);
-  }
-  const [best = 0] = times.toSorted((a, b) => a - b);
-  console.log(`task add --file with ${FILE_TASKS} tasks: ${times.map((ms) => ms.toFixed(0)).join(', ')} ms`);
-  console.log(`  the best is ${(best / startOfNode()).toFixed(1)} × node -e 0`);
-}
-
-function startOfNode(): number {
-  const times = Array.from({ length: FILE_ROUNDS }, () => {
-    const begun = performance.now();
-    spawnSync(process.execPath, ['-e', '0']);
-    return performance.now() - begun;
-  });
-  return Math.min(...times);
 }
 
 const ifNothing = ifCode('NOTHING_READY');
@@ -196,12 +101,10 @@ async function compareClaims(): Promise<void> {
 
 try {
   await service.run('up', '--agents', '3');
-  if (PARTS.includes('run')) await compareRuns();
-  if (PARTS.includes('add')) await timeAdds();
-  if (PARTS.includes('claim')) await compareClaims();
+  await compareClaims();
   await service.down();
 } finally {
   await service.killAll();
-  if (PARTS.includes('claim')) await single.killAll();
+  await single.killAll();
   rmSync(root, { recursive: true, force: true });
 }

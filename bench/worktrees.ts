@@ -65,7 +65,7 @@ async function mergeAtOnce(place: RunPlace, base: string, count: number): Promis
   for (const worktree of worktrees) await closeWorktree(worktree);
   const mebibytes = Math.round([...sizes.values()].reduce((sum, size) => sum + size, 0) / 2 ** 20);
   const [first, latest] = [Math.min(...merged), Math.max(...merged)].map(Math.round);
-  return `merged after ${first} to ${latest} ms, ${processor} ms of processor time each; ${mebibytes} MiB of worktrees`;
+  return `merged after ${first} to ${latest} ms, ${processor} ms of CPU time each; ${mebibytes} MiB of worktrees`;
 }
 
 /** Time in ms from the end of the agent to the end of the merge. */

@@ -89,7 +89,7 @@ export class Service {
       child.once('error', reject);
       child.once('exit', (code) => {
         if (code === 0) resolve();
-        else reject(new Error(`raft-manager ${args[0]} ended with ${code}`));
+        else reject(new Error(`raft-manager ${args[0]} exited with code ${code}`));
       });
     });
   }
