@@ -18,6 +18,7 @@ import {
   withTemporarySwarm,
 } from '../../siblings/performance-benchmarker/temporary-swarm.ts';
 import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
+import { installAuthority } from '../../siblings/security-manager/authority.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSecurity } from '../../swarm/data-dir/security-folder.ts';
@@ -270,7 +271,7 @@ async function measureTemporary(options: Options, settings: BenchOptions): Promi
         dir,
         agentFile,
         voters,
-        tls,
+        secure: tls ? (folder) => installAuthority(folder, new Date()) : undefined,
         nodeCommand: NODE_COMMAND,
         identity,
         onWarning: warn,

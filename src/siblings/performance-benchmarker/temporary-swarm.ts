@@ -17,12 +17,12 @@ import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
 import { createSwarm } from '../../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
-import { installAuthority } from '../security-manager/authority.ts';
 
 export interface TemporarySwarmOptions {
   readonly dir: string | undefined;
   readonly voters: number;
-  readonly tls: boolean;
+  /** Sets up TLS before the instances start; undefined for a swarm without it. */
+  readonly secure: ((folder: SwarmFolder) => Promise<unknown>) | undefined;
   /** Default: the performance benchmarker of this package. */
   readonly agentFile: string | undefined;
   /** Program and arguments that start one instance. */
@@ -104,7 +104,7 @@ function removeAbandoned(state: string): void {
 
 async function createSwarmDirectory(
   dir: string,
-  { agentFile, tls, voters }: TemporarySwarmOptions,
+  { agentFile, secure, voters }: TemporarySwarmOptions,
 ): Promise<SwarmFolder> {
   const definition = await loadAgentFile(resolve(agentFile ?? join(PACKAGE_AGENTS, 'performance-benchmarker.md')));
   const plan = { name: 'bench', definitions: [definition], instances: voters, port: 0, workspace: dir };
@@ -113,7 +113,7 @@ async function createSwarmDirectory(
   prepareStateFolder(dir);
   // Allows any number of voters, even one that the quorum manager advises against.
   createSwarm(folder.root, { ...roster, nodes: roster.nodes.map((node) => ({ ...node, voter: true })) });
-  if (tls) await installAuthority(folder, new Date());
+  await secure?.(folder);
   return folder;
 }
 
