@@ -25,7 +25,7 @@ type TrustFile = z.output<typeof schema>;
 export type TrustDecision = TrustFile['files'][string];
 
 /**
- * - `packaged`: an unchanged file of this package.
+ * - `packaged`: an unchanged file of this package, unless the user denied any version of it at this path.
  * - `changed`: the user decided about other content of this file, and must decide again.
  */
 export type TrustVerdict = 'allowed' | 'denied' | 'packaged' | 'changed' | 'unknown';
@@ -56,7 +56,8 @@ export class TrustStore {
   check({ path, sha256 }: HookSource): TrustVerdict {
     const decision = this.#read().files[realPath(path)];
     if (decision !== undefined && decision.sha256 === sha256) return decision.decision;
-    if (this.#packaged.has(sha256)) return 'packaged';
+    // An upgrade changes the packaged files, and must not lift a denial.
+    if (this.#packaged.has(sha256)) return decision?.decision === 'denied' ? 'denied' : 'packaged';
     return decision === undefined ? 'unknown' : 'changed';
   }
 

@@ -102,6 +102,16 @@ describe('a decision', () => {
     expect(store.check(source)).toBe('denied');
   });
 
+  test('to deny a file survives an upgrade that replaces it with another packaged version', async () => {
+    const { folder, root, source } = lab();
+    await new TrustStore(folder, [source.sha256]).deny(source);
+    const upgraded = agentFile(root, 'agent.md', 'second');
+    const store = new TrustStore(folder, [source.sha256, upgraded.sha256]);
+    expect(store.check(upgraded)).toBe('denied');
+    await store.allow(upgraded);
+    expect(store.check(upgraded)).toBe('allowed');
+  });
+
   test('that cannot be saved is an error with the reason', async () => {
     const { root, source } = lab();
     // Not even root can create a folder below a file.
