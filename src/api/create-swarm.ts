@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
 import { PACKAGE_AGENTS } from '../agents/places.ts';
 import type { Millis, NodeId } from '../protocol/ids.ts';
-import { DEFAULT_LEASE_MS } from '../protocol/limits.ts';
+import { DEFAULT_INSTANCES, DEFAULT_LEASE_MS } from '../protocol/limits.ts';
 import { makeTemporaryFolder, rmSync } from '../shell/files.ts';
 import { takeSupervision } from '../swarm/cluster/launch.ts';
 import { planSwarm } from '../swarm/cluster/plan-swarm.ts';
@@ -47,7 +47,6 @@ export interface InProcessSwarm {
 
 /** Generous, because elections are slow on a busy machine. */
 const ELECTION_TIMEOUT_MS = 60_000;
-const DEFAULT_INSTANCES = 3;
 
 /**
  * Starts a swarm in this process. Each instance is a full node with its own log on disk, and connects to the others over

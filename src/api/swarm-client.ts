@@ -1,8 +1,9 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { NO_TASK_NOW } from '../swarm/client/retry.ts';
+import { buildTask, newId } from '../swarm/client/task-requests.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import { findSwarmOrJoined } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -78,10 +79,7 @@ export class SwarmClient implements Swarm {
     tasks: T,
     { key = randomUUID() }: { readonly key?: string } = {},
   ): Promise<{ readonly [K in keyof T]: string }> {
-    const specs = tasks.map((task) => {
-      if (task.run !== undefined || task.prompt !== undefined) return { id: newId('task'), ...task };
-      throw new SwarmError('BAD_INPUT', `task ${task.id ?? task.title ?? ''} requires a prompt or a run command`);
-    });
+    const specs = tasks.map(buildTask);
     // Checked, and its defaults filled in, on the way out.
     const { taskIds } = await this.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] });
     return taskIds as { readonly [K in keyof T]: string };
@@ -292,8 +290,4 @@ interface WatchOptions {
 /** Without the other fields of a `Claim`, which commands do not accept. */
 function fenceOf({ taskId, fence }: TaskFence): TaskFence {
   return { taskId, fence };
-}
-
-function newId(stem: string): string {
-  return `${stem}-${randomBytes(4).toString('hex')}`;
 }

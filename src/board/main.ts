@@ -223,10 +223,9 @@ class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
   }
 
   async #readTasks(): Promise<readonly TaskDetail[]> {
-    const { findSurvivingData, initialStateFrom } = await import('../swarm/cluster/surviving-data.ts');
-    const { root } = this.#folder;
-    const { machine } = await initialStateFrom(await findSurvivingData({ state: root, standing: root, joined: '' }));
-    return [...machine.tasks.values()].map((record) => ({ ...toDetail(record), session: sessionIn(record.saved) }));
+    const { readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
+    const records = (await readStoppedSwarm(this.#folder))?.tasks.values() ?? [];
+    return [...records].map((record) => ({ ...toDetail(record), session: sessionIn(record.saved) }));
   }
 
   /** The last notices may not have arrived. */

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { buildTask } from '../swarm/client/task-requests.ts';
 import type { Swarm } from '../swarm/port.ts';
 import { commandFor } from '../tasks/decision.ts';
 import { parseCommand } from '../tasks/schema.ts';
@@ -62,11 +63,8 @@ export async function detailOf({ swarm }: Pick<Asker, 'swarm'>, id: string): Pro
 /** Adds a task, which works where the latest one does. Returns its id. `latest`: undefined if there is none. */
 export async function addTask(asker: Asker, body: unknown, latest: string | undefined): Promise<string> {
   const { title, ...work } = read('task', body);
-  if (work.prompt === undefined && work.run === undefined) {
-    throw new SwarmError('BAD_INPUT', 'a task requires a prompt or a shell command');
-  }
   const model = latest === undefined ? null : await asker.swarm.query({ kind: 'task', id: latest });
-  const spec = { id: idFor(title), title, ...work, ...present({ worktree: model?.worktree ?? undefined }) };
+  const spec = buildTask({ id: idFor(title), title, ...work, ...present({ worktree: model?.worktree ?? undefined }) });
   await execute(asker, { kind: 'submit', key: randomUUID(), tasks: [spec] });
   return spec.id;
 }

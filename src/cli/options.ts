@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseEngine } from '../etcd/engine.ts';
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../executors/port.ts';
+import { parseDuration } from '../protocol/duration.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
-import { parseDuration } from '../protocol/ids.ts';
 import { DEFAULT_ATTEMPTS, MAX_ATTEMPTS, MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { microsOf, type UsageLimits } from '../tasks/usage.ts';
@@ -40,11 +40,6 @@ export function engineOption(): Option {
       throw new InvalidArgumentError(messageOf(error));
     }
   });
-}
-
-/** The engine that the environment names. @throws SwarmError BAD_INPUT */
-export function engineIn({ RAFT_MANAGER_ENGINE: text = '' }: NodeJS.ProcessEnv): string | undefined {
-  return text === '' ? undefined : parseEngine(text).engine;
 }
 
 /** Adds examples below the help. */

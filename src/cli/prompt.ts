@@ -1,5 +1,11 @@
-/** Questions to the user. Standard input must be a terminal, and messages must be free of control characters. */
+/** Questions to the user. Messages must be free of control characters. */
 import type { Key } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
+
+export interface Terminal {
+  readonly input: Readable;
+  readonly output: Writable & { columns?: number };
+}
 
 export interface KeyOption {
   /** One lower-case character. */
@@ -8,38 +14,52 @@ export interface KeyOption {
   readonly hint: string;
 }
 
-/** The key of the chosen option; Enter chooses the first. Undefined if the user cancels or the input ends. */
-export async function askKey(message: string, options: readonly KeyOption[]): Promise<string | undefined> {
+/** Returns the key of the chosen option; Enter chooses the first. Undefined if the user cancels or the input ends. */
+export function askKey(
+  terminal: Terminal,
+  message: string,
+  options: readonly KeyOption[],
+): Promise<string | undefined> {
   const choices = options.map(({ hint, key, label }) => ({ value: key, label, hint }));
-  return ask(
-    async ({ selectKey }, signal) => (await selectKey({ message, options: choices, signal })) ?? choices[0]?.value,
-  );
+  return ask(terminal, async ({ selectKey }, common) => {
+    return (await selectKey({ ...common, message, options: choices })) ?? options[0]?.key;
+  });
 }
 
-/** A line of text. Undefined if the user cancels or the input ends. */
-export function askText(message: string): Promise<string | undefined> {
-  return ask(({ text }, signal) => text({ message, signal }));
+/** Returns a line of text. Undefined if the user cancels or the input ends. */
+export function askText(terminal: Terminal, message: string): Promise<string | undefined> {
+  return ask(terminal, ({ text }, common) => text({ ...common, message }));
 }
 
-type Prompts = typeof import('@clack/prompts');
+/** Asks a yes/no question on stderr. Only "y" or "yes", followed by Enter, confirms. */
+export async function confirm(question: string): Promise<boolean> {
+  // Not the library's `confirm`: any "y" submits it, and h, j, k and l toggle it, so pasted text could confirm.
+  const answer = await askText({ input: process.stdin, output: process.stderr }, `${question} [y/N]`);
+  return /^y(es)?$/i.test(answer?.trim() ?? '');
+}
 
-/** The library does not settle a prompt when the input ends or Ctrl-D closes it, so both cancel it here. */
-async function ask<T>(
-  prompt: (prompts: Prompts, signal: AbortSignal) => Promise<T>,
-): Promise<Exclude<T, symbol> | undefined> {
-  const prompts = await import('@clack/prompts');
-  const { stdin } = process;
+type Prompt = (
+  library: typeof import('@clack/prompts'),
+  common: Terminal & { readonly signal: AbortSignal },
+) => Promise<string | symbol | undefined>;
+
+async function ask({ input, output }: Terminal, prompt: Prompt): Promise<string | undefined> {
+  const library = await import('@clack/prompts');
+  if (input.readableEnded) return undefined;
+  // A pseudo-terminal without a size reports 0, and the library would wrap after every character.
+  if (output.columns === 0) output.columns = 80;
+  // The library does not handle the end of input, or the line feed that ends a line typed before the prompt appears.
   const ended = new AbortController();
   const onEnd = (): void => ended.abort();
-  const onKey = (_text: string | undefined, key: Key | undefined): void => {
-    if (key?.ctrl === true && key.name === 'd') ended.abort();
+  const onKeypress = (_character: unknown, key: Key): void => {
+    if (key.name === 'enter') key.name = 'return';
+    if (key.ctrl === true && key.name === 'd') onEnd();
   };
-  if (stdin.readableEnded) return undefined;
-  stdin.once('end', onEnd).on('keypress', onKey);
+  input.on('end', onEnd).on('keypress', onKeypress);
   try {
-    const answer = await prompt(prompts, ended.signal);
-    return typeof answer === 'symbol' ? undefined : (answer as Exclude<T, symbol>);
+    const answer = await prompt(library, { input, output, signal: ended.signal });
+    return typeof answer === 'string' ? answer : undefined;
   } finally {
-    stdin.off('end', onEnd).off('keypress', onKey);
+    input.off('end', onEnd).off('keypress', onKeypress);
   }
 }

@@ -67,10 +67,6 @@ export function printLine(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-export function printWarning(text: string): void {
-  process.stderr.write(`raft-manager: ${text}\n`);
-}
-
 export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[] {
   return table(rows, columns, tableOptions());
 }

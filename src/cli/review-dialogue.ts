@@ -84,9 +84,10 @@ async function askForDecision(
 
 /** The terminal of this process. */
 export function ownTerminal(): ReviewTerminal {
+  const terminal = { input: process.stdin, output: process.stdout };
   return {
     print: (lines) => void process.stdout.write(lines.map((line) => `${line}\n`).join('')),
-    choose: askKey,
-    ask: askText,
+    choose: (message, options) => askKey(terminal, message, options),
+    ask: (message) => askText(terminal, message),
   };
 }

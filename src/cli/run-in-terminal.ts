@@ -8,10 +8,10 @@ import type { PlanContext, PlannedRun } from '../runs/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/report.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
-import { EXIT, Interrupts } from './exit.ts';
+import { EXIT, Interrupts, warn } from './exit.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { NODE_COMMAND, ownCommand, packageVersion } from './own-package.ts';
-import { clusterStatusOf, printLine, printResult, printWarning, tableOptions } from './reach.ts';
+import { clusterStatusOf, printLine, printResult, tableOptions } from './reach.ts';
 import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
 
@@ -24,7 +24,7 @@ export interface RunFlags extends PlaceOptions, BudgetOptions {
 const STATUS_TIMEOUT_MS = 1_000;
 
 export async function planContext({ dir }: PlaceOptions): Promise<PlanContext> {
-  return { project: await takeOverProject({ dir }), cwd: process.cwd(), environment: process.env, warn: printWarning };
+  return { project: await takeOverProject({ dir }), cwd: process.cwd(), environment: process.env, warn };
 }
 
 /** Executes a run, shows its progress and report, and sets the exit code. */
@@ -43,7 +43,7 @@ export async function runInTerminal(run: PlannedRun, flags: RunFlags, review?: R
   void interrupts.first.then(() => interrupt.abort());
   const onSecondInterrupt = (): void => {
     display.close();
-    printWarning(`stopped immediately; resume with "${ownCommand()} run --resume"`);
+    warn(`stopped immediately; resume with "${ownCommand()} run --resume"`);
     halt.abort();
   };
   const host: RunHost = {

@@ -3,30 +3,11 @@ import { text as readAll } from 'node:stream/consumers';
 import { Option } from 'commander';
 import { SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
-import type { SwarmClient } from '../swarm/client/client.ts';
-import type { ResultValues, TaskCommand } from '../tasks/command.ts';
-import { parseCommand } from '../tasks/schema.ts';
-import type { TaskDetail } from '../tasks/task.ts';
 import { parseInteger, type ReachOptions } from './options.ts';
-
-/** Validates a command that was built from the user's arguments, and executes it. */
-export function execute<C extends TaskCommand>(
-  client: Pick<SwarmClient, 'execute'>,
-  command: C,
-): Promise<ResultValues[C['kind']]> {
-  return client.execute(parseCommand(command) as C);
-}
 
 /** A text of the command line; `-` stands for standard input. */
 export async function textOf(given: string): Promise<string> {
   return given === '-' ? readAll(process.stdin) : given;
-}
-
-/** @throws SwarmError UNKNOWN_TASK */
-export async function recordOf(client: SwarmClient, id: string): Promise<TaskDetail> {
-  const task = await client.query({ kind: 'task', id });
-  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist; see "raft-manager task list"`);
-  return task;
 }
 
 export interface FenceOptions extends ReachOptions {

@@ -77,3 +77,8 @@ function readNamed(field: 'ca' | 'cert' | 'key', variable: string, path: string 
     throw new SwarmError('BAD_INPUT', `cannot read the file specified by ${variable}: ${messageOf(error)}`);
   }
 }
+
+/** The engine that the environment names. @throws SwarmError BAD_INPUT */
+export function engineIn({ RAFT_MANAGER_ENGINE: text = '' }: NodeJS.ProcessEnv): string | undefined {
+  return text === '' ? undefined : parseEngine(text).engine;
+}

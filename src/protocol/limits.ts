@@ -372,3 +372,6 @@ export const MAX_TIMEOUT_MS = 7 * 24 * 60 * 60 * 1000;
 
 /** Instances of a swarm on one machine: each is a process with a port, a log and some 60 MiB of memory. */
 export const MAX_LOCAL_INSTANCES = 64;
+
+/** Instances of a new swarm: the smallest number that tolerates a failure. */
+export const DEFAULT_INSTANCES = 3;

@@ -1,5 +1,5 @@
 /** Groups and sums model usage. */
-import { dayOf } from '../cli/view/table.ts';
+import { dayOf } from '../shell/local-time.ts';
 import type { Spending } from '../tasks/spending.ts';
 import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
 

@@ -4,7 +4,8 @@ import { type Notifier, openNotifier } from '../integrations/notifications/notif
 import { isInputError, messageOf } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { SwarmClient } from '../swarm/client/client.ts';
-import { type LaunchedSwarm, launchSwarm, type SupervisorEvent } from '../swarm/cluster/supervisor.ts';
+import { type LaunchedSwarm, launchSwarm } from '../swarm/cluster/launch.ts';
+import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
 import { saveRunCosts } from '../swarm/data-dir/run-costs.ts';

@@ -2,16 +2,11 @@
 import { join, resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
 import { PACKAGE_AGENTS } from '../agents/places.ts';
-import { chooseRetention } from '../cli/compact-etcd.ts';
-import {
-  DEFAULT_INSTANCES,
-  type FoundingOptions,
-  planFromOptions,
-  stepsIn,
-  workforceFrom,
-} from '../cli/founding-options.ts';
+import { DEFAULT_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { saveRetention } from '../swarm/data-dir/etcd-retention.ts';
+import { stepsIn } from '../swarm/cluster/agent-commands.ts';
+import { type BootstrapOptions, planFromOptions, workforceFrom } from '../swarm/cluster/bootstrap.ts';
+import { chooseRetention, saveRetention } from '../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { createSwarm, type Roster } from '../swarm/data-dir/roster.ts';
 import { newRunFolder, pruneRuns, type RunOrder, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
@@ -21,7 +16,7 @@ import type { TaskSpec } from '../tasks/command.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { planWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
 
-export interface PlanOptions extends FoundingOptions, WorktreeOptions {
+export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
   /** Additional attempts after a failure, for tasks that do not set their own. */
   readonly retries?: number;
   /** How many `verify` commands may run concurrently. */
@@ -69,7 +64,7 @@ export async function planRun(path: string, options: PlanOptions, context: PlanC
   const folder = newRunFolder(project);
   const key = folder.root.slice(project.runs.length + 1);
   const swarmOptions = worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [CODER] };
-  const planned = await planFromOptions(swarmOptions, { project, name: key, secured: false });
+  const planned = await planFromOptions(swarmOptions, { ...context, name: key, secured: false });
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);

@@ -1,6 +1,6 @@
 /** The outcome of a run, in the forms that all surfaces share. */
 import { join } from 'node:path';
-import { elapsed } from '../cli/view/table.ts';
+import { elapsed } from '../protocol/duration.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';

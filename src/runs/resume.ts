@@ -1,11 +1,10 @@
 /** Prepares an interrupted run for another start. No process is started. */
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { chooseRetention } from '../cli/compact-etcd.ts';
 import { checkExecutor, createWorkforce } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { saveRetention } from '../swarm/data-dir/etcd-retention.ts';
+import { chooseRetention, saveRetention } from '../swarm/data-dir/etcd-retention.ts';
 import { executorOf, loadRoster } from '../swarm/data-dir/roster.ts';
 import { findUnfinishedRun, type RunOrder, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
 import { checkVariables, checkWork, inWorktrees, readTaskFile, type TaskFile } from '../swarm/task-file/task-file.ts';

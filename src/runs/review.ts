@@ -1,7 +1,8 @@
 /** Finds the tasks that need review, in a running swarm or a stopped run, and applies decisions to them. */
-import { recordOf } from '../cli/task-requests.ts';
+
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { type ClientIdentity, type SwarmClient, withClient } from '../swarm/client/client.ts';
+import { recordOf } from '../swarm/client/task-requests.ts';
 import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
 import { hasLiveNode, listRuns, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';

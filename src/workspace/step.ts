@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { stripVTControlCharacters } from 'node:util';
+import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { appendFileSync } from '../shell/files.ts';
@@ -168,15 +169,12 @@ function resultOf({ durationMs, end, output }: ProgramResult, { timeoutMs }: Ste
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
   const { exitCode, outcome, reason } = failure;
   if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
-  if (outcome === 'timed-out') return { kind: outcome, reason: `timed out after ${inWords(timeoutMs)}`, ...common };
+  if (outcome === 'timed-out')
+    return { kind: outcome, reason: `timed out after ${durationText(timeoutMs)}`, ...common };
   // As bash defines them.
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
   return { kind: outcome, reason, ...common };
-}
-
-function inWords(time: Millis): string {
-  return time < 60_000 ? `${time / 1_000} s` : `${Math.round(time / 60_000)} minutes`;
 }
 
 /** What test runners print when they find no test. Several exit with 0 then. */

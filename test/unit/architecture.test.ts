@@ -75,7 +75,7 @@ describe('floors', () => {
       why: 'another surface, but not its entry point',
       from: 'src/cli/a.ts',
       target: 'src/mcp/b.ts',
-      told: 'cli and mcp are neighbours on floor 8',
+      told: 'cli and mcp are neighbours on floor 9',
     },
     {
       why: 'the Raft core from a surface',
@@ -139,6 +139,41 @@ describe('floors', () => {
     expect(violations(alone('src/engine/a.ts', ''))).toEqual([
       'src/engine/a.ts: on no floor; move it into a folder of FLOORS',
     ]);
+  });
+});
+
+describe('surfaces', () => {
+  test.each(['shell/git', 'shell/program', 'workspace/branches', 'workspace/merge'])('may not import %s', (name) => {
+    expect(violations(importing('src/cli/a.ts', `src/${name}.ts`))).toEqual([
+      `src/cli/a.ts:1: ../${name}.ts: domain logic in a surface; move it to a service`,
+    ]);
+    expect(violations(importing('src/runs/a.ts', `src/${name}.ts`))).toEqual([]);
+  });
+
+  test('may not parse file formats', () => {
+    expect(violations(alone('src/mcp/a.ts', "import 'yaml';"))).toEqual([
+      'src/mcp/a.ts:1: yaml: domain logic in a surface; move it to a service',
+    ]);
+  });
+
+  test.each(['runs/lifecycle', 'integrations/import/a', 'workspace/clean-up'])('may call the service %s', (name) => {
+    expect(violations(importing('src/board/a.ts', `src/${name}.ts`))).toEqual([]);
+  });
+});
+
+describe('services', () => {
+  test.each([
+    { path: 'src/runs/a.ts', text: "import 'commander';", name: 'commander' },
+    { path: 'src/runs/a.ts', text: 'process.cwd();', name: 'process.cwd' },
+    { path: 'src/integrations/a.ts', text: "process.on('SIGINT', f);", name: 'process.on' },
+    { path: 'src/integrations/a.ts', text: "await import('@clack/prompts');", name: '@clack/prompts' },
+    { path: 'src/swarm/a.ts', text: "process.stderr.write('');", name: 'process.stderr' },
+    { path: 'src/siblings/a.ts', text: 'console.log(1);', name: 'console.log' },
+  ])('may not use $name in $path', ({ name, path, text }) => {
+    expect(violations(alone(path, text))).toEqual([
+      `${path}:1: ${name}: belongs in a surface; use arguments and events`,
+    ]);
+    expect(violations(alone('src/cli/a.ts', text))).toEqual([]);
   });
 });
 

@@ -1,15 +1,10 @@
 /** Short texts for people: of times, amounts, and text that others wrote. Nothing here needs a browser. */
+import { durationText } from '../../protocol/duration.ts';
 import type { Card, Foot } from '../wire.ts';
 
-/** `8s`, `4m`, `2h 05m`, `3d 4h`. A time in the future counts as 0. */
+/** The time between two clock readings, in whole seconds and at least one. */
 export function duration(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1000));
-  if (seconds < 60) return `${seconds}s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes}m`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return `${hours}h ${String(minutes % 60).padStart(2, '0')}m`;
-  return `${Math.floor(hours / 24)}d ${hours % 24}h`;
+  return durationText(Math.max(1, Math.floor(ms / 1_000)) * 1_000);
 }
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { type RunningInstance, startInstance } from '../../compose.ts';
+import { engineIn } from '../../etcd/engine.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
@@ -15,15 +16,14 @@ import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/cluster/child.ts';
 import { type JoinPlan, joinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { idStem, parseAdvertised } from '../../swarm/cluster/plan-swarm.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
-import { saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { type CompactOptions, chooseRetention, saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import { type CompactOptions, chooseRetention, compactOption } from '../compact-etcd.ts';
+import { compactOption } from '../compact-etcd.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
 import {
   collect,
   type ExecutorOptions,
-  engineIn,
   engineOption,
   executorOptions,
   type PlaceOptions,

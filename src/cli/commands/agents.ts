@@ -5,10 +5,11 @@ import type { Diagnostic } from '../../agents/diagnostic.ts';
 import { ignoredTestsOnPath } from '../../agents/ignored-tests.ts';
 import { type AgentPlace, standardPlaces } from '../../agents/places.ts';
 import { type RegisteredAgent, scanAgents } from '../../agents/registry.ts';
+import { plain } from '../../shell/plain-text.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
-import { type Column, plain } from '../view/table.ts';
+import type { Column } from '../view/table.ts';
 
 /** Lists and validates agent files. */
 export function defineAgents(agents: Command): void {

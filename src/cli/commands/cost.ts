@@ -10,9 +10,9 @@ import {
 } from '../../runs/cost-rows.ts';
 import { readProjectCosts } from '../../runs/costs.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { EXIT } from '../exit.ts';
+import { EXIT, warn } from '../exit.ts';
 import { parseInteger, type ReachOptions, withReach } from '../options.ts';
-import { identityOf, printResult, printWarning, tableLines } from '../reach.ts';
+import { identityOf, printResult, tableLines } from '../reach.ts';
 import { costColumns } from '../view/costs.ts';
 import { usageWords } from '../view/status.ts';
 
@@ -44,7 +44,7 @@ const MAX_ROWS = 10;
 async function showCosts(options: CostOptions): Promise<void> {
   const { by, days } = options;
   const { costs: all, skipped } = await readProjectCosts(openProject({ dir: options.dir }), identityOf(options));
-  for (const { directory, error } of skipped) printWarning(`skipped ${directory}: ${error.message}`);
+  for (const { directory, error } of skipped) warn(`skipped ${directory}: ${error.message}`);
   if (skipped.length > 0) process.exitCode = EXIT.failed;
   const costs = days === undefined ? all : lastDays(all, days);
   const usage = totalOf(costs);

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { plain } from '../../shell/plain-text.ts';
 import { type Checkup, examine } from '../../swarm/cluster/doctor.ts';
 import type { Finding } from '../../swarm/cluster/doctor-instance.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
@@ -8,7 +9,7 @@ import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions } from '../options.ts';
 import { nodeRange } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
-import { noColours, plain } from '../view/table.ts';
+import { noColours } from '../view/table.ts';
 
 /** Checks a state folder and explains what is wrong with it. */
 export function defineDoctor(command: Command): void {

@@ -2,11 +2,11 @@ import { type Command, Option } from 'commander';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { SwarmError } from '../../protocol/errors.ts';
+import { plainLines } from '../../shell/plain-text.ts';
 import { openTrustStore, runHooks } from '../../swarm/worker/hook-policy.ts';
 import { EXIT } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printJson, printLine, printResult, tableLines } from '../reach.ts';
-import { plainLines } from '../view/table.ts';
 
 /** Trust in the hooks of agent files, and running one by hand. */
 export function defineHooks(hooks: Command): void {

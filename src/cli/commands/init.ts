@@ -66,7 +66,7 @@ async function extentFor({ all, dryRun, json, undo, yes }: InitOptions): Promise
   if (yes) return 'some';
   // A terminal in CI has nobody to answer.
   if (json || !process.stdin.isTTY || !process.stdout.isTTY || process.env.CI) return 'all';
-  return dryRun ? 'some' : askExtent(process);
+  return dryRun ? 'some' : askExtent({ input: process.stdin, output: process.stdout });
 }
 
 function writeLines(stream: NodeJS.WritableStream, lines: readonly string[]): void {

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isId, type NodeId } from '../../protocol/ids.ts';
+import { plain } from '../../shell/plain-text.ts';
 import {
   checkData,
   findOfflineLog,
@@ -19,7 +20,6 @@ import { decodeEnvelope } from '../../tasks/codec.ts';
 import { EXIT } from '../exit.ts';
 import type { PlaceOptions } from '../options.ts';
 import { printResult } from '../reach.ts';
-import { plain } from '../view/table.ts';
 
 /** Prints a log as it is stored on disk. Sets exit code 1 if it is corrupt. */
 export async function printRawLog(raw: string, options: PlaceOptions): Promise<void> {

@@ -1,7 +1,8 @@
 import { type Command, Option } from 'commander';
 import { present } from '../../protocol/present.ts';
+import type { CompactOptions } from '../../swarm/data-dir/etcd-retention.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { type CompactOptions, compactOption } from '../compact-etcd.ts';
+import { compactOption } from '../compact-etcd.ts';
 import { dirOption, engineOption, type PlaceOptions } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { printLine } from '../reach.ts';

@@ -1,4 +1,5 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { durationText } from '../../protocol/duration.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_VOTERS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -205,7 +206,7 @@ const COLUMNS: readonly Column<MemberView>[] = [
   { title: 'FSYNC', value: ({ writeMs }) => time(writeMs), align: 'right' },
   { title: 'LAG', value: ({ lag }) => String(lag), align: 'right' },
   { title: 'FLAPS', value: ({ flaps }) => String(flaps), align: 'right' },
-  { title: 'UP', value: ({ uptimeMs }) => (uptimeMs === null ? '-' : span(uptimeMs)), align: 'right' },
+  { title: 'UP', value: ({ uptimeMs }) => (uptimeMs === null ? '-' : durationText(uptimeMs)), align: 'right' },
   { title: 'WEIGHT', value: ({ weight }) => String(weight), align: 'right' },
   { title: 'DOMAIN', value: ({ domain }) => domain ?? '-' },
 ];
@@ -246,7 +247,7 @@ function planLines(plan: Plan, wish: PlanOptions = {}): readonly string[] {
 }
 
 function policyLine({ auto, coolDownMs, replaceAfterMs, stableMs, strategy, survive, voters }: Policy): string {
-  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, tolerate at least ${lossesOf(survive, 'failure', 'failures')}; replace after ${span(replaceAfterMs)} unreachable, promote after ${span(stableMs)}, cool-down ${span(coolDownMs)}`;
+  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, tolerate at least ${lossesOf(survive, 'failure', 'failures')}; replace after ${durationText(replaceAfterMs)} unreachable, promote after ${durationText(stableMs)}, cool-down ${durationText(coolDownMs)}`;
 }
 
 function adjustmentLine({ at, by, leader, outcome, voters, why }: Adjustment): string {
@@ -265,10 +266,4 @@ function lossesOf(count: number, one: string, many: string): string {
 
 function time(ms: number | null): string {
   return ms === null ? '-' : `${ms.toFixed(1)} ms`;
-}
-
-function span(ms: number): string {
-  if (ms < 1_000) return `${ms} ms`;
-  if (ms < 60_000) return `${Math.round(ms / 1_000)} s`;
-  return ms < 3_600_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }

@@ -1,11 +1,11 @@
-import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { execute, newId } from '../../swarm/client/task-requests.ts';
 import type { ReserveCommand } from '../../tasks/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines, withSwarm } from '../reach.ts';
-import { claimantName, execute, type FenceOptions, fenceOption, parseFence } from '../task-requests.ts';
+import { claimantName, type FenceOptions, fenceOption, parseFence } from '../task-requests.ts';
 
 /** Reserves files, so that two agents do not edit the same one. */
 export function defineReserve(command: Command): void {
@@ -52,7 +52,7 @@ function reserveCommandOf(paths: readonly string[], options: ReserveOptions): Re
   }
   return {
     kind: 'reserve',
-    reservationId: id ?? `r-${randomBytes(4).toString('hex')}`,
+    reservationId: id ?? newId('r'),
     holder: claimantName(options.as),
     paths,
     mode: shared ? 'shared' : 'exclusive',

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { restoreSwarm } from '../../swarm/cluster/restore.ts';
-import { type CompactOptions, chooseRetention, compactOption } from '../compact-etcd.ts';
+import { type CompactOptions, chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { compactOption } from '../compact-etcd.ts';
 import { collect, engineOption, type PlaceOptions, readGiven, withPlace } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { taskCounts } from '../view/status.ts';

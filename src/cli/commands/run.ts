@@ -5,7 +5,7 @@ import { isNotifyTarget } from '../../integrations/notifications/senders.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { type PlanOptions, planRun } from '../../runs/plan.ts';
 import { planResume } from '../../runs/resume.ts';
-import { foundingOptions } from '../founding-options.ts';
+import { bootstrapOptions } from '../bootstrap-options.ts';
 import { retriesOption, withPlace } from '../options.ts';
 import { planContext, type RunFlags, runInTerminal } from '../run-in-terminal.ts';
 import { withWorktrees } from '../worktree-options.ts';
@@ -32,7 +32,7 @@ Examples:
     )
     .action(run);
   withWorktrees(command);
-  for (const option of foundingOptions()) command.addOption(option);
+  for (const option of bootstrapOptions()) command.addOption(option);
 }
 
 async function run(file: string | undefined, options: RunFlags & PlanOptions & { resume?: true }): Promise<void> {

@@ -1,8 +1,9 @@
 import { Argument, Command } from 'commander';
+import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
 import { type ReachOptions, withExamples } from '../options.ts';
 import { printResult, withSwarm } from '../reach.ts';
-import { claimantName, execute, recordOf, textOf } from '../task-requests.ts';
+import { claimantName, textOf } from '../task-requests.ts';
 
 /** A command that changes the task whose id is its first argument. */
 export function onTask(name: string, description: string, example: string): Command {

@@ -1,13 +1,13 @@
 import { Command, Option } from 'commander';
 import { SwarmClient } from '../../swarm/client/client.ts';
+import { recordOf } from '../../swarm/client/task-requests.ts';
 import { isSettled, TASK_STATES, type TaskJson } from '../../tasks/task.ts';
 import { EXIT } from '../exit.ts';
 import { collect, type ReachOptions } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
-import { recordOf } from '../task-requests.ts';
-import { runLine } from '../view/run-display.ts';
-import { endEvents, type RunEvent, RunProgress } from '../view/run-progress.ts';
+import { runLine } from '../view/run-lines.ts';
+import { endEvents, type ProgressEvent, RunProgress } from '../view/run-progress.ts';
 import type { Column } from '../view/table.ts';
 import { recordLines } from '../view/task-record.ts';
 
@@ -75,7 +75,7 @@ async function watchTasks(id: string | undefined, options: ReachOptions): Promis
     isOver = true;
     end(task);
   };
-  const print = (event: RunEvent): void => printResult(options, event, runLine(event));
+  const print = (event: ProgressEvent): void => printResult(options, event, runLine(event));
   // For a task that finished before the watch started.
   const reportIfSettled = (task: TaskJson): void => {
     if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) print(event);

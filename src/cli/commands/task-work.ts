@@ -3,12 +3,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { plain } from '../../shell/plain-text.ts';
 import type { SwarmClient } from '../../swarm/client/client.ts';
+import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import type { ClaimCommand, ResultValues } from '../../tasks/command.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
 import { printResult, withSwarm } from '../reach.ts';
-import { claimantName, execute, type FenceOptions, fenceOption, recordOf, textOf } from '../task-requests.ts';
-import { plain } from '../view/table.ts';
+import { claimantName, type FenceOptions, fenceOption, textOf } from '../task-requests.ts';
 import { workLines } from '../view/task-record.ts';
 import { change, onTask } from './task-change.ts';
 

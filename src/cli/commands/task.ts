@@ -1,4 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
@@ -6,16 +6,17 @@ import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import {
   checkNoWorktrees,
+  planSingleWorktree,
   planWorktrees,
-  type SharedOptions,
-  shareResult,
   taskDefaults,
-  withSteps,
-} from '../../runs/landing.ts';
+  type WorktreeOptions,
+} from '../../runs/worktree-plan.ts';
 import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
-import type { SubmitCommand, TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
+import { buildTask, recordOf } from '../../swarm/client/task-requests.ts';
+import type { SubmitCommand, TaskSpec } from '../../tasks/command.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
+import { warn } from '../exit.ts';
 import {
   collect,
   parseInteger,
@@ -27,7 +28,8 @@ import {
   withReach,
 } from '../options.ts';
 import { printJson, printLine, withSwarm } from '../reach.ts';
-import { recordOf, textOf } from '../task-requests.ts';
+import { textOf } from '../task-requests.ts';
+import { withSteps } from '../worktree-options.ts';
 import { controlCommands } from './task-change.ts';
 import { importCommand } from './task-import.ts';
 import { inspectCommands } from './task-inspect.ts';
@@ -93,7 +95,7 @@ Examples:
 
 type SpecOptions = Omit<TaskSpec, 'id' | 'env' | 'envFrom' | 'timeoutMs' | 'maxCostMicros' | 'worktree'>;
 
-interface AddOptions extends ReachOptions, SharedOptions, Partial<SpecOptions> {
+interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions> {
   readonly file?: string;
   readonly taskTimeout?: number;
   readonly env?: readonly string[];
@@ -112,7 +114,7 @@ async function addTask(id: string | undefined, options: AddOptions): Promise<voi
   const isContinued = options.key === undefined && isLarge(submission);
   const command = isContinued ? { ...submission, key: keyOf(submission.tasks) } : submission;
   const warning = secretWarning(tasks);
-  if (warning !== undefined) process.stderr.write(`raft-manager: ${warning}\n`);
+  if (warning !== undefined) warn(warning);
   await withSwarm(options, async (client) => {
     const { taskIds, repeated } = await client.execute(command);
     if (!options.json) {
@@ -125,12 +127,12 @@ async function addTask(id: string | undefined, options: AddOptions): Promise<voi
 }
 
 async function tasksOfFile(path: string, options: AddOptions): Promise<readonly TaskSpec[]> {
-  // With its parser of YAML, which single tasks do without.
+  // Single tasks do not need the YAML parser.
   const { readTaskFile } = await import('../../swarm/task-file/task-file.ts');
   const file = await readTaskFile(path, { given: taskDefaults(options) });
-  const { taskFile, worktrees } = await planWorktrees(file, { cwd: process.cwd(), agents: 1, options });
+  const { taskFile, worktrees } = await planWorktrees(file, { cwd: process.cwd(), agents: 1, options, warn });
   if (worktrees?.into !== undefined) {
-    process.stderr.write(`raft-manager: results will not be merged into ${worktrees.into}; only "run" does that\n`);
+    warn(`results will not be merged into ${worktrees.into}; only "run" does that`);
   }
   return taskFile.tasks;
 }
@@ -139,38 +141,20 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
   const { dir, file, json, key, timeout, env, envFrom, taskTimeout, maxCostUsd, ...more } = options;
   const { remote, setup, verify, workspace, ...spec } = more;
   if (workspace !== 'worktree') checkNoWorktrees(options);
-  if (spec.run === undefined && spec.prompt === undefined) {
-    throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
-  }
-  return present({
-    ...spec,
-    run: spec.run && (await textOf(spec.run)),
-    prompt: spec.prompt && (await textOf(spec.prompt)),
-    id: id ?? `task-${randomBytes(4).toString('hex')}`,
-    env: env && Object.fromEntries(env.map(parseVariable)),
-    envFrom: envFrom?.map(checkedName),
-    timeoutMs: taskTimeout,
-    maxCostMicros: maxCostUsd,
-    worktree: workspace === 'worktree' ? await singleWorktree({ remote, setup, verify }) : undefined,
-  });
+  const task = buildTask(
+    present({
+      ...spec,
+      run: spec.run && (await textOf(spec.run)),
+      prompt: spec.prompt && (await textOf(spec.prompt)),
+      id,
+      env: env && Object.fromEntries(env.map(parseVariable)),
+      envFrom: envFrom?.map(checkedName),
+      timeoutMs: taskTimeout,
+      maxCostMicros: maxCostUsd,
+    }),
+  );
+  return workspace === 'worktree' ? { ...task, worktree: await planSingleWorktree(process.cwd(), options) } : task;
 }
-
-/** Single tasks share a result. It begins anew where a branch has taken it. */
-async function singleWorktree(
-  steps: Readonly<Record<'remote' | 'setup' | 'verify', string | undefined>>,
-): Promise<WorktreeSpec> {
-  const { checkRepository } = await import('../../workspace/check.ts');
-  const { fetchRun, moveTakenResult } = await import('../../workspace/branches.ts');
-  const { base, repository, root } = await checkRepository(process.cwd());
-  const place = { repository, root, run: SINGLE_TASKS };
-  if (steps.remote !== undefined) await fetchRun(place, steps.remote);
-  await moveTakenResult(place, base);
-  if (steps.remote !== undefined) await shareResult(place, { base, remote: steps.remote });
-  return { run: SINGLE_TASKS, base, ...present({ ...steps }) };
-}
-
-/** Their merged work is on `raft/tasks/result`. */
-const SINGLE_TASKS = 'tasks';
 
 function parseVariable(text: string): [string, string] {
   const at = text.indexOf('=');

@@ -6,8 +6,8 @@ import { isTemporary, markTemporary, unmarkTemporary } from '../../swarm/cluster
 import { named } from '../../swarm/cluster/child.ts';
 import type { StartupMessage } from '../../swarm/cluster/detach.ts';
 import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
+import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
 import { EXIT, Interrupts } from '../exit.ts';

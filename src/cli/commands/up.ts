@@ -2,21 +2,22 @@ import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, SwarmError } from '../../protocol/errors.ts';
 import { isTemporary, unmarkTemporary } from '../../swarm/cluster/background-swarm.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, planFromOptions } from '../../swarm/cluster/bootstrap.ts';
 import { detachSupervisor } from '../../swarm/cluster/detach.ts';
+import { supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
 import { prepareAndStart } from '../../swarm/cluster/prepare-start.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { supervisionOf, supervisorOf } from '../../swarm/cluster/supervisor.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, bootstrapOptions, planFromOptions } from '../bootstrap-options.ts';
-import { chooseRetention } from '../compact-etcd.ts';
-import { confirm } from '../confirm.ts';
+import { bootstrapOptions } from '../bootstrap-options.ts';
 import { EXIT, exitCodeOf, printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
 import { RAFT_MANAGER } from '../own-package.ts';
+import { confirm } from '../prompt.ts';
 import { clusterStatusOf, printLine } from '../reach.ts';
 import {
   announce,
@@ -152,7 +153,8 @@ function startWithOptions(
   start: () => Promise<unknown>,
 ): Promise<void> {
   return prepareAndStart(project, {
-    plan: ({ secured }) => planFromOptions(options, { project, name: 'swarm', secured }),
+    plan: ({ secured }) =>
+      planFromOptions(options, { project, name: 'swarm', secured, environment: process.env, warn }),
     checkUnchanged: () => checkUnchanged(standingSwarm(project), isGiven),
     retentionOf: (swarm) => chooseRetention(options, swarm),
     start,

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { durationText } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import type { SlowPart } from '../../siblings/performance-benchmarker/slow-parts.ts';
 import type { Wait, WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';

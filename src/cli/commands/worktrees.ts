@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { plain } from '../../shell/plain-text.ts';
 import { findRepository } from '../../workspace/check.ts';
 import { type Cleaned, cleanWorktrees, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printLine, printResult, tableLines } from '../reach.ts';
-import { plain } from '../view/table.ts';
 
 /** The worktrees and branches that runs with `workspace: worktree` leave. */
 export function defineWorktrees(worktrees: Command): void {

@@ -1,4 +1,4 @@
-import { durationText } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
 import type { BenchRow, Change, ComparedRow, Comparison } from '../../siblings/performance-benchmarker/bench.ts';
 import { medianOf } from '../../siblings/performance-benchmarker/measure.ts';
 import { PHASES } from '../../siblings/performance-benchmarker/requests.ts';

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../node/port.ts';
-import { plain, width } from './table.ts';
+import { plain } from '../../shell/plain-text.ts';
+import { width } from './table.ts';
 
 export interface FrameSize {
   readonly columns: number;

@@ -1,10 +1,12 @@
 /** The output of `review`. */
+
+import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { choicesOf, type Decision } from '../../tasks/decision.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import type { TaskChanges } from '../../workspace/task-diff.ts';
 import type { ShownWork } from '../../workspace/task-work.ts';
-import { lastLines, noColours, type Paint, plain, plainLines } from './table.ts';
+import { lastLines, noColours, type Paint } from './table.ts';
 import { section } from './task-record.ts';
 
 const MAX_PROMPT_LINES = 20;

@@ -1,12 +1,13 @@
 import { systemClock } from '../../node/clock.ts';
 import type { RunEvent } from '../../runs/events.ts';
+import { plain } from '../../shell/plain-text.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import type { SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
 import { LiveScreen } from './live-screen.ts';
 import { runFrame } from './run-frame.ts';
 import { runLine } from './run-lines.ts';
 import { type ProgressEvent, type RunOrigin, RunProgress } from './run-progress.ts';
-import { displayMode, paintFor, plain } from './table.ts';
+import { displayMode, paintFor } from './table.ts';
 
 interface DisplayOptions extends RunOrigin {
   /** Keeps stdout free for the JSON report. */

@@ -1,8 +1,11 @@
 /** One frame of the live view of a run. */
+
+import { elapsed } from '../../protocol/duration.ts';
+import { plain } from '../../shell/plain-text.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import type { FrameSize } from './live-screen.ts';
 import type { RunView } from './run-progress.ts';
-import { cut, elapsed, type Paint, pad, paintLine, plain, type Span, width } from './table.ts';
+import { cut, type Paint, pad, paintLine, type Span, width } from './table.ts';
 
 /** Running tasks and lines of output shown when there is room for all. */
 const MAX_RUNNING = 10;

@@ -1,5 +1,6 @@
+import { elapsed } from '../../protocol/duration.ts';
+import { plain } from '../../shell/plain-text.ts';
 import type { ProgressEvent } from './run-progress.ts';
-import { elapsed, plain } from './table.ts';
 
 /** One event as one line without colours, for logs, pipes and CI. */
 export function runLine(event: ProgressEvent): string {

@@ -1,11 +1,13 @@
+import { elapsed } from '../../protocol/duration.ts';
 import { allCompleted } from '../../runs/completion.ts';
 import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
 import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
+import { dayOf, momentOf } from '../../shell/local-time.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
-import { dayOf, elapsed, lastLines, momentOf } from './table.ts';
+import { lastLines } from './table.ts';
 
 export interface RunPage extends RunReport {
   /** The name of the task file. */

@@ -1,12 +1,13 @@
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
 import { countStates, sumUsage } from '../../runs/report.ts';
+import { plainLines } from '../../shell/plain-text.ts';
+import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
 import { waitsForSubmission } from '../../tasks/submission.ts';
 import type { TaskJson, TaskState } from '../../tasks/task.ts';
 import type { Usage } from '../../tasks/usage.ts';
-import { accountNames, type Hold, holdLines, holdWords } from './status.ts';
-import { lastLines, plainLines } from './table.ts';
+import { lastLines } from './table.ts';
 
 interface OutputLine {
   readonly taskId: string;

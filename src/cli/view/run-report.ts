@@ -1,20 +1,10 @@
 import { allCompleted, canProgress } from '../../runs/completion.ts';
 import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
 import { isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
 import { usageWords } from './status.ts';
-import {
-  type Column,
-  cut,
-  lastLines,
-  noColours,
-  plain,
-  plainLines,
-  type Style,
-  type TableOptions,
-  table,
-  width,
-} from './table.ts';
+import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';
 
 interface ReportOptions extends TableOptions {
   /** The command that resumes the run. */

@@ -1,13 +1,14 @@
 import type { EtcdHealth } from '../../etcd/port.ts';
-import { durationText } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
 import { type Configuration, isJoint } from '../../protocol/state.ts';
+import { plain } from '../../shell/plain-text.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
+import { holdLines } from '../../swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
 import type { Overview } from '../../swarm/port.ts';
-import type { AccountHold } from '../../tasks/command.ts';
 import { countsText, type TaskJson } from '../../tasks/task.ts';
 import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/usage.ts';
-import { type Column, dayOf, momentOf, plain, type TableOptions, table } from './table.ts';
+import { type Column, type TableOptions, table } from './table.ts';
 
 /** Fit 80 columns. */
 const COLUMNS: readonly Column<NodeJson>[] = [
@@ -213,32 +214,4 @@ export function usageWords(usage: Usage): string {
 export function taskCounts(counts: Readonly<Record<string, number>>): string {
   const total = Object.values(counts).reduce((sum, count) => sum + count, 0);
   return total === 0 ? 'no tasks' : `${total} tasks: ${countsText(counts)}`;
-}
-
-/** An account of an executor that cannot work for now. */
-export type Hold = AccountHold & { readonly account: string };
-
-/** `claude-code is paused until 14:00: reason`, in the person's own time. `now`: wall clock in ms. */
-export function holdWords(name: string, { reason, until }: Pick<AccountHold, 'reason' | 'until'>, now: number): string {
-  return `${plain(name)} is paused until ${localTime(until, now)}: ${plain(reason)}`;
-}
-
-/** One line for each account that still waits. */
-export function holdLines(holds: readonly Hold[] | undefined, now: number): readonly string[] {
-  const open = (holds ?? []).filter(({ until }) => until > now);
-  const nameOf = accountNames(open.map(({ account }) => account));
-  return open.map((hold) => holdWords(nameOf(hold.account), hold, now));
-}
-
-/** Accounts are called `claude-code@host`. The host is shown only where it distinguishes them. */
-export function accountNames(accounts: readonly string[]): (account: string) => string {
-  const hosts = new Set(accounts.map((account) => account.split('@')[1]));
-  return (account) => (hosts.size > 1 ? account : (account.split('@')[0] ?? account));
-}
-
-/** `14:00`, or `2026-12-24 14:00` on another day. */
-function localTime(at: number, now: number): string {
-  // A limit that ends within a minute has not ended yet.
-  const moment = momentOf(Math.ceil(at / 60_000) * 60_000);
-  return moment.replace(`${dayOf(now)} `, '');
 }

@@ -1,5 +1,6 @@
-import { stripVTControlCharacters, styleText } from 'node:util';
+import { styleText } from 'node:util';
 import stringWidth from 'string-width';
+import { plain } from '../../shell/plain-text.ts';
 
 export interface Column<Row> {
   readonly title: string;
@@ -70,30 +71,10 @@ function fitWidths(
   return widths;
 }
 
-/** The joiner inside emoji is the one format character that people see. */
-const INVISIBLE = /(?!\u200D)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
-
-/**
- * `text` as one line that cannot drive a terminal: no escape sequences, no control or bidirectional
- * characters. Of a line that was drawn over itself with carriage returns, the last state stays.
- */
-export function plain(text: string): string {
-  const lastStates = text.split('\n').map((line) => line.replace(/\r+$/, '').split('\r').at(-1));
-  return stripVTControlCharacters(lastStates.join(' '))
-    .replace(/\t/g, ' ')
-    .replace(INVISIBLE, '')
-    .replace(/\p{Cs}/gu, '\uFFFD');
-}
-
-/** The lines of an output, each `plain`, without blank ones at the end. */
-export function plainLines(text: string): readonly string[] {
-  return text.trimEnd() === '' ? [] : text.trimEnd().split('\n').map(plain);
-}
-
-/** At most `most` lines from the end, after one that says how many are missing and where `all` of them are. */
+/** At most `most` lines from the end, after a line with the number omitted and the command or file that has more. */
 export function lastLines(lines: readonly string[], most: number, all: string): readonly string[] {
   const missing = lines.length - most;
-  return missing > 0 ? [`… ${missing} earlier lines omitted; full output: ${all}`, ...lines.slice(-most)] : lines;
+  return missing > 0 ? [`… ${missing} earlier lines omitted; see ${all}`, ...lines.slice(-most)] : lines;
 }
 
 /** The number of terminal columns that `text` occupies; it must be `plain`. */
@@ -129,34 +110,6 @@ export function pad(text: string, columns: number, align: 'left' | 'right' = 'le
   const shown = shorten(text, columns);
   const blanks = ' '.repeat(Math.max(0, columns - width(shown)));
   return align === 'left' ? shown + blanks : blanks + shown;
-}
-
-/** `0.4s`, `12s`, `3:07`, `1:02:03`. */
-export function elapsed(ms: number): string {
-  const seconds = Math.max(0, ms) / 1000;
-  if (seconds < 9.95) return `${seconds.toFixed(1)}s`;
-  const whole = Math.round(seconds);
-  if (whole < 60) return `${whole}s`;
-  const minutes = Math.floor(whole / 60);
-  if (minutes < 60) return `${minutes}:${two(whole % 60)}`;
-  return `${Math.floor(minutes / 60)}:${two(minutes % 60)}:${two(whole % 60)}`;
-}
-
-/** The day in the time zone of this machine, as `2026-12-23`. `at`: wall clock in ms. */
-export function dayOf(at: number): string {
-  const date = new Date(at);
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-}
-
-/** Day and time of day, as `2026-12-23 17:03`. */
-export function momentOf(at: number): string {
-  const date = new Date(at);
-  return `${dayOf(at)} ${two(date.getHours())}:${two(date.getMinutes())}`;
-}
-
-/** With two digits. */
-function two(value: number): string {
-  return String(value).padStart(2, '0');
 }
 
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan';

@@ -1,7 +1,9 @@
+import { elapsed } from '../../protocol/duration.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { costText, microsOf, usdText } from '../../tasks/usage.ts';
 import { stateWords, usageWords } from './status.ts';
-import { elapsed, lastLines, plain, plainLines } from './table.ts';
+import { lastLines } from './table.ts';
 
 /** What a task consists of: its prompt or command, whole. */
 export function workLines({ prompt, run }: Pick<TaskDetail, 'prompt' | 'run'>): readonly string[] {

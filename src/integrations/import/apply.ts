@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { execute } from '../../cli/task-requests.ts';
 import { hasCode, type SwarmError } from '../../protocol/errors.ts';
 import type { SwarmClient } from '../../swarm/client/client.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
+import { execute } from '../../swarm/client/task-requests.ts';
 import { ABANDONED } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { type ImportPlan, ownTasks, planImport } from './plan.ts';

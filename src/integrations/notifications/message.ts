@@ -1,5 +1,5 @@
-import { accountNames, holdWords } from '../../cli/view/status.ts';
-import { plain } from '../../cli/view/table.ts';
+import { plain } from '../../shell/plain-text.ts';
+import { accountNames, holdWords } from '../../swarm/client/account-holds.ts';
 import type { AccountHold } from '../../tasks/command.ts';
 
 /** An event that may require action from the user. */

@@ -1,6 +1,6 @@
-import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
+import { newId } from '../../swarm/client/task-requests.ts';
 import { asData } from '../../tasks/text.ts';
 import { LEASE_MS } from '../session.ts';
 import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';
@@ -27,7 +27,7 @@ export const fileTools: readonly Tool[] = [
       }
       const granted = await session.execute({
         kind: 'reserve',
-        reservationId: reservationId ?? `r-${randomBytes(4).toString('hex')}`,
+        reservationId: reservationId ?? newId('r'),
         holder: await session.holder(),
         paths: wanted,
         mode,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { durationText } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import type { WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';
 import { asData } from '../../tasks/text.ts';

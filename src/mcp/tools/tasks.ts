@@ -1,7 +1,8 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { buildTask } from '../../swarm/client/task-requests.ts';
 import type { TaskFence, TaskSpec } from '../../tasks/command.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
@@ -142,12 +143,8 @@ export const taskTools: readonly Tool[] = [
   }),
 ];
 
-function specOf({ id, maxCostUsd, ...rest }: z.output<typeof taskInput>): Partial<TaskSpec> {
-  if (rest.prompt === undefined && rest.run === undefined) {
-    throw new SwarmError('BAD_INPUT', `task ${id ?? rest.title ?? ''} requires a prompt or a run command`);
-  }
-  const maxCostMicros = maxCostUsd === undefined ? undefined : microsOf(maxCostUsd);
-  return { id: id ?? `task-${randomBytes(4).toString('hex')}`, ...present({ ...rest, maxCostMicros }) };
+function specOf({ maxCostUsd, ...task }: z.output<typeof taskInput>): Partial<TaskSpec> {
+  return buildTask(present({ ...task, maxCostMicros: maxCostUsd === undefined ? undefined : microsOf(maxCostUsd) }));
 }
 
 /** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */

@@ -1,4 +1,5 @@
-import { durationText, type Millis } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
+import type { Millis } from '../../protocol/ids.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import type { TaskRecord } from '../../tasks/task.ts';
 import { medianOf, Times } from './measure.ts';

@@ -1,4 +1,5 @@
-import { durationText, type Millis } from '../../protocol/ids.ts';
+import { durationText } from '../../protocol/duration.ts';
+import type { Millis } from '../../protocol/ids.ts';
 import { MERGE } from '../../tasks/glob.ts';
 import { needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';

@@ -1,3 +1,4 @@
+import { durationText } from '../../protocol/duration.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { majority } from '../../protocol/state.ts';
 import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
@@ -150,19 +151,15 @@ function whyUnchanged(
 
 function* describeCandidates({ missing, dead, newcomers }: Candidates, { replaceAfterMs, stableMs, voters }: Policy) {
   for (const { id, silentMs } of dead) {
-    yield `${id} has not responded for ${seconds(silentMs)} and is presumed dead.`;
+    yield `${id} has not responded for ${durationText(silentMs)} and is presumed dead.`;
   }
   for (const { id, lag, reachable, silentMs } of missing) {
     if (reachable) yield `${id} is ${lag} entries behind; it remains a voter while it catches up.`;
     else
-      yield `${id} has not responded for ${seconds(silentMs)}; it remains a voter until the ${seconds(replaceAfterMs)} timeout.`;
+      yield `${id} has not responded for ${durationText(silentMs)}; it remains a voter until the ${durationText(replaceAfterMs)} timeout.`;
   }
   const fit = newcomers.map(({ id }) => id).join(', ') || 'none';
-  yield `Learners eligible for promotion (caught up, reachable for ${seconds(stableMs)}): ${fit}; target number of voters: ${voters}.`;
-}
-
-function seconds(ms: number): string {
-  return `${Math.round(ms / 1000)} s`;
+  yield `Learners eligible for promotion (caught up, reachable for ${durationText(stableMs)}): ${fit}; target number of voters: ${voters}.`;
 }
 
 /** A score halves at these values: the round trip within a region, a disk write with its sync, an hour of uptime. */

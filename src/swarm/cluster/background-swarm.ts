@@ -4,7 +4,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { rmSync } from '../../shell/files.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
-import { holdersOf } from './supervisor.ts';
+import { holdersOf } from './launch.ts';
 
 const STOP_TIMEOUT_MS = 30_000;
 const POLL_MS = 25;

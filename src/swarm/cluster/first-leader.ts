@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { LaunchedSwarm } from './launch.ts';
 import type { ClusterStatus } from './status.ts';
-import type { LaunchedSwarm } from './supervisor.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 /** Elections normally finish within this time; after it, a full disk is reported as the cause. */

@@ -1,3 +1,4 @@
+import { parseDuration } from '../../protocol/duration.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
@@ -6,6 +7,41 @@ import { type SwarmFolder, swarmFolder } from './layout.ts';
 import type { Roster } from './roster.ts';
 
 // The setting of `--compact-etcd` has a separate file, because earlier releases reject a roster with unknown keys.
+
+export interface CompactOptions {
+  /** In ms; 0: off. */
+  readonly compactEtcd?: Millis;
+}
+
+export const RETENTION_FORMAT = '"off", or a duration of at least 1s with a unit, such as 30m or 1h';
+
+/** A plain number is rejected: it means seconds in our other options, and hours in etcd's. */
+export function parseRetention(text: string): Millis | undefined {
+  if (text === 'off') return 0;
+  const retentionMs = parseDuration(text);
+  return retentionMs !== undefined && retentionMs >= 1_000 ? retentionMs : undefined;
+}
+
+/**
+ * The setting to store for a swarm with this engine; undefined if there is none. Only a new swarm takes it from the
+ * environment.
+ *
+ * @throws SwarmError BAD_INPUT
+ */
+export function chooseRetention(
+  { compactEtcd }: CompactOptions,
+  { engine, isNew }: { readonly engine?: string | undefined; readonly isNew: boolean },
+  { RAFT_MANAGER_COMPACT_ETCD: text = '' }: NodeJS.ProcessEnv = process.env,
+): Millis | undefined {
+  if (engine === undefined) {
+    if (compactEtcd === undefined || compactEtcd === 0) return undefined;
+    throw new SwarmError('BAD_INPUT', '--compact-etcd requires a swarm that stores its log in etcd (--engine)');
+  }
+  if (compactEtcd !== undefined || !isNew || text === '') return compactEtcd;
+  const retentionMs = parseRetention(text);
+  if (retentionMs !== undefined) return retentionMs;
+  throw new SwarmError('BAD_INPUT', `invalid RAFT_MANAGER_COMPACT_ETCD "${text}": expected ${RETENTION_FORMAT}`);
+}
 
 /** Stores the setting; 0 means off. Undefined leaves it as it is. */
 export function saveRetention(folder: SwarmFolder, retentionMs: Millis | undefined): void {

@@ -1,6 +1,7 @@
 import type { YamlEntries, YamlEntry, YamlValue } from '../../agents/yaml.ts';
 import { mayBeSet } from '../../hooks/environment.ts';
-import { isId, parseDuration } from '../../protocol/ids.ts';
+import { parseDuration } from '../../protocol/duration.ts';
+import { isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { PRIORITIES, type Priority, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';

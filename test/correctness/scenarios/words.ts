@@ -1,4 +1,5 @@
-import { type Millis, parseDuration } from '../../../src/protocol/ids.ts';
+import { parseDuration } from '../../../src/protocol/duration.ts';
+import type { Millis } from '../../../src/protocol/ids.ts';
 import { ScenarioError } from './parser.ts';
 
 /** The words of one command, taken one after the other. `"…"` is one word. */

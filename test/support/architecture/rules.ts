@@ -9,8 +9,9 @@ const FLOORS: readonly (readonly string[])[] = [
   ['agents', 'hooks', 'etcd'],
   ['executors', 'workspace'],
   ['swarm'],
-  ['siblings'],
-  ['api', 'cli', 'mcp', 'web', 'claude-code'],
+  ['integrations', 'siblings'],
+  ['runs'],
+  ['api', 'cli', 'mcp', 'board', 'claude-code'],
 ];
 
 /** The two files outside the folders: the wiring, and the public API. */
@@ -18,14 +19,32 @@ const COMPOSE = 'src/compose.ts';
 const INDEX = 'src/index.ts';
 
 const SURFACE_FLOOR = FLOORS.length - 1;
-const SIBLING_FLOOR = SURFACE_FLOOR - 1;
+const SIBLING_FLOOR = FLOORS.findIndex((folders) => folders.includes('siblings'));
 
 /** Of these folders others may import only ports, clients, the folder lock, and read-only access. */
 const ADAPTERS = ['storage', 'transport', 'etcd'];
 const OPEN_TO_ALL = /\/(port|engine|client-[a-z-]+|folder-lock|offline-[a-z-]+)\.ts$/;
 
 /** Entry points of other surfaces, which the command line may start. */
-const FRONT_DOOR = /^src\/(mcp|web|claude-code)\/main\.ts$/;
+const FRONT_DOOR = /^src\/(mcp|board|claude-code)\/main\.ts$/;
+
+/** What domain logic is made of. A surface that needs it calls a service instead. */
+const RUNS_PROGRAMS = /^src\/shell\/(bash|git|parent-shell|program)\.ts$/;
+const WORKSPACE_SERVICES = /^src\/workspace\/(check|clean-up|task-diff|task-work)\.ts$/;
+
+/** Packages that parse a request or render a response. Only surfaces import them. */
+const SURFACE_PACKAGES =
+  /^(commander|diff|pino|preact|string-width|@bomb\.sh|@clack|@modelcontextprotocol|@preact)(\/|$)/;
+
+/** Besides those, surfaces import only these packages. */
+const SHARED_PACKAGES = /^(node:|zod$)/;
+
+/** Only surfaces write to the terminal, read the arguments or end the process. */
+const TERMINAL = /^(console\.|process\.(argv|exit|exitCode|stderr|stdout)$)/;
+
+/** These services also take their directory, input and interrupt signal as arguments. */
+const CALLER_INDEPENDENT = ['integrations', 'runs'];
+const CALLER_STATE = /^process\.(chdir|cwd|on|once|stdin)$/;
 
 /** Siblings must not import each other. */
 const SIBLING = /^src\/siblings\/([^/]+)\//;
@@ -97,6 +116,7 @@ export function violations(files: FileMap): readonly string[] {
       ...placeViolations(source),
       ...importViolations(source, paths),
       ...purityViolations(source),
+      ...(floorOf(source.path) === SURFACE_FLOOR ? surfaceViolations(source) : serviceViolations(source)),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
       ...processStartViolations(source),
@@ -190,6 +210,31 @@ function purityViolations({ path, imports, names, members, keywords }: Source): 
     ...members.filter(({ name }) => IMPURE_MEMBERS.has(name)),
   ];
   return found.map(({ line, name }) => `${path}:${line}: ${name}: ${folder}/ is pure; pass it in`);
+}
+
+function surfaceViolations({ path, imports }: Source): readonly string[] {
+  const isDomain = (name: string): boolean => {
+    const target = resolveImport(path, name);
+    if (target === undefined)
+      return ![SURFACE_PACKAGES, SHARED_PACKAGES, STARTS_PROCESSES].some((rule) => rule.test(name));
+    return RUNS_PROGRAMS.test(target) || (folderOf(target) === 'workspace' && !WORKSPACE_SERVICES.test(target));
+  };
+  return imports
+    .filter(({ name }) => isDomain(name))
+    .map(({ line, name }) => `${path}:${line}: ${name}: domain logic in a surface; move it to a service`);
+}
+
+function serviceViolations({ path, imports, members }: Source): readonly string[] {
+  const folder = folderOf(path) ?? '';
+  // `purityViolations` is stricter.
+  if (PURE_FOLDERS.includes(folder)) return [];
+  const found = [
+    ...imports.filter(({ name }) => SURFACE_PACKAGES.test(name)),
+    ...members.filter(
+      ({ name }) => TERMINAL.test(name) || (CALLER_INDEPENDENT.includes(folder) && CALLER_STATE.test(name)),
+    ),
+  ];
+  return found.map(({ line, name }) => `${path}:${line}: ${name}: belongs in a surface; use arguments and events`);
 }
 
 function superclassViolations({ path, superclasses }: Source): readonly string[] {

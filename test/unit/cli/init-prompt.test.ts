@@ -30,6 +30,6 @@ test.each([
       done();
     },
   });
-  expect(await askExtent({ stdin, stdout })).toBe(extent);
+  expect(await askExtent({ input: stdin, output: stdout })).toBe(extent);
   expect(shown).toContain('.claude/agents/raft-manager.md');
 });

@@ -5,16 +5,15 @@ import {
   colours,
   cut,
   displayMode,
-  elapsed,
   noColours,
   pad,
   paintFor,
   paintLine,
-  plain,
-  plainLines,
   table,
   width,
 } from '../../../src/cli/view/table.ts';
+import { elapsed } from '../../../src/protocol/duration.ts';
+import { plain, plainLines } from '../../../src/shell/plain-text.ts';
 
 describe('plain', () => {
   test.each([

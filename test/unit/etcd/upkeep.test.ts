@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { chooseRetention } from '../../../src/cli/compact-etcd.ts';
 import { readSpace } from '../../../src/etcd/client-space.ts';
 import { healthOf } from '../../../src/etcd/port.ts';
 import { Retention } from '../../../src/etcd/upkeep.ts';
+import { chooseRetention } from '../../../src/swarm/data-dir/etcd-retention.ts';
 import { MemoryEtcd } from '../../support/etcd/memory-etcd.ts';
 
 const MIB = 2 ** 20;

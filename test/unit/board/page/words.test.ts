@@ -15,13 +15,13 @@ const NOW = new Date(2026, 11, 23, 16, 5).getTime();
 
 describe('times', () => {
   test.each([
-    { ms: -5000, text: '0s' },
-    { ms: 59_999, text: '59s' },
-    { ms: 60_000, text: '1m' },
-    { ms: 59 * 60_000, text: '59m' },
-    { ms: 65 * 60_000, text: '1h 05m' },
-    { ms: 24 * 3_600_000, text: '1d 0h' },
-    { ms: 76 * 3_600_000, text: '3d 4h' },
+    { ms: -5000, text: '1 s' },
+    { ms: 59_999, text: '59 s' },
+    { ms: 60_000, text: '1 min' },
+    { ms: 59 * 60_000, text: '59 min' },
+    { ms: 65 * 60_000, text: '1 h 5 min' },
+    { ms: 24 * 3_600_000, text: '1 d' },
+    { ms: 76 * 3_600_000, text: '3 d 4 h' },
   ])('$ms ms are $text', ({ ms, text }) => {
     expect(duration(ms)).toBe(text);
   });

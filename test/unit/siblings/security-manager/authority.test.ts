@@ -31,13 +31,21 @@ describe('a certificate', () => {
     const pair = await certify(ca, { name: 'n1' });
     expect(x509(pair).ca).toBe(false);
     const grandchild = await certify(pair, { name: 'n2' });
-    expect(whyDistrusted(x509(grandchild), trustIn([ca.certificate]), Date.now())).toMatch(/untrusted certificate authority/);
+    expect(whyDistrusted(x509(grandchild), trustIn([ca.certificate]), Date.now())).toMatch(
+      /untrusted certificate authority/,
+    );
   });
 
   test.each([
     { why: 'it has expired', until: -HOUR_MS, revoked: [], own: true, told: /n1 expired on/ },
     { why: 'it was revoked', until: HOUR_MS, revoked: ['n1'], own: true, told: /n1 was revoked/ },
-    { why: 'it is of another authority', until: HOUR_MS, revoked: [], own: false, told: /untrusted certificate authority/ },
+    {
+      why: 'it is of another authority',
+      until: HOUR_MS,
+      revoked: [],
+      own: false,
+      told: /untrusted certificate authority/,
+    },
   ])('is not trusted if $why', async ({ until, revoked, own, told }) => {
     const [ca, other] = [await authority(), await authority()];
     const from = new Date(Date.now() - 2 * HOUR_MS);
