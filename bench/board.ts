@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { CDPSession, Page } from 'playwright-core';
 import type { NodeId } from '../src/protocol/ids.ts';
-import { SwarmClient } from '../src/swarm/client/client.ts';
+import { ClusterClient } from '../src/swarm/client/client.ts';
 import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
 import { swarmFolder } from '../src/swarm/data-dir/layout.ts';
 import { launchChromium } from '../test/support/board/chromium.ts';
@@ -55,7 +55,7 @@ try {
   }));
   writeFileSync(join(folder, 'tasks.json'), JSON.stringify({ tasks }));
   run('task', 'add', '--file', 'tasks.json');
-  const client = new SwarmClient({ folder: swarm, name: 'agents', version: 'bench' });
+  const client = new ClusterClient({ folder: swarm, name: 'agents', version: 'bench' });
   const writing = Array.from({ length: AGENTS }, (_, at) => writeOutput(client, `task-${at}`));
   const members = (JSON.parse(run('status', '--json')) as { readonly nodes: readonly { readonly id: NodeId }[] }).nodes;
   const nodes = members.flatMap(({ id }) => findEndpoint(swarm, id)?.pid ?? []);
@@ -122,7 +122,7 @@ function print(name: string, value: string): void {
 }
 
 /** An agent from outside that works on a task for as long as the benchmark runs. */
-async function writeOutput(client: SwarmClient, taskId: string): Promise<void> {
+async function writeOutput(client: ClusterClient, taskId: string): Promise<void> {
   const claimant = { id: `agent-${taskId}`, capabilities: [] };
   const { fence } = await client.execute({ kind: 'claim', requestId: randomUUID(), claimant, taskId });
   await client.execute({ kind: 'start', taskId, fence });

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Cut, connectMachines } from '../examples/five-machines/cables.ts';
 import { Machine, until } from '../examples/five-machines/machine.ts';
 import { type CrdtClient, crdt } from '../src/siblings/crdt-synchronizer/client.ts';
-import { SwarmClient } from '../src/swarm/client/client.ts';
+import { ClusterClient } from '../src/swarm/client/client.ts';
 import { findSwarmOrJoined } from '../src/swarm/data-dir/discovery.ts';
 import { openProject } from '../src/swarm/data-dir/state-folder.ts';
 
@@ -29,7 +29,7 @@ const [first, ...others] = machines as [Machine, ...Machine[]];
 interface Connection {
   readonly name: string;
   readonly documents: CrdtClient;
-  readonly log: SwarmClient;
+  readonly log: ClusterClient;
   close(): Promise<unknown>;
 }
 
@@ -50,8 +50,8 @@ async function found(): Promise<void> {
 function connectTo(machine: Machine): Connection {
   const folder = findSwarmOrJoined(openProject({ dir: machine.state, environment: {}, cwd: machine.folder }));
   const [client, log] = ['documents', 'log'].map(
-    (what) => new SwarmClient({ folder, name: `bench-${what}-${machine.name}`, version: 'bench' }),
-  ) as [SwarmClient, SwarmClient];
+    (what) => new ClusterClient({ folder, name: `bench-${what}-${machine.name}`, version: 'bench' }),
+  ) as [ClusterClient, ClusterClient];
   const close = () => Promise.all([client.close(), log.close()]);
   return { name: machine.name, documents: crdt(client), log, close };
 }

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../src/protocol/ids.ts';
 import { type CrdtClient, crdt } from '../src/siblings/crdt-synchronizer/client.ts';
 import type { Operation } from '../src/siblings/crdt-synchronizer/operation.ts';
-import { SwarmClient } from '../src/swarm/client/client.ts';
+import { ClusterClient } from '../src/swarm/client/client.ts';
 import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../src/swarm/data-dir/layout.ts';
 import { residentMiB } from './children.ts';
@@ -50,14 +50,14 @@ const run = (...args: readonly string[]): string =>
 interface Instance {
   readonly id: NodeId;
   readonly pid: number;
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   readonly documents: CrdtClient;
 }
 
 function instancesIn(folder: SwarmFolder): readonly Instance[] {
   return readdirSync(join(folder.root, 'nodes')).map((name) => {
     const id = name as NodeId;
-    const client = new SwarmClient({ folder, name: 'bench', version: 'bench', only: id });
+    const client = new ClusterClient({ folder, name: 'bench', version: 'bench', only: id });
     return { id, pid: findEndpoint(folder, id)?.pid ?? 0, client, documents: crdt(client) };
   });
 }

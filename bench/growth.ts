@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import type { BenchRow } from '../src/siblings/performance-benchmarker/bench.ts';
 import { sendLoad } from '../src/siblings/performance-benchmarker/load.ts';
 import { medianOf } from '../src/siblings/performance-benchmarker/measure.ts';
-import type { SwarmClient } from '../src/swarm/client/client.ts';
+import type { ClusterClient } from '../src/swarm/client/client.ts';
 import { residentMiB } from './children.ts';
 import { log } from './peers/ours.ts';
 import { Service } from './soak/service.ts';
@@ -96,7 +96,10 @@ async function size(dir: string): Promise<void> {
 }
 
 /** A swarm that was started by a command, and a client of it. */
-async function withService(dir: string, use: (service: Service, client: SwarmClient) => Promise<void>): Promise<void> {
+async function withService(
+  dir: string,
+  use: (service: Service, client: ClusterClient) => Promise<void>,
+): Promise<void> {
   const service = new Service(dir);
   services.add(service);
   await service.up('--agents', '3');

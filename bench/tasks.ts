@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode } from '../src/protocol/errors.ts';
-import type { SwarmClient } from '../src/swarm/client/client.ts';
+import type { ClusterClient } from '../src/swarm/client/client.ts';
 import type { TaskFence, TaskSpec } from '../src/tasks/command.ts';
 import { Service } from './soak/service.ts';
 import { bullJobs, type JobsPerSecond, startBull } from './tasks/bull.ts';
@@ -41,7 +41,7 @@ function specs(count: number, work: Pick<TaskSpec, 'prompt'>): readonly TaskSpec
 const ifNothing = ifCode('NOTHING_READY');
 
 /** Agents that complete one task after the other, and get the next with each report, as the workers of BullMQ do. */
-async function claimTasks(client: SwarmClient, agents: number): Promise<JobsPerSecond> {
+async function claimTasks(client: ClusterClient, agents: number): Promise<JobsPerSecond> {
   const begun = performance.now();
   let done = 0;
   const work = async (_: unknown, at: number): Promise<void> => {
@@ -61,7 +61,7 @@ async function claimTasks(client: SwarmClient, agents: number): Promise<JobsPerS
 }
 
 /** Tops up the queue, of which a slow machine has more left. */
-async function submitPrompts(client: SwarmClient): Promise<void> {
+async function submitPrompts(client: ClusterClient): Promise<void> {
   const { counts } = await lookAt(client);
   for (let queued = counts.queued; queued < ENOUGH_TASKS; queued += FILE_TASKS) {
     const tasks = specs(FILE_TASKS, { prompt: 'Say what this file is for.' });

@@ -25,7 +25,7 @@ import type { SnapshotStore } from './storage/port.ts';
 import { searchSnapshots } from './storage/snapshot-folder.ts';
 import { SnapshotFiles } from './storage/snapshot-store.ts';
 import { openWal, type WalOptions } from './storage/wal.ts';
-import { SwarmClient } from './swarm/client/client.ts';
+import { ClusterClient } from './swarm/client/client.ts';
 import { askMembers, enterSwarm, resolveIdentity } from './swarm/cluster/membership.ts';
 import { BlobStore } from './swarm/data-dir/blob-store.ts';
 import { AddressBook, registryIn } from './swarm/data-dir/endpoints.ts';
@@ -146,7 +146,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     levelOf: (peer) => log.levelOf?.(peer) ?? server.levelOf(peer) ?? foundingLevel(roster, peer),
     connect: (peer) => {
       const url = addresses.find(peer as NodeId);
-      return url === undefined ? undefined : new SwarmClient({ folder, name: memberId, version, url });
+      return url === undefined ? undefined : new ClusterClient({ folder, name: memberId, version, url });
     },
   });
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { build, type Histogram } from 'hdr-histogram-js';
-import type { SwarmClient } from '../../src/swarm/client/client.ts';
+import type { ClusterClient } from '../../src/swarm/client/client.ts';
 
 /** Results of the commands during one interval. */
 export interface Stretch {
@@ -21,13 +21,13 @@ const OUTPUT = 'The file does what its name says; a test of the empty case is mi
 
 /** Submits, claims and completes tasks until a number of commands was acknowledged. */
 export class Load {
-  readonly #clients: readonly SwarmClient[];
+  readonly #clients: readonly ClusterClient[];
   readonly #total: number;
   #begun = 0;
   #histogram = newHistogram();
   acknowledged = 0;
 
-  constructor(clients: readonly SwarmClient[], total: number) {
+  constructor(clients: readonly ClusterClient[], total: number) {
     this.#clients = clients;
     this.#total = total;
   }
@@ -44,14 +44,14 @@ export class Load {
     return { commands: histogram.totalCount, p50Ms: at(50), p99Ms: at(99), maxMs: at(100) };
   }
 
-  async #work(client: SwarmClient): Promise<void> {
+  async #work(client: ClusterClient): Promise<void> {
     while (this.#begun < this.#total) {
       this.#begun += COMMANDS_PER_TASK;
       await this.#doTask(client, `t-${this.#begun}`);
     }
   }
 
-  async #doTask(client: SwarmClient, id: string): Promise<void> {
+  async #doTask(client: ClusterClient, id: string): Promise<void> {
     const patience = { timeoutMs: PATIENCE_MS };
     await this.#timed(() =>
       client.execute(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../../src/protocol/ids.ts';
-import { SwarmClient } from '../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../src/swarm/client/client.ts';
 import { supervisorOf } from '../../src/swarm/cluster/launch.ts';
 import { findEndpoint } from '../../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
@@ -43,8 +43,8 @@ export class Service {
     await this.run('down');
   }
 
-  client(only?: NodeId): SwarmClient {
-    return new SwarmClient({
+  client(only?: NodeId): ClusterClient {
+    return new ClusterClient({
       folder: this.folder,
       name: 'bench',
       version: 'bench',

@@ -1,5 +1,5 @@
 import { present } from '../protocol/present.ts';
-import { SwarmClient } from '../swarm/client/client.ts';
+import { ClusterClient } from '../swarm/client/client.ts';
 import { findSwarmOrJoined } from '../swarm/data-dir/discovery.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
@@ -25,7 +25,7 @@ export interface ConnectOptions {
 export async function connectSwarm(options: ConnectOptions = {}): Promise<Swarm> {
   const { dir, name = `program-${process.pid}`, onNotice, onRelinked } = options;
   const folder = findSwarmOrJoined(openProject({ dir }));
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     folder,
     name,
     version: 'library',

@@ -11,7 +11,7 @@ import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { isLeftDown } from '../swarm/data-dir/identity.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { createSwarm as layOutSwarm, loadRoster } from '../swarm/data-dir/roster.ts';
+import { createSwarmFolder, loadRoster } from '../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
 import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
 import { type StartedInstance, type StartOptions, type SwarmInstance, startNamedInstance } from './instance.ts';
@@ -116,7 +116,7 @@ async function bootstrap(folder: SwarmFolder, dir: string, options: CreateSwarmO
     work: { executor: 'command', ...storedWorkOptions(options) },
   });
   prepareStateFolder(dir);
-  layOutSwarm(folder.root, roster);
+  createSwarmFolder(folder.root, roster);
 }
 
 /** Starts every instance. If one fails to start, the others are stopped. */

@@ -5,7 +5,7 @@ import { type AddressInfo, isIP } from 'node:net';
 import { basename } from 'node:path';
 import { sessionIn } from '../executors/agent-cli/saved-session.ts';
 import { isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
-import { SwarmClient } from '../swarm/client/client.ts';
+import { ClusterClient } from '../swarm/client/client.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -60,7 +60,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const { by, folder, host, kind, onTrouble, port, repository, tls, version } = options;
   const names = namesOf(host, tls);
   const files = loadPage();
-  const client: SwarmClient = new SwarmClient({
+  const client: ClusterClient = new ClusterClient({
     folder,
     version,
     name: `board-${process.pid}`,
@@ -174,14 +174,14 @@ function certificateIn({ cert, key }: NonNullable<ServeOptions['tls']>): X509Cer
  * are answered from what is known of the tasks.
  */
 class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
-  readonly #client: SwarmClient;
+  readonly #client: ClusterClient;
   readonly #folder: SwarmFolder;
   readonly #specs: ReadonlyMap<string, TaskSpec>;
   /** As they were last heard of. */
   readonly #heard = new Map<string, TaskJson>();
   #ended: ReadonlyMap<string, TaskDetail> | undefined;
 
-  constructor(client: SwarmClient, folder: SwarmFolder) {
+  constructor(client: ClusterClient, folder: SwarmFolder) {
     this.#client = client;
     this.#folder = folder;
     this.#specs = new Map(readRunOrder(folder)?.tasks.map((spec) => [spec.id, spec]));

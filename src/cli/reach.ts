@@ -1,4 +1,4 @@
-import type { ClientIdentity, ClientOptions, SwarmClient } from '../swarm/client/client.ts';
+import type { ClientIdentity, ClientOptions, ClusterClient } from '../swarm/client/client.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
@@ -29,14 +29,14 @@ export async function folderOfSwarm({ dir }: PlaceOptions): Promise<SwarmFolder>
 }
 
 /** Runs `work` with a client of the swarm, whose commands and queries have the time of `--timeout`. */
-export async function withSwarm<T>(options: ReachOptions, work: (client: SwarmClient) => Promise<T>): Promise<T> {
+export async function withSwarm<T>(options: ReachOptions, work: (client: ClusterClient) => Promise<T>): Promise<T> {
   return withClient({ folder: await reachableFolder(options), timeoutMs: options.timeout }, work);
 }
 
 /** Runs `work` with a client, and closes the client afterwards. */
 export async function withClient<T>(
   options: Omit<ClientOptions, 'name' | 'version'>,
-  work: (client: SwarmClient) => Promise<T>,
+  work: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   const swarm = await import('../swarm/client/client.ts');
   return swarm.withClient({ ...options, name: OPERATOR, version: packageVersion() }, work);

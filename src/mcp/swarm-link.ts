@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { SwarmClient } from '../swarm/client/client.ts';
+import { ClusterClient } from '../swarm/client/client.ts';
 import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -29,7 +29,7 @@ export interface LinkedSwarm {
   readonly project: ProjectFolder;
   readonly folder: SwarmFolder;
   readonly clusterId: string;
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   /** When it was found, by `performance.now()`. */
   readonly since: Millis;
 }
@@ -116,7 +116,7 @@ export class SwarmLink {
 
   #link(project: ProjectFolder, folder: SwarmFolder): LinkedSwarm {
     const { name, version, onTrouble } = this.#options;
-    const client = new SwarmClient({
+    const client = new ClusterClient({
       folder,
       name,
       version,

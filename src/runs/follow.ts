@@ -1,7 +1,7 @@
 import type { Notifier } from '../integrations/notifications/notify.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { majority } from '../protocol/state.ts';
-import type { SwarmClient } from '../swarm/client/client.ts';
+import type { ClusterClient } from '../swarm/client/client.ts';
 import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
 import type { RunOrder } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
@@ -20,7 +20,7 @@ export interface Review {
 }
 
 interface FollowerOptions {
-  readonly client: Pick<SwarmClient, 'execute' | 'query' | 'watch'>;
+  readonly client: Pick<ClusterClient, 'execute' | 'query' | 'watch'>;
   readonly order: RunOrder;
   /** Tasks of a resumed run that were edited in the task file. */
   readonly changed?: readonly TaskSpec[];

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { type Notifier, openNotifier } from '../integrations/notifications/notify.ts';
 import { isInputError, messageOf } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { SwarmClient } from '../swarm/client/client.ts';
+import { ClusterClient } from '../swarm/client/client.ts';
 import { type LaunchedSwarm, launchSwarm } from '../swarm/cluster/launch.ts';
 import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -88,7 +88,7 @@ async function runTasks(
 ): Promise<RunReport> {
   const { onEvent, signal, version } = host;
   const startedAt = Date.now();
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     folder: run.folder,
     name: `run-${process.pid}`,
     version,

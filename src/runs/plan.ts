@@ -8,7 +8,7 @@ import { stepsIn } from '../swarm/cluster/agent-commands.ts';
 import { type BootstrapOptions, planFromOptions, workforceFrom } from '../swarm/cluster/bootstrap.ts';
 import { chooseRetention, saveRetention } from '../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { createSwarm, type Roster } from '../swarm/data-dir/roster.ts';
+import { createSwarmFolder, type Roster } from '../swarm/data-dir/roster.ts';
 import { newRunFolder, pruneRuns, type RunOrder, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
 import { type ProjectFolder, prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
 import { checkCapabilities, checkVariables, checkWork, readTaskFile } from '../swarm/task-file/task-file.ts';
@@ -71,7 +71,7 @@ export async function planRun(path: string, options: PlanOptions, context: PlanC
 
   prepareStateFolder(project.state);
   pruneRuns(project);
-  saveRetention(createSwarm(folder.root, roster), retentionMs);
+  saveRetention(createSwarmFolder(folder.root, roster), retentionMs);
   const order: RunOrder = {
     taskFile: resolve(path),
     key,

@@ -1,7 +1,7 @@
 /** Finds the tasks that need review, in a running swarm or a stopped run, and applies decisions to them. */
 
 import { hasCode, SwarmError } from '../protocol/errors.ts';
-import { type ClientIdentity, type SwarmClient, withClient } from '../swarm/client/client.ts';
+import { type ClientIdentity, type ClusterClient, withClient } from '../swarm/client/client.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
 import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
 import { hasLiveNode, listRuns, swarmFolders } from '../swarm/data-dir/discovery.ts';
@@ -27,7 +27,7 @@ interface ReviewSource {
   /** The repository that its tasks work on, if any. */
   readonly repository: string | undefined;
   /** Undefined for a stopped run. */
-  readonly client: SwarmClient | undefined;
+  readonly client: ClusterClient | undefined;
   /** Failed tasks need review only in a run. */
   readonly kind: 'run' | 'service';
   tasks(): Promise<readonly TaskJson[]>;

@@ -142,7 +142,7 @@ const usage = record<Usage>(
   },
   { unpricedTokens: positive, model: text },
 );
-const work = record<command.WorkResult>({ branch: text, merged: truth, verified: truth }, { commit: text });
+const work = record<command.WorktreeResult>({ branch: text, merged: truth, verified: truth }, { commit: text });
 const measured = { exitCode: integer, usage, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 

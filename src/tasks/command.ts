@@ -63,7 +63,7 @@ export interface WorktreeSpec {
 }
 
 /** What became of the work in a worktree. */
-export interface WorkResult {
+export interface WorktreeResult {
   readonly branch: string;
   /** The last commit of the task. Absent: it has changed nothing. */
   readonly commit?: string;
@@ -100,7 +100,7 @@ export interface AttemptResult {
   readonly hooks: readonly HookRecord[];
   /** Total of the attempt. */
   readonly usage?: Usage;
-  readonly work?: WorkResult;
+  readonly work?: WorktreeResult;
 }
 
 /** Identifies one lease on a task. The fence is the log index of its assignment. */

@@ -1,5 +1,5 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
-import type { BlobName, HookRecord, TaskSpec, WorkResult, WorktreeSpec } from './command.ts';
+import type { BlobName, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
 import { type Usage, usdOf } from './usage.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
@@ -48,7 +48,7 @@ export interface Attempt {
   readonly hooks: readonly HookRecord[];
   /** Machine-readable outcome. */
   readonly code?: string;
-  readonly work?: WorkResult;
+  readonly work?: WorktreeResult;
 }
 
 /** What the log keeps of an attempt after the next one has begun. */

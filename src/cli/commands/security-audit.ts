@@ -9,7 +9,7 @@ import {
   verifyChain,
 } from '../../siblings/security-manager/audit-log.ts';
 import type { QuarantinePolicy } from '../../siblings/security-manager/peer-monitor.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { QUARANTINE_POLICY } from '../../swarm/data-dir/identity.ts';
 import { EXIT } from '../exit.ts';
 import { type ReachOptions, withReach } from '../options.ts';
@@ -86,7 +86,7 @@ function printVerdict(verdict: ReturnType<typeof verifyChain>, options: AuditOpt
 }
 
 async function setQuarantinePolicy(
-  client: SwarmClient,
+  client: ClusterClient,
   policy: QuarantinePolicy,
   options: AuditOptions,
 ): Promise<void> {
@@ -96,7 +96,7 @@ async function setQuarantinePolicy(
   printResult(options, { quarantine: policy }, `quarantine policy for double votes: ${policy}`);
 }
 
-async function printRecords(client: SwarmClient, options: AuditOptions): Promise<void> {
+async function printRecords(client: ClusterClient, options: AuditOptions): Promise<void> {
   let heading = 0;
   for (let last = 0; ; await delay(AUDIT_POLL_MS)) {
     const records = readAuditRecords(await auditRecords(client)).filter(({ sequence }) => sequence > last);
@@ -108,6 +108,6 @@ async function printRecords(client: SwarmClient, options: AuditOptions): Promise
   }
 }
 
-function auditRecords(client: SwarmClient) {
+function auditRecords(client: ClusterClient) {
   return client.query({ kind: 'records', namespace: AUDIT_NAMESPACE });
 }

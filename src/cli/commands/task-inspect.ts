@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { SwarmClient } from '../../swarm/client/client.ts';
+import { ClusterClient } from '../../swarm/client/client.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
 import { isSettled, TASK_STATES, type TaskJson } from '../../tasks/task.ts';
 import { EXIT } from '../exit.ts';
@@ -81,7 +81,7 @@ async function watchTasks(id: string | undefined, options: ReachOptions): Promis
     if (!isOver && isSettled(task.state)) for (const event of endEvents(task)) print(event);
     stopIfSettled(task);
   };
-  const client: SwarmClient = new SwarmClient({
+  const client: ClusterClient = new ClusterClient({
     folder: await reachableFolder(options),
     name: `watch-${process.pid}`,
     version: packageVersion(),

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import type { ClaimCommand, ResultValues } from '../../tasks/command.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
@@ -82,7 +82,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
 
 /** Retries the claim until a task is ready or `waitMs` has elapsed. */
 async function claimWithin(
-  client: SwarmClient,
+  client: ClusterClient,
   wanted: Omit<ClaimCommand, 'kind' | 'requestId'>,
   waitMs: number,
 ): Promise<ResultValues['claim']> {

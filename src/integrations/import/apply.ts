@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode, type SwarmError } from '../../protocol/errors.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
 import { execute } from '../../swarm/client/task-requests.ts';
 import { ABANDONED } from '../../tasks/submission.ts';
@@ -8,7 +8,7 @@ import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts'
 import { type ImportPlan, ownTasks, planImport } from './plan.ts';
 import type { Reading } from './source.ts';
 
-type Client = Pick<SwarmClient, 'execute' | 'query'>;
+type Client = Pick<ClusterClient, 'execute' | 'query'>;
 
 /** Requests under way at a time. */
 const AT_ONCE = 16;

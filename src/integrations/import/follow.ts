@@ -1,5 +1,5 @@
 import { messageOf } from '../../protocol/errors.ts';
-import { type ClientOptions, expectRunning, SwarmClient } from '../../swarm/client/client.ts';
+import { type ClientOptions, ClusterClient, expectRunning } from '../../swarm/client/client.ts';
 import type { Notice } from '../../swarm/port.ts';
 import { isSettled, type TaskJson } from '../../tasks/task.ts';
 import { keyIn, openKeys, type Reading } from './source.ts';
@@ -37,7 +37,7 @@ export async function followAndWrite(options: FollowOptions): Promise<Followed> 
   const { origin } = reading;
   const open = openKeys(reading);
   const tasks = new FollowedTasks(({ source }) => open.has(keyIn(origin, source) ?? ''));
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     ...identity,
     onNotice: (notice) => tasks.take(notice),
     onRelinked: () => tasks.onMissed(),
@@ -131,7 +131,7 @@ class FollowedTasks {
     this.#wake();
   }
 
-  async catchUp(client: SwarmClient): Promise<void> {
+  async catchUp(client: ClusterClient): Promise<void> {
     if (!this.#hasMissed) return;
     this.#hasMissed = false;
     this.#received = [];

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { hasCode, ifSwarmError, orElse, SwarmError } from '../../protocol/errors.ts';
 import { git } from '../../shell/git.ts';
-import { type ClientOptions, expectRunning, type SwarmClient, withClient } from '../../swarm/client/client.ts';
+import { type ClientOptions, type ClusterClient, expectRunning, withClient } from '../../swarm/client/client.ts';
 import { findSwarmOrJoined } from '../../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -124,7 +124,7 @@ async function findRunningSwarm({ client: { name, version }, dryRun, where }: Sw
 const NO_WORKERS =
   'no instance executes prompts, so the tasks stay queued until an agent claims them; to execute them, start the swarm with "raft-manager up --executor claude-code"';
 
-async function warningsAbout(client: SwarmClient, { added, changed }: ImportPlan): Promise<readonly string[]> {
+async function warningsAbout(client: ClusterClient, { added, changed }: ImportPlan): Promise<readonly string[]> {
   const warnings = [secretWarning([...added, ...changed]) ?? []].flat();
   if (added.length === 0) return warnings;
   const { instances } = await client.query({ kind: 'overview' });

@@ -1,9 +1,9 @@
 import { ifCode } from '../../protocol/errors.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { crdt } from './client.ts';
 
 /** Writes all shared documents to the log, so that the next snapshot contains them. Returns their names. */
-export async function checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]> {
+export async function checkpointDocuments(client: ClusterClient, timeoutMs: number): Promise<readonly string[]> {
   const documents = crdt(client);
   const names = (await documents.list({ timeoutMs })).map(({ name }) => name);
   for (const name of names) {

@@ -1,6 +1,6 @@
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import type { SwarmClient } from '../../swarm/client/client.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { retry } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type {
@@ -36,7 +36,7 @@ const DEFAULT_TIMEOUT_MS: Millis = 10_000;
 /** Longest wait for a change in one request of `watch`. */
 const WAIT_MS: Millis = 20_000;
 
-export type Asking = Pick<SwarmClient, 'ask'>;
+export type Asking = Pick<ClusterClient, 'ask'>;
 
 /**
  * Documents that the instances of a swarm share outside its log. Every instance answers by itself, without a quorum,

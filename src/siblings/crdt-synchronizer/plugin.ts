@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { wallTimeOf } from '../../node/clock.ts';
 import { asSwarmError, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
-import { SwarmClient } from '../../swarm/client/client.ts';
+import { ClusterClient } from '../../swarm/client/client.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { InstancePlugin, PluginFactory, PluginHost } from '../../swarm/server/instance-plugin.ts';
@@ -207,12 +207,12 @@ const DIAL_MS: Millis = 3_000;
 const DIAL_BESIDE_MS: Millis = 1_000;
 
 interface Link {
-  open: SwarmClient | undefined;
-  readonly dials: Set<SwarmClient>;
+  open: ClusterClient | undefined;
+  readonly dials: Set<ClusterClient>;
   dialledAt: Millis;
   usedAt: Millis;
   /** Requests that wait for the link. */
-  waiting: ((result: SwarmClient | SwarmError) => void)[];
+  waiting: ((result: ClusterClient | SwarmError) => void)[];
 }
 
 /** Links to the other instances: a client of each, with the same credentials as any other client. */
@@ -268,9 +268,9 @@ export class Links {
     return link;
   }
 
-  #opened(peer: NodeId, link: Link): Promise<SwarmClient> {
+  #opened(peer: NodeId, link: Link): Promise<ClusterClient> {
     return new Promise((resolve, reject) => {
-      link.waiting.push((result) => (result instanceof SwarmClient ? resolve(result) : reject(result)));
+      link.waiting.push((result) => (result instanceof ClusterClient ? resolve(result) : reject(result)));
       if (link.dials.size === 0 || this.#host.clock.now() - link.dialledAt >= DIAL_BESIDE_MS) this.#dial(peer, link);
     });
   }
@@ -281,7 +281,7 @@ export class Links {
     if (url === undefined) {
       return this.#settle(link, new SwarmError('NOT_RUNNING', `no URL is known for ${peer}`));
     }
-    const client = new SwarmClient({ clock, dialler, folder, random, version, url, name: id, dials: 'once' });
+    const client = new ClusterClient({ clock, dialler, folder, random, version, url, name: id, dials: 'once' });
     link.dials.add(client);
     link.dialledAt = clock.now();
     client.watch(DIAL_MS).then(
@@ -300,7 +300,7 @@ export class Links {
     );
   }
 
-  #settle({ waiting }: Link, result: SwarmClient | SwarmError): void {
+  #settle({ waiting }: Link, result: ClusterClient | SwarmError): void {
     for (const settle of waiting.splice(0)) settle(result);
   }
 

@@ -7,7 +7,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
 import { rmSync } from '../../shell/files.ts';
-import { type ClientOptions, SwarmClient } from '../../swarm/client/client.ts';
+import { type ClientOptions, ClusterClient } from '../../swarm/client/client.ts';
 import { fetchClusterStatus } from '../../swarm/cluster/fetch-status.ts';
 import { launchSwarm } from '../../swarm/cluster/launch.ts';
 import { planSwarm } from '../../swarm/cluster/plan-swarm.ts';
@@ -15,7 +15,7 @@ import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
-import { createSwarm } from '../../swarm/data-dir/roster.ts';
+import { createSwarmFolder } from '../../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
 
 export interface TemporarySwarmOptions {
@@ -43,7 +43,7 @@ export interface Interruption {
 /** A swarm of dedicated processes on the project's disk, hidden from other commands. */
 export interface TemporarySwarm {
   /** Connected to the coordinator. */
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   /** Kills the coordinator's process. Resolves when all instances are running again. */
   fail(): Promise<Interruption>;
   /** Transfers leadership to another instance. */
@@ -112,13 +112,13 @@ async function createSwarmDirectory(
   const folder = standingSwarm(await takeOverProject({ dir }));
   prepareStateFolder(dir);
   // Allows any number of voters, even one that the quorum manager advises against.
-  createSwarm(folder.root, { ...roster, nodes: roster.nodes.map((node) => ({ ...node, voter: true })) });
+  createSwarmFolder(folder.root, { ...roster, nodes: roster.nodes.map((node) => ({ ...node, voter: true })) });
   await secure?.(folder);
   return folder;
 }
 
 function clientOf(target: Target, only: string | null, onNotice?: ClientOptions['onNotice']) {
-  return new SwarmClient({
+  return new ClusterClient({
     ...target,
     ...(only === null ? {} : { only }),
     ...(onNotice === undefined ? {} : { onNotice }),

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isId, type Millis } from '../../protocol/ids.ts';
-import { SwarmClient } from '../../swarm/client/client.ts';
+import { ClusterClient } from '../../swarm/client/client.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
@@ -280,7 +280,7 @@ const HOUR_MS: Millis = 3_600_000;
 export function securityManager({ dir }: SecurityManagerOptions = {}): SecurityManager {
   const folder = findSwarm(openProject({ dir }));
   const by = `security-${process.pid}`;
-  const swarm = new SwarmClient({ folder, name: by, version: 'library' });
+  const swarm = new ClusterClient({ folder, name: by, version: 'library' });
   const operator = { by, swarm, folder };
   return {
     status: () => securityState(operator),

@@ -112,8 +112,8 @@ function folderDialler({ except, folder, name, only, version }: ClientOptions): 
 type Where = Pick<ClientLinkOptions, 'url' | 'timeoutMs'>;
 
 /** Does `work` with a client, which is closed then. */
-export async function withClient<T>(options: ClientOptions, work: (client: SwarmClient) => Promise<T>): Promise<T> {
-  const client = new SwarmClient(options);
+export async function withClient<T>(options: ClientOptions, work: (client: ClusterClient) => Promise<T>): Promise<T> {
+  const client = new ClusterClient(options);
   try {
     return await work(client);
   } finally {
@@ -141,7 +141,7 @@ export async function expectRunning(options: ClientOptions): Promise<void> {
  * A client of a swarm. Finds a node that answers, and another one when the link breaks; executes each command exactly once; repeats
  * queries until the timeout.
  */
-export class SwarmClient implements Swarm {
+export class ClusterClient implements Swarm {
   readonly #options: ClientOptions;
   readonly #clock: Clock;
   readonly #session: CommandSession;

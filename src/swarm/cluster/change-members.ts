@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { Configuration } from '../../protocol/state.ts';
-import { type ClientOptions, type SwarmClient, withClient } from '../client/client.ts';
+import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
 import { isRefusedForNow, retry } from '../client/retry.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { letBackIn } from '../data-dir/roster.ts';
@@ -94,7 +94,7 @@ export async function promoteOnceReady(ids: readonly string[], options: Membersh
  */
 export async function withCoordinator<T>(
   options: MembershipAccess,
-  work: (client: SwarmClient, clusterStatus: ClusterStatus) => Promise<T>,
+  work: (client: ClusterClient, clusterStatus: ClusterStatus) => Promise<T>,
 ): Promise<T> {
   const folder = await options.locate();
   const attempt = async (): Promise<T> => {

@@ -3,7 +3,7 @@ import { ifMissing, SwarmError } from '../../protocol/errors.ts';
 import type { ClusterId } from '../../protocol/ids.ts';
 import { rename, rm, syncFolder, writeFile } from '../../shell/files.ts';
 import { copySnapshot } from '../../storage/offline-log.ts';
-import { type ClientOptions, type SwarmClient, withClient } from '../client/client.ts';
+import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
 import { type LocalEndpoint, localEndpoints } from '../data-dir/endpoints.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import { type Backup, initialStateOf } from './backup-file.ts';
@@ -12,7 +12,7 @@ import { readBlobFile } from './surviving-data.ts';
 export interface BackupSource extends Pick<ClientOptions, 'folder' | 'name' | 'version'> {
   readonly timeoutMs: number;
   /** Writes the shared documents to the log, and returns their names. */
-  checkpointDocuments(client: SwarmClient, timeoutMs: number): Promise<readonly string[]>;
+  checkpointDocuments(client: ClusterClient, timeoutMs: number): Promise<readonly string[]>;
 }
 
 /** A newer snapshot may replace the one that is being read. */

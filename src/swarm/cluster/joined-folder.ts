@@ -10,7 +10,14 @@ import { findSwarm } from '../data-dir/discovery.ts';
 import { localEndpoints } from '../data-dir/endpoints.ts';
 import { isRemoved } from '../data-dir/identity.ts';
 import { type SwarmFolder, swarmFolder } from '../data-dir/layout.ts';
-import { createSwarm, loadRoster, loadToken, type Roster, updateRoster, updateToken } from '../data-dir/roster.ts';
+import {
+  createSwarmFolder,
+  loadRoster,
+  loadToken,
+  type Roster,
+  updateRoster,
+  updateToken,
+} from '../data-dir/roster.ts';
 import { isSecured, readBundle, writeBundle } from '../data-dir/security-folder.ts';
 import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
 
@@ -107,10 +114,10 @@ async function foundJoinedFolder(root: string, options: JoinedFolderOptions): Pr
     host: listen.host,
   };
   if (options.swarm !== undefined) {
-    createSwarm(root, roster);
+    createSwarmFolder(root, roster);
     return;
   }
-  const folder = createSwarm(root, roster, options.token ?? tokenHere(project, swarm.clusterId));
+  const folder = createSwarmFolder(root, roster, options.token ?? tokenHere(project, swarm.clusterId));
   takeOverTrust(folder, beside);
 }
 

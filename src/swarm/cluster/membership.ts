@@ -4,7 +4,7 @@ import { hasCode, isSystemError, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, isJoint, isVoter, majority, members } from '../../protocol/state.ts';
 import { type MembershipChange, MembershipError, nextConfiguration } from '../../raft/membership.ts';
-import { type SwarmClient, withClient } from '../client/client.ts';
+import { type ClusterClient, withClient } from '../client/client.ts';
 import { isRetriable, retry } from '../client/retry.ts';
 import { localUrlOf } from '../data-dir/endpoints.ts';
 import { adoptIdentity, noteAdmission, noteVote, type PendingAdmission, standingOf } from '../data-dir/identity.ts';
@@ -100,7 +100,7 @@ export function enterSwarm(
  */
 async function announceMember(admission: Omit<Admission, keyof PendingAdmission>): Promise<void> {
   const { memberId, url } = admission;
-  const announce = (client: SwarmClient) => client.execute({ kind: 'announce', memberId, url }, LIMITS);
+  const announce = (client: ClusterClient) => client.execute({ kind: 'announce', memberId, url }, LIMITS);
   await retryStep(() => withMember(admission, undefined, announce), admission);
 }
 
@@ -211,7 +211,7 @@ export function nextStep(
  * @throws SwarmError NO_QUORUM, NOT_RUNNING and other errors that last until the timeout.
  */
 export async function removeMember(asker: LocalInstance, memberId: NodeId, timeoutMs: Millis): Promise<void> {
-  const remove = async (client: SwarmClient, { configuration }: NodeStatus): Promise<void> => {
+  const remove = async (client: ClusterClient, { configuration }: NodeStatus): Promise<void> => {
     if (members(configuration).includes(memberId)) {
       await client.changeMembership([{ type: 'remove', id: memberId }], timeoutMs);
     }
@@ -242,11 +242,11 @@ export function isTemporary(error: unknown): boolean {
 
 type Asker = LocalInstance & { readonly signal?: AbortSignal };
 
-function askAny<T>(asker: Asker, request: (client: SwarmClient) => Promise<T>): Promise<T> {
+function askAny<T>(asker: Asker, request: (client: ClusterClient) => Promise<T>): Promise<T> {
   return withMember(asker, undefined, (client) => retryStep(() => request(client), LIMITS));
 }
 
-async function atLeader<T>(asker: Asker, work: (client: SwarmClient, status: NodeStatus) => Promise<T>): Promise<T> {
+async function atLeader<T>(asker: Asker, work: (client: ClusterClient, status: NodeStatus) => Promise<T>): Promise<T> {
   const url = await withMember(asker, undefined, async (client) => {
     const { leaderId } = await client.query({ kind: 'status' });
     if (leaderId === undefined) throw new SwarmError('NO_QUORUM', 'the swarm currently has no coordinator');
@@ -261,7 +261,7 @@ async function atLeader<T>(asker: Asker, work: (client: SwarmClient, status: Nod
 function withMember<T>(
   { folder, name, version, signal }: Asker,
   url: string | undefined,
-  work: (client: SwarmClient) => Promise<T>,
+  work: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   signal?.throwIfAborted();
   const options = { folder, name: `join-${process.pid}`, version, except: name, ...(url === undefined ? {} : { url }) };

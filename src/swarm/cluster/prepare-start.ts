@@ -5,7 +5,7 @@ import { rmSync } from '../../shell/files.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { replaceRetention } from '../data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
-import { createSwarm, executorOf, loadRoster, type Roster } from '../data-dir/roster.ts';
+import { createSwarmFolder, executorOf, loadRoster, type Roster } from '../data-dir/roster.ts';
 import { adoptPreparedSecurity, giveBackSecurity, hasSecurity } from '../data-dir/security-folder.ts';
 import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
 
@@ -36,7 +36,7 @@ export async function prepareAndStart(project: ProjectFolder, steps: StartSteps)
     const roster = await steps.plan({ secured });
     const retentionMs = steps.retentionOf({ ...roster, isNew });
     prepareStateFolder(project.state);
-    restoreRetention = replaceRetention(createSwarm(folder.root, roster), retentionMs);
+    restoreRetention = replaceRetention(createSwarmFolder(folder.root, roster), retentionMs);
     if (project.shared !== undefined) {
       steps.onWarning(
         `this repository now has its own swarm. The swarm in ${project.shared}, which the first release shared between neighbouring repositories, is unchanged: use it with --dir, or copy its tasks with "raft-manager restore ${project.shared}"`,

@@ -112,7 +112,7 @@ export function bootstrapConfiguration(roster: Roster): Configuration {
  *
  * @throws SwarmError ALREADY_RUNNING when another command has created it at the same time.
  */
-export function createSwarm(root: string, roster: Roster, token?: string): SwarmFolder {
+export function createSwarmFolder(root: string, roster: Roster, token?: string): SwarmFolder {
   const draft = `${root}.${process.pid}.draft`;
   try {
     draftSwarm(draft, roster, token);

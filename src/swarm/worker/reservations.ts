@@ -1,5 +1,5 @@
 import type { Millis } from '../../protocol/ids.ts';
-import { type ClientOptions, type SwarmClient, withClient } from '../client/client.ts';
+import { type ClientOptions, type ClusterClient, withClient } from '../client/client.ts';
 import { hasLiveNode, swarmFolders } from '../data-dir/discovery.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import type { ReservationNotice } from './brief.ts';
@@ -19,7 +19,7 @@ export async function reservationsIn(
 
 /** All reservations, with the time at which each one expires. */
 export async function askForReservations(
-  client: SwarmClient,
+  client: ClusterClient,
   options: { readonly timeoutMs?: Millis } = {},
 ): Promise<readonly ReservationNotice[]> {
   const query = { kind: 'brief', holders: [], capabilities: [], since: null } as const;

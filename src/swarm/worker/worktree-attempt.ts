@@ -2,7 +2,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { WorkResult, WorktreeSpec } from '../../tasks/command.ts';
+import type { WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
 import { clip } from '../../tasks/text.ts';
 import { readChanges, watchCheckout } from '../../workspace/changes.ts';
@@ -38,7 +38,7 @@ import {
 } from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
-export type AttemptOutcome = ExecutionResult & { readonly work?: WorkResult };
+export type AttemptOutcome = ExecutionResult & { readonly work?: WorktreeResult };
 
 /** How many times an agent may fix its work in one attempt before the task needs review. */
 const MAX_CHECK_ROUNDS = 3;
@@ -71,7 +71,7 @@ type VerifiableMerge = Extract<MergeOutcome, { readonly kind: 'merged' }>;
 
 /** The outcome of checking one round of work. */
 type Verdict =
-  | { readonly kind: 'done'; readonly work?: WorkResult }
+  | { readonly kind: 'done'; readonly work?: WorktreeResult }
   /** A user commented before the work was merged. */
   | { readonly kind: 'commented'; readonly message: string }
   | (Rejection & { readonly kind: 'retry' })
@@ -403,7 +403,7 @@ export class WorktreeAttempt {
     return (await gitAt(place, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   }
 
-  #work(commit: string): WorkResult {
+  #work(commit: string): WorktreeResult {
     const { spec, worktree } = this.#options;
     return { branch: worktree.branch, commit, merged: true, verified: spec.verify !== undefined };
   }

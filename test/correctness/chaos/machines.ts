@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { NodeStatus } from '../../../src/node/port.ts';
 import { nodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { memberIdOf } from '../../../src/swarm/data-dir/identity.ts';
 import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
@@ -159,15 +159,15 @@ export class Machine {
   }
 
   /** A client that connects as programs on this machine do. */
-  connect(): SwarmClient {
-    const client = new SwarmClient({ folder: this.folder, name: `chaos-${this.name}`, version: 'test' });
+  connect(): ClusterClient {
+    const client = new ClusterClient({ folder: this.folder, name: `chaos-${this.name}`, version: 'test' });
     onTestFinished(() => client.close());
     return client;
   }
 
   /** Lets `work` talk to this machine's instance alone. */
-  async with<T>(work: (client: SwarmClient) => Promise<T>): Promise<T> {
-    const client = new SwarmClient({ folder: this.folder, only: this.memberId, name: 'chaos', version: 'test' });
+  async with<T>(work: (client: ClusterClient) => Promise<T>): Promise<T> {
+    const client = new ClusterClient({ folder: this.folder, only: this.memberId, name: 'chaos', version: 'test' });
     try {
       return await work(client);
     } finally {

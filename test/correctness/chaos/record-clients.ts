@@ -1,6 +1,6 @@
 import { hasCode } from '../../../src/protocol/errors.ts';
 import type { Random } from '../../../src/raft/random.ts';
-import type { SwarmClient } from '../../../src/swarm/client/client.ts';
+import type { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { explainRecords, type Read, type Write } from './record-history.ts';
 
 const NAMESPACE = 'chaos';
@@ -21,7 +21,7 @@ export class RecordClients {
   #place = 0;
   #isOver = false;
 
-  constructor(clients: readonly SwarmClient[], random: Random) {
+  constructor(clients: readonly ClusterClient[], random: Random) {
     this.#random = random;
     this.#work = clients.map((client) => this.#keepCalling(client));
   }
@@ -46,7 +46,7 @@ export class RecordClients {
     return explainRecords(this.#writes, this.#reads);
   }
 
-  async #keepCalling(client: SwarmClient): Promise<void> {
+  async #keepCalling(client: ClusterClient): Promise<void> {
     while (!this.#isOver) {
       if (this.#random() < 0.4) await this.#read(client);
       else await this.#write(client);
@@ -54,7 +54,7 @@ export class RecordClients {
     }
   }
 
-  async #write(client: SwarmClient): Promise<void> {
+  async #write(client: ClusterClient): Promise<void> {
     const key = KEYS[Math.floor(this.#random() * KEYS.length)] ?? '';
     const expect = this.#random() < 0.3 ? (this.#seen.get(key) ?? 0) : undefined;
     const invokedAt = this.#place++;
@@ -75,7 +75,7 @@ export class RecordClients {
     }
   }
 
-  async #read(client: SwarmClient): Promise<void> {
+  async #read(client: ClusterClient): Promise<void> {
     const invokedAt = this.#place++;
     try {
       const records = await client.query({ kind: 'records', namespace: NAMESPACE }, { timeoutMs: ANSWER_MS });

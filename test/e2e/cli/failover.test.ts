@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { killCoordinatorOfFanOut, pauseCoordinator } from '../../support/process/coordinator-loss.ts';
 import { eventually, kill, openProject, PATIENCE_MS } from '../../support/process/harness.ts';
@@ -20,7 +20,7 @@ test('a client whose node is paused is answered by another', async () => {
   const run = project.start(['run', file, '--json']);
   const folder = await runFolder(project);
   await coordinatorOf(folder);
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', timeoutMs: PATIENCE_MS });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', timeoutMs: PATIENCE_MS });
   try {
     await eventually('the task', () => client.query({ kind: 'task', id: 'a' }).then((found) => found !== null));
     const { id } = await client.query({ kind: 'status' });

@@ -8,9 +8,9 @@ import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
 import { replyTo } from '../../../src/claude-code/main.ts';
 import { type RunningInstance, startInstance } from '../../../src/compose.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
-import { createSwarm } from '../../../src/swarm/data-dir/roster.ts';
+import { createSwarmFolder } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject, type ProjectFolder, prepareStateFolder } from '../../../src/swarm/data-dir/state-folder.ts';
 
 const FIXTURE = new URL('../../fixtures/claude-code/hook-events.json', import.meta.url);
@@ -84,7 +84,7 @@ export function openPlayground(): Playground {
 }
 
 export interface SmallSwarm {
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   readonly instance: RunningInstance;
 }
 
@@ -101,7 +101,7 @@ export async function startSwarm({ project }: Playground, agents = 0): Promise<S
     leaseMs: 300_000,
   });
   prepareStateFolder(project.state);
-  const folder = createSwarm(project.standing, roster);
+  const folder = createSwarmFolder(project.standing, roster);
   const troubles: unknown[] = [];
   const instance = await startInstance({
     folder,
@@ -112,7 +112,7 @@ export async function startSwarm({ project }: Playground, agents = 0): Promise<S
     onRoleChanged: () => undefined,
     onStopped: (error) => troubles.push(error),
   });
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', timeoutMs: PATIENCE_MS });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', timeoutMs: PATIENCE_MS });
   onTestFinished(async () => {
     await client.close();
     await instance.stop('at-once');

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { fetchClusterStatus } from '../../../src/swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { findSwarmOrJoined } from '../../../src/swarm/data-dir/discovery.ts';
@@ -25,7 +25,7 @@ export interface Station {
   /** Who is there and who leads, as a command on that machine shows it. */
   clusterStatus(): Promise<ClusterStatus>;
   /** Lets `work` talk to the swarm as a command on that machine does. */
-  with<T>(work: (client: SwarmClient) => Promise<T>): Promise<T>;
+  with<T>(work: (client: ClusterClient) => Promise<T>): Promise<T>;
 }
 
 export interface Stations<Name extends string> {
@@ -63,7 +63,7 @@ export async function foundStations<Name extends string>(
       run,
       clusterStatus: () => fetchClusterStatus(folder(), VERSION, STATUS_TIMEOUT_MS),
       async with(work) {
-        const client = new SwarmClient({ folder: folder(), name: `test-${name}`, version: VERSION });
+        const client = new ClusterClient({ folder: folder(), name: `test-${name}`, version: VERSION });
         try {
           return await work(client);
         } finally {

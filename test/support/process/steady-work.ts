@@ -1,5 +1,5 @@
 import { SwarmError } from '../../../src/protocol/errors.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { parseCommand } from '../../../src/tasks/schema.ts';
 import { eventually } from './harness.ts';
@@ -21,7 +21,7 @@ export function keepBusy(folder: SwarmFolder): SteadyWork {
   const acknowledged: string[] = [];
   let completed = 0;
   const over = new AbortController();
-  const client = new SwarmClient({ folder, name: 'steady', version: 'test' });
+  const client = new ClusterClient({ folder, name: 'steady', version: 'test' });
   const clients = Array.from({ length: CLIENTS }, async (_, number) => {
     for (let count = 1; !over.signal.aborted; count += 1) {
       const id = `task-${number}-${count}`;
@@ -46,12 +46,12 @@ export function keepBusy(folder: SwarmFolder): SteadyWork {
 }
 
 /** False when it is not known what became of it: it may be in the log or not. */
-async function submit(client: SwarmClient, id: string): Promise<boolean> {
+async function submit(client: ClusterClient, id: string): Promise<boolean> {
   const command = parseCommand({ kind: 'submit', key: id, tasks: [{ id, run: 'true' }] });
   return answered(client.execute(command, { timeoutMs: ANSWER_MS }).then(() => true));
 }
 
-function isDone(client: SwarmClient, id: string): Promise<boolean> {
+function isDone(client: ClusterClient, id: string): Promise<boolean> {
   const asked = client.query({ kind: 'task', id }, { timeoutMs: ANSWER_MS });
   return answered(asked.then((task) => task?.state === 'completed'));
 }

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { fetchClusterStatus } from '../../../src/swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
@@ -93,7 +93,7 @@ export async function nextLife(folder: SwarmFolder, former: Found): Promise<Foun
 export function withClient<T>(
   folder: SwarmFolder,
   only: string,
-  work: (client: SwarmClient) => Promise<T>,
+  work: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   return talk({ folder, only }, work);
 }
@@ -105,9 +105,9 @@ export function ask<Q extends Query>(folder: SwarmFolder, query: Q): Promise<Ans
 
 async function talk<T>(
   to: { readonly folder: SwarmFolder; readonly only?: string },
-  work: (client: SwarmClient) => Promise<T>,
+  work: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const client = new SwarmClient({ ...to, name: 'test', version: VERSION, timeoutMs: PATIENCE_MS });
+  const client = new ClusterClient({ ...to, name: 'test', version: VERSION, timeoutMs: PATIENCE_MS });
   try {
     return await waitFor(() => `a response from ${to.only ?? 'the swarm'} to ${work}`, work(client));
   } finally {

@@ -5,7 +5,7 @@ import type { InProcessSwarm } from '../../../src/api/create-swarm.ts';
 import { type JoinSwarmOptions, joinSwarm } from '../../../src/api/join-swarm.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient as Link } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { findSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { openDeadEnd } from '../../support/transport/dead-end.ts';
@@ -49,7 +49,7 @@ test('an instance that is removed hears of it, and can be stopped', async () => 
     },
   });
   const project = openProject({ dir, environment: {}, cwd: dir });
-  const leader = new Link({
+  const leader = new ClusterClient({
     folder: findSwarm(project),
     name: 'gardener',
     version: 'test',

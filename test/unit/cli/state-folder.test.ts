@@ -7,7 +7,7 @@ import { createProgram } from '../../../src/cli/program.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { publishEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { createSwarm, updateToken } from '../../../src/swarm/data-dir/roster.ts';
+import { createSwarmFolder, updateToken } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { ARGUMENTS, commandsOf } from '../../support/cli/every-command.ts';
 
@@ -46,7 +46,7 @@ async function endOf(name: string): Promise<string> {
 /** A swarm in the current folder whose processes were killed: the addresses that they published lead nowhere. */
 function leaveSwarmBehind(): void {
   const { standing } = openProject({ dir: 'state' });
-  const folder = createSwarm(standing, {
+  const folder = createSwarmFolder(standing, {
     format: 1,
     name: 'test',
     clusterId: 'cluster',

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RunFollower } from '../../../src/runs/follow.ts';
-import type { SwarmClient } from '../../../src/swarm/client/client.ts';
+import type { ClusterClient } from '../../../src/swarm/client/client.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import type { TaskJson, TaskState } from '../../../src/tasks/task.ts';
 
@@ -59,7 +59,7 @@ function sessionWith(
   tasks: readonly Partial<TaskJson>[] = TASKS,
   more: { readonly isAttended?: boolean } = {},
 ): RunFollower {
-  const client: Pick<SwarmClient, 'execute' | 'query' | 'watch'> = {
+  const client: Pick<ClusterClient, 'execute' | 'query' | 'watch'> = {
     watch: async () => undefined,
     execute: async () => ({ repeated: false }) as never,
     query: async ({ kind }) => (kind === 'overview' ? OPEN : answer(session)) as never,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Execution, ExecutionResult, Executor, SavedTurn } from '../../../src/executors/port.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import type { TaskSpec } from '../../../src/tasks/command.ts';
 import { isSettled, type TaskDetail } from '../../../src/tasks/task.ts';
@@ -25,7 +25,7 @@ function executing(execute: (execution: Execution) => Promise<ExecutionResult>):
 
 const turns = (count: number): Usage => ({ ...NO_USAGE, turns: count, inputTokens: 10 * count });
 
-async function submit(client: SwarmClient, ...tasks: readonly (Partial<TaskSpec> & { id: string })[]) {
+async function submit(client: ClusterClient, ...tasks: readonly (Partial<TaskSpec> & { id: string })[]) {
   const specs = tasks.map((task): TaskSpec => {
     return {
       title: task.id,
@@ -40,7 +40,7 @@ async function submit(client: SwarmClient, ...tasks: readonly (Partial<TaskSpec>
   await client.execute({ kind: 'submit', key: specs.map(({ id }) => id).join(), tasks: specs });
 }
 
-async function settled(client: SwarmClient, id: string): Promise<TaskDetail> {
+async function settled(client: ClusterClient, id: string): Promise<TaskDetail> {
   for (;;) {
     const task = await client.query({ kind: 'task', id });
     if (task !== null && isSettled(task.state)) return task;
@@ -112,7 +112,7 @@ test('a new voter gets the large states that were stored before', async () => {
   const [leader = ''] = [...instances].flatMap(([id, { instance }]) =>
     instance.status().role === 'leader' ? [id] : [],
   );
-  const coordinator = new SwarmClient({ folder, name: 'test', version: 'test', only: leader });
+  const coordinator = new ClusterClient({ folder, name: 'test', version: 'test', only: leader });
   onTestFinished(() => coordinator.close());
   await coordinator.changeMembership([{ type: 'add-learner', id: late }]);
   await coordinator.changeMembership([{ type: 'add-voter', id: late }]);

@@ -8,10 +8,10 @@ import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
 import { type RunningInstance, startInstance } from '../../../src/compose.ts';
 import type { Executor } from '../../../src/executors/port.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { createSwarm, type Roster } from '../../../src/swarm/data-dir/roster.ts';
+import { createSwarmFolder, type Roster } from '../../../src/swarm/data-dir/roster.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
 import { waitFor } from '../../support/waits.ts';
@@ -32,7 +32,7 @@ interface Founding {
 
 export interface Standing {
   readonly folder: SwarmFolder;
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   readonly instances: Map<string, RunningInstance>;
   /** Brings up one that was absent. */
   raise(id: string): Promise<void>;
@@ -70,7 +70,7 @@ export async function found({
     leaseMs,
     work: { executor: 'command', ...work },
   });
-  return { folder: createSwarm(join(root, 'swarm'), roster), roster };
+  return { folder: createSwarmFolder(join(root, 'swarm'), roster), roster };
 }
 
 /** A swarm in this process that has a coordinator and understands all that this release does. */
@@ -104,7 +104,7 @@ export async function stand({
     });
   };
   await Promise.all(roster.nodes.slice(0, instances - absent).map(({ id }) => raise(id)));
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     folder,
     name: 'test',
     version: 'test',

@@ -5,7 +5,7 @@ import type { Message } from '../../../../src/protocol/message.ts';
 import { configuration, type Entry, members } from '../../../../src/protocol/state.ts';
 import type { ReadingJson } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
 import { AUDIT_NAMESPACE, verifyChain } from '../../../../src/siblings/security-manager/audit-log.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { tolerate } from '../../../../src/swarm/client/retry.ts';
 import type { TaskMachine } from '../../../../src/tasks/machine.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
@@ -58,7 +58,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
       name,
       note,
       onAlarm,
-      client: new SwarmClient(this.#machines.clientOf({ id: nodeId(name), isAlive: () => true }, clock, own)),
+      client: new ClusterClient(this.#machines.clientOf({ id: nodeId(name), isAlive: () => true }, clock, own)),
       pauseMs: instances.userPauseMs,
       members: () => swarm().ids,
       movesVoters: instances.movesVoters,
@@ -128,7 +128,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   async #operate(): Promise<void> {
     const { chance } = this.#options;
     const end: End = { id: nodeId('operator'), isAlive: () => true };
-    const client = new SwarmClient(this.#machines.clientOf(end, this.#operator, chance.stream('operator')));
+    const client = new ClusterClient(this.#machines.clientOf(end, this.#operator, chance.stream('operator')));
     for (;;) {
       await new Promise<void>((resolve) => this.#operator.setTimer(this.#operator.now() + 500, resolve));
       if (this.unfinished() === undefined) continue;
@@ -150,7 +150,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     const shared = this.#machines.clientOf(end, this.#operator, chance.stream(`probe ${id}`));
     for (;;) {
       const url = swarm().server(id)?.url;
-      const client = new SwarmClient({ ...shared, ...(url === undefined ? {} : { url }), dials: 'once' });
+      const client = new ClusterClient({ ...shared, ...(url === undefined ? {} : { url }), dials: 'once' });
       try {
         if (url === undefined) throw new SwarmError('NOT_RUNNING', `${id} is down`);
         await client.query({ kind: 'overview' }, { timeoutMs: 2_000 });
@@ -257,7 +257,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   }
 }
 
-async function decideAll(client: SwarmClient): Promise<void> {
+async function decideAll(client: ClusterClient): Promise<void> {
   const { paused } = await client.query({ kind: 'overview' });
   if (paused !== null) await client.execute({ kind: 'resume' });
   for (const { id, reason, state } of await client.query({ kind: 'tasks' })) {

@@ -2,7 +2,7 @@ import { pause } from '../../../../src/node/clock.ts';
 import type { Clock } from '../../../../src/node/port.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { encodeRequest, type Request } from '../../../../src/siblings/quorum-manager/requests.ts';
-import type { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import type { ExecuteOptions } from '../../../../src/swarm/port.ts';
 import type { TaskSpec } from '../../../../src/tasks/command.ts';
@@ -59,7 +59,7 @@ export class Book {
 
 export interface UserOptions {
   readonly name: string;
-  readonly client: SwarmClient;
+  readonly client: ClusterClient;
   readonly clock: Clock;
   readonly chance: Chance;
   readonly book: Book;

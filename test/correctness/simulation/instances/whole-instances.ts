@@ -10,7 +10,7 @@ import { Synchronizer, type SynchronizerOptions } from '../../../../src/siblings
 import { createQuorumManager, OBSERVER_OPTIONS } from '../../../../src/siblings/quorum-manager/plugin.ts';
 import { defaultPolicy, type Policy, readPolicy } from '../../../../src/siblings/quorum-manager/policy.ts';
 import { monitorPeers } from '../../../../src/siblings/security-manager/peer-monitor.ts';
-import { type ClientOptions, SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { type ClientOptions, ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { type Blobs, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
@@ -198,7 +198,7 @@ export class WholeInstances {
       },
       connect: (peer) => {
         const there = this.#urls.get(nodeId(peer));
-        return there === undefined ? undefined : new SwarmClient({ ...shared, url: there });
+        return there === undefined ? undefined : new ClusterClient({ ...shared, url: there });
       },
       runAttempt: createAttemptRunner({
         instanceId: id,

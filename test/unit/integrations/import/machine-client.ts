@@ -1,11 +1,11 @@
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import type { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import type { Query } from '../../../../src/swarm/port.ts';
 import { toDetail, toJson } from '../../../../src/tasks/task.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 /** A client of a swarm without processes: commands are applied to a task machine at once. */
-export function machineClient(): { readonly log: Log; readonly client: SwarmClient } {
+export function machineClient(): { readonly log: Log; readonly client: ClusterClient } {
   const log = new Log();
   log.ok({ kind: 'raise-level', level: 5 });
   const client = {
@@ -19,7 +19,7 @@ export function machineClient(): { readonly log: Log; readonly client: SwarmClie
       return [...log.machine.tasks.values()].map(toJson);
     },
   };
-  return { log, client: client as unknown as SwarmClient };
+  return { log, client: client as unknown as ClusterClient };
 }
 
 /** Works on a task as an agent outside the swarm does. */

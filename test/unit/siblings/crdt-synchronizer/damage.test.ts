@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../swarm/instances.ts';
 
 const VICTIM = 'raft-manager-2';
 
 function at({ folder }: Standing, id: string): CrdtClient {
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', only: id });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', only: id });
   onTestFinished(() => client.close());
   return crdt(client);
 }
@@ -99,7 +99,7 @@ async function standWithDocuments() {
 
 /** The instance has the log, and accepts a command. */
 async function expectMember(swarm: Standing): Promise<void> {
-  const client = new SwarmClient({ folder: swarm.folder, name: 'test', version: 'test', only: VICTIM });
+  const client = new ClusterClient({ folder: swarm.folder, name: 'test', version: 'test', only: VICTIM });
   onTestFinished(() => client.close());
   await client.execute({ kind: 'submit', key: 'after', tasks: [] });
 }

@@ -4,7 +4,7 @@ import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
 import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
@@ -14,7 +14,7 @@ const IDS = ['raft-manager-1', 'raft-manager-2', 'raft-manager-3'] as const;
 
 /** A client of one instance. */
 function at({ folder }: Standing, id: string): CrdtClient {
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', only: id });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', only: id });
   onTestFinished(() => client.close());
   return crdt(client);
 }

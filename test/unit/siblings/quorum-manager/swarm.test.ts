@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { quorumManager } from '../../../../src/siblings/quorum-manager/client.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { idle, type Standing, stand, until } from '../../swarm/instances.ts';
 
 const [FIRST, SECOND, THIRD, FOURTH, FIFTH] = [1, 2, 3, 4, 5].map((at) => `raft-manager-${at}`) as [
@@ -123,7 +123,7 @@ describe('the quorum manager of a swarm', () => {
     const swarm = await stand({ instances: 6, executor: idle });
     const [learner = ''] = (await quorumManager(swarm.client).status()).learners;
     const url = swarm.instances.get(learner)?.url ?? '';
-    const client = new SwarmClient({ folder: swarm.folder, name: 'test', version: 'test', url });
+    const client = new ClusterClient({ folder: swarm.folder, name: 'test', version: 'test', url });
     const work = {
       run: 'true',
       priority: 'normal',
@@ -140,7 +140,7 @@ describe('the quorum manager of a swarm', () => {
     const swarm = await stand({ instances: 3, executor: idle });
     const told: string[] = [];
     for (const { url } of swarm.instances.values()) {
-      const client = new SwarmClient({ folder: swarm.folder, name: 'test', version: 'test', url });
+      const client = new ClusterClient({ folder: swarm.folder, name: 'test', version: 'test', url });
       told.push((await quorumManager(client).status()).leader);
       await client.close();
     }
@@ -151,9 +151,9 @@ describe('the quorum manager of a swarm', () => {
     const swarm = await stand({ instances: 3, executor: idle });
     const leader = await leaderOf(swarm);
     const clients = [...swarm.instances].flatMap(([id, { url }]) =>
-      id === leader ? [] : new SwarmClient({ folder: swarm.folder, name: 'test', version: 'test', url }),
+      id === leader ? [] : new ClusterClient({ folder: swarm.folder, name: 'test', version: 'test', url }),
     );
-    const nextLeader = async (client: SwarmClient): Promise<string> => {
+    const nextLeader = async (client: ClusterClient): Promise<string> => {
       for (;;) {
         const status = await quorumManager(client).status();
         if (status.leader !== leader) return status.leader;

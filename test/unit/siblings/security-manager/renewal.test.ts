@@ -6,7 +6,7 @@ import type { ClusterId, Millis } from '../../../../src/protocol/ids.ts';
 import { createClient, createJoinToken } from '../../../../src/siblings/security-manager/manager.ts';
 import type { LinksAnswer } from '../../../../src/siblings/security-manager/request-handler.ts';
 import type { SecurityState } from '../../../../src/siblings/security-manager/status.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
 import { readBundle } from '../../../../src/swarm/data-dir/security-folder.ts';
@@ -42,7 +42,7 @@ const fingerprintsOf = ({ certificates }: SecurityState): readonly (string | nul
 async function shownOnLinks({ folder, instances }: SecuredSwarm): Promise<ReadonlySet<string | null>> {
   const shown = new Set<string | null>();
   for (const { url } of instances.values()) {
-    const client = new SwarmClient({ folder, name: 'test', version: 'test', url });
+    const client = new ClusterClient({ folder, name: 'test', version: 'test', url });
     const { links } = unpack(await client.ask(REQUEST.security, pack({ kind: 'links' }))) as LinksAnswer;
     await client.close();
     for (const { certificate, direction } of links) if (direction === 'out') shown.add(certificate);

@@ -5,16 +5,16 @@ import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { AUDIT_NAMESPACE, readAuditRecords } from '../../../../src/siblings/security-manager/audit-log.ts';
 import { beginRotation, createJoinToken } from '../../../../src/siblings/security-manager/manager.ts';
 import type { SecurityState } from '../../../../src/siblings/security-manager/status.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { HOUR_MS } from '../../../support/siblings/security-manager/pki.ts';
 import { invite, type SecuredSwarm, secured } from './secured-swarm.ts';
 
 const fingerprints = ({ authorities }: SecurityState): readonly string[] =>
   authorities.map(({ fingerprint }) => fingerprint);
 
-async function atLeader(swarm: SecuredSwarm): Promise<SwarmClient> {
+async function atLeader(swarm: SecuredSwarm): Promise<ClusterClient> {
   const { leaderId } = await swarm.client.query({ kind: 'status' });
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     folder: swarm.folder,
     name: 'test',
     version: 'test',

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type Dialler, SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient, type Dialler } from '../../../../src/swarm/client/client.ts';
 import { pack } from '../../../../src/swarm/client/wire.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import type { Notice } from '../../../../src/swarm/port.ts';
@@ -27,7 +27,7 @@ test('a watcher ignores the late notices of a paused node after it has connected
   };
   const clock = new ManualClock();
   const notices: Notice[] = [];
-  const client = new SwarmClient({
+  const client = new ClusterClient({
     folder: swarmFolder('unused'),
     name: 'watcher',
     version: 'test',

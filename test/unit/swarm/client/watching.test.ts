@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterId } from '../../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack } from '../../../../src/swarm/client/wire.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { loadRoster, loadToken, updateRoster, updateToken } from '../../../../src/swarm/data-dir/roster.ts';
@@ -40,7 +40,7 @@ test.each([
   updateRoster(folder, { ...loadRoster(from), nodes: [], seeds });
   updateToken(folder, loadToken(from));
   const notices = new Recorder<Notice>();
-  const watcher = new SwarmClient({
+  const watcher = new ClusterClient({
     folder,
     name: 'watcher',
     version: 'test',

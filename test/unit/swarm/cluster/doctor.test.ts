@@ -20,7 +20,7 @@ import { checkRuntime, examine } from '../../../../src/swarm/cluster/doctor.ts';
 import { planSwarm } from '../../../../src/swarm/cluster/plan-swarm.ts';
 import { confirmIdentity } from '../../../../src/swarm/data-dir/identity.ts';
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
-import { createSwarm, loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
+import { createSwarmFolder, loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
 import { openProject, prepareStateFolder } from '../../../../src/swarm/data-dir/state-folder.ts';
 import { entries, hardState, startWriter } from '../../../support/storage/log-writes.ts';
 
@@ -45,7 +45,7 @@ async function stoppedSwarm(): Promise<{ readonly state: string; readonly folder
     work: { executor: 'command' },
   });
   prepareStateFolder(state);
-  const folder = createSwarm(join(state, 'swarm'), roster);
+  const folder = createSwarmFolder(join(state, 'swarm'), roster);
   for (const { id } of roster.nodes) {
     const name = nodeId(id);
     const owner = { clusterId: clusterId(roster.clusterId), nodeId: name };

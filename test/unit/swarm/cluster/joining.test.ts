@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../../../src/node/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { isVoter } from '../../../../src/protocol/state.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { retry } from '../../../../src/swarm/client/retry.ts';
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { idle, type Standing, stand, until } from '../instances.ts';
@@ -53,8 +53,8 @@ async function comeBack({ folder, instances }: Standing, name: NodeId) {
   return { ...running, memberId: running.instance.status().id };
 }
 
-function clientOf(folder: SwarmFolder, only: NodeId): SwarmClient {
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', only });
+function clientOf(folder: SwarmFolder, only: NodeId): ClusterClient {
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', only });
   onTestFinished(() => client.close());
   return client;
 }

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { loadAgentFile } from '../../../../src/agents/load.ts';
 import { PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { prepareJoinedFolder } from '../../../../src/swarm/cluster/joined-folder.ts';
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
@@ -12,7 +12,7 @@ import { openDeadEnd } from '../../../support/transport/dead-end.ts';
 import { idle, stand } from '../instances.ts';
 
 async function ask(folder: SwarmFolder, timeoutMs: number): Promise<number> {
-  const client = new SwarmClient({ folder, name: 'newcomer', version: 'test' });
+  const client = new ClusterClient({ folder, name: 'newcomer', version: 'test' });
   onTestFinished(() => client.close());
   return (await client.query({ kind: 'overview' }, { timeoutMs })).level;
 }

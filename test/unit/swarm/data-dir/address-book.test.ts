@@ -8,7 +8,7 @@ import { nodeId } from '../../../../src/protocol/ids.ts';
 import { planSwarm } from '../../../../src/swarm/cluster/plan-swarm.ts';
 import { AddressBook, knownAddresses, publishEndpoint } from '../../../../src/swarm/data-dir/endpoints.ts';
 import { adoptIdentity } from '../../../../src/swarm/data-dir/identity.ts';
-import { createSwarm } from '../../../../src/swarm/data-dir/roster.ts';
+import { createSwarmFolder } from '../../../../src/swarm/data-dir/roster.ts';
 import { TaskMachine } from '../../../../src/tasks/machine.ts';
 
 const [one, two] = ['raft-manager-1', 'raft-manager-2'].map(nodeId) as [never, never];
@@ -19,7 +19,7 @@ async function openBook() {
   const definitions = [await loadAgentFile(resolve(PACKAGE_AGENTS, 'raft-manager.md'))];
   const plan = { name: 'test', instances: 3, port: 0, workspace: root, requireHooks: false, leaseMs: 60_000 };
   const roster = planSwarm({ ...plan, definitions, work: { executor: 'command' } });
-  const folder = createSwarm(join(root, 'swarm'), roster);
+  const folder = createSwarmFolder(join(root, 'swarm'), roster);
   const publish = (url: string): void =>
     publishEndpoint(folder, two, { url, pid: 1, host: 'localhost', life: 'a', startedAt: 0 });
   return { folder, publish, book: new AddressBook({ folder, name: one, machine: new TaskMachine() }) };

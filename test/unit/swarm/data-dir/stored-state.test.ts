@@ -5,7 +5,7 @@ import { MAX_APPLIED_AT_ONCE } from '../../../../src/protocol/limits.ts';
 import { configuration, type SnapshotMeta } from '../../../../src/protocol/state.ts';
 import { weightWrite } from '../../../../src/siblings/quorum-manager/policy.ts';
 import { openWal } from '../../../../src/storage/wal.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
 import { TaskMachine } from '../../../../src/tasks/machine.ts';
 import { Log } from '../../../support/tasks/log.ts';
@@ -73,7 +73,7 @@ async function tasksAfterStart(
     onStopped: (error) => failures.push(error),
   });
   onTestFinished(() => instance.stop('at-once'));
-  const client = new SwarmClient({ folder, name: 'test', version: 'test' });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test' });
   onTestFinished(() => client.close());
   const { counts } = await client.query({ kind: 'overview' });
   expect(failures).toEqual([]);

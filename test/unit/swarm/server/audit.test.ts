@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
-import { SwarmClient } from '../../../../src/swarm/client/client.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { quarantineOf } from '../../../../src/swarm/data-dir/identity.ts';
 import { tamper } from '../../../support/swarm/tampering.ts';
 import { idle, type Standing, stand, until } from '../instances.ts';
@@ -31,7 +31,7 @@ async function audited(): Promise<Standing & Heard> {
 }
 
 /** A task that no instance can do. */
-function submit(client: SwarmClient, id: string, title: string) {
+function submit(client: ClusterClient, id: string, title: string) {
   const task = {
     id,
     title,
@@ -48,7 +48,7 @@ function submit(client: SwarmClient, id: string, title: string) {
 async function putToSleep({ folder, instances }: Standing, name: NodeId): Promise<void> {
   const url = instances.get(name)?.url;
   if (url === undefined) throw new Error(`${name} is not up`);
-  const client = new SwarmClient({ folder, name: 'test', version: 'test', url });
+  const client = new ClusterClient({ folder, name: 'test', version: 'test', url });
   // Its state includes everything that was acknowledged before.
   await client.query({ kind: 'overview' });
   await client.snapshot();
