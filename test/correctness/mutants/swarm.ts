@@ -42,7 +42,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/worker/worker.ts',
     find: 'attempt.fence !== lease?.fence',
     replace: 'attempt.fence < 0',
-    killedBy: 'unit/swarm/worker.test.ts',
+    killedBy: 'unit/swarm/worker/worker.test.ts',
   },
   {
     id: 'one-task-a-fence',
@@ -50,7 +50,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/worker/worker.ts',
     find: 'attempt.taskId === taskId && attempt.fence === fence',
     replace: 'attempt.fence === fence',
-    killedBy: 'unit/swarm/worker.test.ts',
+    killedBy: 'unit/swarm/worker/worker.test.ts',
   },
   {
     id: 'assignment-lost-in-snapshot',
@@ -58,7 +58,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/worker/worker.ts',
     find: '[...touched, ...machine.heldBy(instanceId)]',
     replace: 'touched',
-    killedBy: 'unit/swarm/worker.test.ts',
+    killedBy: 'unit/swarm/worker/worker.test.ts',
   },
   {
     id: 'lease-from-late-answer',
@@ -66,7 +66,7 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     file: 'swarm/worker/lease-renewer.ts',
     find: 'renewedAt.set(keyOf(lease), requestedAt)',
     replace: 'renewedAt.set(keyOf(lease), bootTimeOf(clock))',
-    killedBy: 'unit/swarm/lease-renewer.test.ts',
+    killedBy: 'unit/swarm/worker/lease-renewer.test.ts',
   },
 
   // Clients

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { cardOf, choicesFor, columnOf, costOf, type KeptTask } from '../../../src/board/cards.ts';
 import type { Choice, Column } from '../../../src/board/wire.ts';
-import { TASK } from '../cli/ended-task.ts';
+import { TASK } from '../../support/tasks/ended-task.ts';
 
 const PROMPT: KeptTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
 const SERVICE = { kind: 'service', isMerging: false } as const;

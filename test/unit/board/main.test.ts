@@ -6,7 +6,7 @@ import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@pecu
 import { expect, test } from 'vitest';
 import { type ServeOptions, serveBoard } from '../../../src/board/main.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { idle, stand } from '../swarm/instances.ts';
+import { idle, stand } from '../../support/swarm/instances.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 

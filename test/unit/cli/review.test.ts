@@ -4,7 +4,7 @@ import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialog
 import { decidedLines, headerLines } from '../../../src/cli/view/review.ts';
 import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '../../../src/tasks/decision.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
-import { TASK } from './ended-task.ts';
+import { TASK } from '../../support/tasks/ended-task.ts';
 
 const WAITING: TaskDetail = {
   ...TASK,

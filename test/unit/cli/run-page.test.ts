@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runPage } from '../../../src/cli/view/run-page.ts';
 import type { AttemptJson, TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { TASK } from './ended-task.ts';
+import { TASK } from '../../support/tasks/ended-task.ts';
 
 const EVIL = '</pre><script>alert(1)</script>\u202E';
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 1_000, costMicros: 1_500_000, model: `large${EVIL}` };

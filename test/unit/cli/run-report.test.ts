@@ -4,7 +4,7 @@ import { recordLines } from '../../../src/cli/view/task-record.ts';
 import { reportJson } from '../../../src/runs/report.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { HOOK, TASK } from './ended-task.ts';
+import { HOOK, TASK } from '../../support/tasks/ended-task.ts';
 
 const SHOWN = { resume: 'again', outputFile: (taskId: string): string => `/run/${taskId}.txt` };
 

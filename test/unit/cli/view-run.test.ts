@@ -11,7 +11,7 @@ import type { Notice } from '../../../src/swarm/port.ts';
 import type { TaskEvent } from '../../../src/tasks/change.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { HOOK, TASK } from './ended-task.ts';
+import { HOOK, TASK } from '../../support/tasks/ended-task.ts';
 
 const NO_COUNTS: RunView['counts'] = {
   queued: 0,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { bodyOf, openPullRequest, planPullRequest, titleOf } from '../../../../src/integrations/github/pull-request.ts';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
+import { TASK } from '../../../support/tasks/ended-task.ts';
 import { finish, startedRun, type TestRepository } from '../../../support/workspace/repository.ts';
-import { TASK } from '../../cli/ended-task.ts';
 
 const MERGED = { ...TASK, merged: true };
 

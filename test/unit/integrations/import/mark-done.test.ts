@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
 import { beadCloser, issueCloser, ticker } from '../../../../src/integrations/import/write-back.ts';
-import { TASK } from '../../cli/ended-task.ts';
+import { TASK } from '../../../support/tasks/ended-task.ts';
 import { failed, succeeded } from './github-answers.ts';
 
 const task = { ...TASK, id: 'T002', title: 'Prüfe es', endedAt: Date.parse('2026-06-01T12:00:00Z') };

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Message } from '../../../../src/integrations/notifications/message.ts';
 import { Notifier, openNotifier } from '../../../../src/integrations/notifications/notify.ts';
 import { senderTo } from '../../../../src/integrations/notifications/senders.ts';
-import { TASK } from '../../cli/ended-task.ts';
+import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;
 

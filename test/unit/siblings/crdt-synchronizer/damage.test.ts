@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { idle, type Standing, stand, until } from '../../swarm/instances.ts';
+import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const VICTIM = 'raft-manager-2';
 

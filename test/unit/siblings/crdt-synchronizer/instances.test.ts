@@ -8,7 +8,7 @@ import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
-import { idle, type Standing, stand, until } from '../../swarm/instances.ts';
+import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const IDS = ['raft-manager-1', 'raft-manager-2', 'raft-manager-3'] as const;
 

@@ -7,8 +7,8 @@ import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { encodePeer, parsePulled } from '../../../../src/siblings/crdt-synchronizer/peers.ts';
 import { Links } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
+import { idle, stand, until } from '../../../support/swarm/instances.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
-import { idle, stand, until } from '../../swarm/instances.ts';
 
 const PEER = 'raft-manager-1' as NodeId;
 const QUESTION = encodePeer({ kind: 'pull', from: PEER, root: '', presence: [] });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { performanceBenchmarker } from '../../../../src/siblings/performance-benchmarker/client.ts';
 import { WORKLOADS } from '../../../../src/siblings/performance-benchmarker/workloads.ts';
-import { idle, stand, until } from '../../swarm/instances.ts';
+import { idle, stand, until } from '../../../support/swarm/instances.ts';
 
 test('all instances measure themselves, and the coordinator the phases of commands', async () => {
   const { client, instances } = await stand({ instances: 3, executor: idle });

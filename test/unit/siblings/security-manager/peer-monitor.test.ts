@@ -11,8 +11,8 @@ import {
 import { EventAggregator } from '../../../../src/siblings/security-manager/peer-monitor.ts';
 import { QUARANTINE_POLICY, quarantineOf } from '../../../../src/swarm/data-dir/identity.ts';
 import { loadRoster, loadToken } from '../../../../src/swarm/data-dir/roster.ts';
+import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 import { dialAs, greetNumbered } from '../../../support/transport/stranger.ts';
-import { idle, type Standing, stand, until } from '../../swarm/instances.ts';
 
 const seen = (subject: string, detail = 'x') => ({ subject, kind: 'flood', detail });
 

@@ -12,8 +12,8 @@ import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
 import { readBundle } from '../../../../src/swarm/data-dir/security-folder.ts';
 import { openClientLink } from '../../../../src/transport/client-link.ts';
 import { credentials, HOUR_MS } from '../../../support/siblings/security-manager/pki.ts';
+import { until } from '../../../support/swarm/instances.ts';
 import { identityOf } from '../../../support/transport/ws-lab.ts';
-import { until } from '../../swarm/instances.ts';
 import { invite, type SecuredSwarm, secured } from './secured-swarm.ts';
 
 const LIFE_MS = 3 * HOUR_MS;

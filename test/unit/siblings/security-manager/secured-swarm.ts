@@ -13,7 +13,7 @@ import { joinedFolder } from '../../../../src/swarm/cluster/joined-folder.ts';
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
 import { HOUR_MS } from '../../../support/siblings/security-manager/pki.ts';
-import { type Standing, stand, until } from '../../swarm/instances.ts';
+import { type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 /** Three instances beside the key of their authority, connected by TLS. */
 export interface SecuredSwarm extends Standing {

@@ -5,7 +5,7 @@ import { pack } from '../../../../src/swarm/client/wire.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import type { Notice } from '../../../../src/swarm/port.ts';
 import { STATUS_OK } from '../../../../src/transport/client-codec.ts';
-import { ManualClock } from '../manual-clock.ts';
+import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const applied = (index: number): Notice => ({ type: 'applied', index, events: [], tasks: [] });
 

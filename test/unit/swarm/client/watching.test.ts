@@ -9,10 +9,10 @@ import { loadRoster, loadToken, updateRoster, updateToken } from '../../../../sr
 import type { Notice } from '../../../../src/swarm/port.ts';
 import { encodeResponses, PUSH_ID, STATUS_OK } from '../../../../src/transport/client-codec.ts';
 import { encodeHello } from '../../../../src/transport/hello.ts';
+import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Recorder } from '../../../support/transport/recorder.ts';
 import { serveAs } from '../../../support/transport/stranger.ts';
 import { identityOf } from '../../../support/transport/ws-lab.ts';
-import { idle, stand } from '../instances.ts';
 
 test.each([
   { what: 'bytes that are no message pack', body: Buffer.of(0xc1, 0xff, 0x00) },

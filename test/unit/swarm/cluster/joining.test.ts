@@ -8,7 +8,7 @@ import { isVoter } from '../../../../src/protocol/state.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { retry } from '../../../../src/swarm/client/retry.ts';
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
-import { idle, type Standing, stand, until } from '../instances.ts';
+import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 
 const CHANGES = 10;
 const FOUNDERS = ['raft-manager-1', 'raft-manager-2', 'raft-manager-3'];

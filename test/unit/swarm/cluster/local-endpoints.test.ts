@@ -8,8 +8,8 @@ import { prepareJoinedFolder } from '../../../../src/swarm/cluster/joined-folder
 import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { loadRoster, updateRoster } from '../../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { idle, stand } from '../../../support/swarm/instances.ts';
 import { openDeadEnd } from '../../../support/transport/dead-end.ts';
-import { idle, stand } from '../instances.ts';
 
 async function ask(folder: SwarmFolder, timeoutMs: number): Promise<number> {
   const client = new ClusterClient({ folder, name: 'newcomer', version: 'test' });

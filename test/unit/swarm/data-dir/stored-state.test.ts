@@ -8,8 +8,8 @@ import { openWal } from '../../../../src/storage/wal.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
 import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { found, idle } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
-import { found, idle } from '../instances.ts';
 
 /** A log of tasks, and a machine that has come only to `held` of its entries. */
 function halfApplied({ entries: count, held }: { readonly entries: number; readonly held: number }) {

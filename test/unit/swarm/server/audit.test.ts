@@ -4,8 +4,8 @@ import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { quarantineOf } from '../../../../src/swarm/data-dir/identity.ts';
+import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 import { tamper } from '../../../support/swarm/tampering.ts';
-import { idle, type Standing, stand, until } from '../instances.ts';
 
 const THIRD = nodeId('raft-manager-3');
 

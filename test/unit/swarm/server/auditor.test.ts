@@ -3,7 +3,7 @@ import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { Auditor, type HashReport } from '../../../../src/swarm/server/auditor.ts';
 import type { Instance } from '../../../../src/tasks/state.ts';
-import { ManualClock } from '../manual-clock.ts';
+import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 const EVERY_MS = 1_000;
 const A = nodeId('a');

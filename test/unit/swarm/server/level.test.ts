@@ -5,8 +5,8 @@ import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/command.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
-import { idle, stand } from '../instances.ts';
 
 const SAVE: TaskCommand = { kind: 'save-turn', taskId: 'a', fence: 2, turn: 1, usage: NO_USAGE };
 const encoded = (body: TaskCommand): Uint8Array => encodeEnvelope({ at: 1, body });

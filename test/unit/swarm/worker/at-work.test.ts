@@ -1,14 +1,14 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Execution, ExecutionResult, Executor, SavedTurn } from '../../../src/executors/port.ts';
-import type { NodeId } from '../../../src/protocol/ids.ts';
-import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import type { Notice } from '../../../src/swarm/port.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
-import { isSettled, type TaskDetail } from '../../../src/tasks/task.ts';
-import { NO_USAGE, type Usage } from '../../../src/tasks/usage.ts';
-import { stand, until } from './instances.ts';
+import type { Execution, ExecutionResult, Executor, SavedTurn } from '../../../../src/executors/port.ts';
+import type { NodeId } from '../../../../src/protocol/ids.ts';
+import { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import type { Notice } from '../../../../src/swarm/port.ts';
+import type { TaskSpec } from '../../../../src/tasks/command.ts';
+import { isSettled, type TaskDetail } from '../../../../src/tasks/task.ts';
+import { NO_USAGE, type Usage } from '../../../../src/tasks/usage.ts';
+import { stand, until } from '../../../support/swarm/instances.ts';
 
 const done = (output: string, more: Partial<ExecutionResult> = {}): ExecutionResult => ({
   outcome: 'completed',

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findUnfinishedRun, pruneRuns } from '../../../src/swarm/data-dir/run-folder.ts';
-import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
+import { findUnfinishedRun, pruneRuns } from '../../../../src/swarm/data-dir/run-folder.ts';
+import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
 
 test('of the runs that were broken off the latest five are kept, and every one that a person kept', () => {
   const state = mkdtempSync(join(tmpdir(), 'raft-manager-test-'));

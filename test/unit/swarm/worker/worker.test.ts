@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { systemClock } from '../../../src/node/clock.ts';
-import type { Clock } from '../../../src/node/port.ts';
-import { type ErrorCode, SwarmError } from '../../../src/protocol/errors.ts';
-import { DEFAULT_LEASE_MS } from '../../../src/protocol/limits.ts';
-import type { AttemptEnd } from '../../../src/swarm/worker/attempt.ts';
-import { Worker } from '../../../src/swarm/worker/worker.ts';
-import { encodeEnvelope } from '../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
-import { Log } from '../../support/tasks/log.ts';
+import { systemClock } from '../../../../src/node/clock.ts';
+import type { Clock } from '../../../../src/node/port.ts';
+import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
+import type { AttemptEnd } from '../../../../src/swarm/worker/attempt.ts';
+import { Worker } from '../../../../src/swarm/worker/worker.ts';
+import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { Log } from '../../../support/tasks/log.ts';
 
 /** A worker whose registrations get these answers in turn. */
 function workerWithAnswers(...answers: readonly (ErrorCode | 'welcome')[]) {

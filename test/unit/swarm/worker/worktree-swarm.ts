@@ -1,17 +1,17 @@
 import { join } from 'node:path';
-import type { Execution, ExecutionResult, Executor } from '../../../src/executors/port.ts';
-import { SwarmError } from '../../../src/protocol/errors.ts';
-import { createAttemptRunner } from '../../../src/swarm/worker/attempt.ts';
-import { openAttempt } from '../../../src/swarm/worker/attempt-context.ts';
-import { Worker } from '../../../src/swarm/worker/worker.ts';
-import { encodeEnvelope } from '../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../src/tasks/command.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
-import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../src/tasks/task.ts';
-import { agentOf } from '../../support/executors/execution.ts';
-import { PATH } from '../../support/shell/playground.ts';
-import { Log } from '../../support/tasks/log.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import type { Execution, ExecutionResult, Executor } from '../../../../src/executors/port.ts';
+import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import { openAttempt } from '../../../../src/swarm/worker/attempt-context.ts';
+import { Worker } from '../../../../src/swarm/worker/worker.ts';
+import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/command.ts';
+import { parseCommand } from '../../../../src/tasks/schema.ts';
+import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
+import { agentOf } from '../../../support/executors/execution.ts';
+import { PATH } from '../../../support/shell/playground.ts';
+import { Log } from '../../../support/tasks/log.ts';
+import { TestRepository } from '../../../support/workspace/repository.ts';
 
 /** What an agent does when it is asked for the n-th time, counted from 1. Returns its answer, or a whole result. */
 export type Script = (execution: Execution, round: number) => string | Partial<ExecutionResult>;

@@ -14,7 +14,7 @@ import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { createSwarmFolder, type Roster } from '../../../src/swarm/data-dir/roster.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
-import { waitFor } from '../../support/waits.ts';
+import { waitFor } from '../waits.ts';
 
 interface Founding {
   readonly instances: number;

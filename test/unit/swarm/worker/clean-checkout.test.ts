@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { landRun } from '../../../src/runs/landing.ts';
-import { toJson } from '../../../src/tasks/task.ts';
-import { cleanWorktrees } from '../../../src/workspace/clean-up.ts';
-import { read, write } from '../../support/workspace/repository.ts';
+import { landRun } from '../../../../src/runs/landing.ts';
+import { toJson } from '../../../../src/tasks/task.ts';
+import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
+import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 /** The n-th call of the agent writes the n-th files; later calls write nothing. */

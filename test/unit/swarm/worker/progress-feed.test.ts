@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { ProgressFeed } from '../../../src/swarm/worker/progress-feed.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
-import type { TaskMachine } from '../../../src/tasks/machine.ts';
-import { Log } from '../../support/tasks/log.ts';
+import { ProgressFeed } from '../../../../src/swarm/worker/progress-feed.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import type { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { Log } from '../../../support/tasks/log.ts';
 
 const TASK = { taskId: 'a', fence: 7 };
 
