@@ -19,6 +19,7 @@ const AGENTS = [1, 16, 64, 256];
 const CLAIM_MS = 2_000;
 /** More than are completed in that time. */
 const ENOUGH_TASKS = 30_000;
+const BATCH_TASKS = 2_000;
 /** Not printed: V8 compiles the code of both sides for seconds, and a swarm at work has done that. */
 const WARM_UP = [256, 16, 1, 1];
 /** For the snapshots that follow the submission of many tasks. */
@@ -62,9 +63,9 @@ async function claimTasks(client: ClusterClient, agents: number): Promise<JobsPe
 
 /** Tops up the queue, of which a slow machine has more left. */
 async function submitPrompts(client: ClusterClient): Promise<void> {
-  const { counts } = await lookAt(client);
-  for (let queued = counts.queued; queued < ENOUGH_TASKS; queued += FILE_TASKS) {
-    const tasks = specs(FILE_TASKS, { prompt: 'Say what this file is for.' });
+  const { counts } = await client.query({ kind: 'brief', holders: [], capabilities: [], since: null }, TIMEOUT);
+  for (let queued = counts.queued; queued < ENOUGH_TASKS; queued += BATCH_TASKS) {
+    const tasks = specs(BATCH_TASKS, { prompt: 'Say what this file is for.' });
     await client.execute({ kind: 'submit', key: randomUUID(), tasks }, TIMEOUT);
   }
 }
