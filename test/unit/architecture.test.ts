@@ -42,12 +42,12 @@ function importing(from: string, target: string): FileMap {
 
 const lines = (count: number) => '// line\n'.repeat(count);
 
-describe('floors', () => {
+describe('layers', () => {
   test.each([
-    { why: 'a lower floor', from: 'src/swarm/a.ts', target: 'src/agents/b.ts' },
+    { why: 'a lower layer', from: 'src/swarm/a.ts', target: 'src/agents/b.ts' },
     { why: 'the same folder', from: 'src/cli/view/a.ts', target: 'src/cli/b.ts' },
     { why: 'the same sibling', from: 'src/siblings/x/types/a.ts', target: 'src/siblings/x/b.ts' },
-    { why: 'the port of a lower floor', from: 'src/node/a.ts', target: 'src/storage/port.ts' },
+    { why: 'the port of a lower layer', from: 'src/node/a.ts', target: 'src/storage/port.ts' },
     { why: 'the runtime uses the core', from: 'src/node/a.ts', target: 'src/raft/raft.ts' },
     { why: 'the wiring uses adapters', from: 'src/compose.ts', target: 'src/storage/wal.ts' },
     { why: 'a surface uses the wiring', from: 'src/cli/a.ts', target: 'src/compose.ts' },
@@ -60,22 +60,22 @@ describe('floors', () => {
 
   test.each([
     {
-      why: 'a higher floor',
+      why: 'a higher layer',
       from: 'src/raft/a.ts',
       target: 'src/storage/port.ts',
-      told: 'raft (floor 1) may not look up to storage (floor 2)',
+      told: 'raft (layer 1) may not import storage (layer 2)',
     },
     {
-      why: 'another folder of the same floor',
+      why: 'another folder of the same layer',
       from: 'src/storage/a.ts',
       target: 'src/transport/b.ts',
-      told: 'storage and transport are neighbours on floor 2',
+      told: 'storage and transport are both in layer 2',
     },
     {
       why: 'another surface, but not its entry point',
       from: 'src/cli/a.ts',
       target: 'src/mcp/b.ts',
-      told: 'cli and mcp are neighbours on floor 9',
+      told: 'cli and mcp are both in layer 9',
     },
     {
       why: 'the Raft core from a surface',
@@ -125,7 +125,7 @@ describe('floors', () => {
   ])('see an import in every form: $why', ({ text }) => {
     const files = new Map([...alone('src/node/a.ts', text), ...alone('src/swarm/b.ts', '')]);
     expect(violations(files)).toEqual([
-      'src/node/a.ts:1: imports src/swarm/b.ts: node (floor 3) may not look up to swarm (floor 6)',
+      'src/node/a.ts:1: imports src/swarm/b.ts: node (layer 3) may not import swarm (layer 6)',
     ]);
   });
 
@@ -135,9 +135,9 @@ describe('floors', () => {
     ]);
   });
 
-  test('refuse a folder without a floor', () => {
+  test('refuse a folder without a layer', () => {
     expect(violations(alone('src/engine/a.ts', ''))).toEqual([
-      'src/engine/a.ts: on no floor; move it into a folder of FLOORS',
+      'src/engine/a.ts: in no layer; move it into a directory of LAYERS',
     ]);
   });
 });
@@ -276,7 +276,7 @@ describe('import cycles', () => {
   });
 });
 
-describe('pure floors', () => {
+describe('pure layers', () => {
   test.each([
     { why: 'the wall clock', text: 'Date.now();', told: ['Date'] },
     { why: 'the wall clock, as a type', text: 'let at: Date;', told: ['Date'] },

@@ -1,7 +1,7 @@
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
 
-/** The floors of `src/`, lowest first. Imports point down, and never to another folder of the same floor. */
-const FLOORS: readonly (readonly string[])[] = [
+/** The layers of `src/`, lowest first. Imports point down, and never to another folder of the same layer. */
+const LAYERS: readonly (readonly string[])[] = [
   ['protocol'],
   ['raft', 'shell'],
   ['storage', 'transport', 'tasks'],
@@ -18,8 +18,8 @@ const FLOORS: readonly (readonly string[])[] = [
 const COMPOSE = 'src/compose.ts';
 const INDEX = 'src/index.ts';
 
-const SURFACE_FLOOR = FLOORS.length - 1;
-const SIBLING_FLOOR = FLOORS.findIndex((folders) => folders.includes('siblings'));
+const SURFACE_LAYER = LAYERS.length - 1;
+const SIBLING_LAYER = LAYERS.findIndex((folders) => folders.includes('siblings'));
 
 /** Of these folders others may import only ports, clients, the folder lock, and read-only access. */
 const ADAPTERS = ['storage', 'transport', 'etcd'];
@@ -116,7 +116,7 @@ export function violations(files: FileMap): readonly string[] {
       ...placeViolations(source),
       ...importViolations(source, paths),
       ...purityViolations(source),
-      ...(floorOf(source.path) === SURFACE_FLOOR ? surfaceViolations(source) : serviceViolations(source)),
+      ...(layerOf(source.path) === SURFACE_LAYER ? surfaceViolations(source) : serviceViolations(source)),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
       ...processStartViolations(source),
@@ -149,8 +149,8 @@ function placeViolations({ path, lines }: Source): readonly string[] {
   for (const name of [...folders, file.replace(/\.ts$/, '')]) {
     if (VAGUE.test(name)) found.push(`${path}: "${name}" says nothing; name it after what it is about`);
   }
-  if (floorOf(path) === undefined && path !== COMPOSE && path !== INDEX) {
-    found.push(`${path}: on no floor; move it into a folder of FLOORS`);
+  if (layerOf(path) === undefined && path !== COMPOSE && path !== INDEX) {
+    found.push(`${path}: in no layer; move it into a directory of LAYERS`);
   }
   return found;
 }
@@ -169,10 +169,10 @@ function forbidden(from: string, target: string): string | undefined {
   if (from === INDEX) return undefined;
   if (target === INDEX) return 'the public surface is for people outside';
   if (from === COMPOSE) {
-    return floorOf(target) === SURFACE_FLOOR ? 'the wiring does not know the surfaces' : undefined;
+    return layerOf(target) === SURFACE_LAYER ? 'the wiring does not know the surfaces' : undefined;
   }
   if (target === COMPOSE) {
-    return floorOf(from) === SURFACE_FLOOR ? undefined : 'only a surface may ask for a wired swarm';
+    return layerOf(from) === SURFACE_LAYER ? undefined : 'only a surface may ask for a wired swarm';
   }
   return forbiddenBetweenSiblings(from, target) ?? forbiddenBetweenFolders(from, target);
 }
@@ -185,12 +185,12 @@ function forbiddenBetweenSiblings(from: string, target: string): string | undefi
 
 function forbiddenBetweenFolders(from: string, target: string): string | undefined {
   const [here, there] = [folderOf(from), folderOf(target)];
-  const [floor, floorThere] = [floorOf(from), floorOf(target)];
-  if (here === there || floor === undefined || floorThere === undefined) return undefined;
-  if (floorThere > floor) return `${here} (floor ${floor}) may not look up to ${there} (floor ${floorThere})`;
+  const [layer, targetLayer] = [layerOf(from), layerOf(target)];
+  if (here === there || layer === undefined || targetLayer === undefined) return undefined;
+  if (targetLayer > layer) return `${here} (layer ${layer}) may not import ${there} (layer ${targetLayer})`;
   if (here === 'cli' && FRONT_DOOR.test(target)) return undefined;
-  if (floorThere === floor) return `${here} and ${there} are neighbours on floor ${floor}`;
-  if (there === 'raft' && floor >= SIBLING_FLOOR) return 'surfaces and siblings see the log through swarm/';
+  if (targetLayer === layer) return `${here} and ${there} are both in layer ${layer}`;
+  if (there === 'raft' && layer >= SIBLING_LAYER) return 'surfaces and siblings see the log through swarm/';
   if (ADAPTERS.includes(there ?? '') && !OPEN_TO_ALL.test(target)) {
     return `${here} sees ${there} through its port; ${COMPOSE} wires the adapter`;
   }
@@ -290,8 +290,8 @@ function folderOf(path: string): string | undefined {
   return parts.length > 2 ? parts[1] : undefined;
 }
 
-function floorOf(path: string): number | undefined {
+function layerOf(path: string): number | undefined {
   const folder = folderOf(path);
-  const floor = FLOORS.findIndex((folders) => folder !== undefined && folders.includes(folder));
-  return floor < 0 ? undefined : floor;
+  const layer = LAYERS.findIndex((folders) => folder !== undefined && folders.includes(folder));
+  return layer < 0 ? undefined : layer;
 }
