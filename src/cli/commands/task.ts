@@ -141,6 +141,9 @@ async function singleTask(id: string | undefined, options: AddOptions): Promise<
   const { dir, file, json, key, timeout, env, envFrom, taskTimeout, maxCostUsd, ...more } = options;
   const { remote, setup, verify, workspace, ...spec } = more;
   if (workspace !== 'worktree') checkNoWorktrees(options);
+  if (spec.run === undefined && spec.prompt === undefined) {
+    throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
+  }
   const task = buildTask(
     present({
       ...spec,

@@ -289,10 +289,7 @@ export class Watchers {
   }
 }
 
-/**
- * The answer of `GET /status`: all that `raft-manager status` shows and this node knows. One request without a WebSocket
- * takes the command a fraction of the time.
- */
+/** The response to `GET /status`: the node's view of the swarm, for monitoring without a WebSocket client. */
 export interface StatusReport {
   readonly status: NodeStatus;
   /** From the leader only. */

@@ -23,7 +23,7 @@ test('status and doctor warn of a failing compaction and a full etcd, and the se
   await eventually('the first compaction', async () => (await codes())?.includes('COMPACTION_FAILED'));
   etcd.space = { size: 7 * MIB, inUse: 2 * MIB, quota: 10 * MIB };
   expect(await ok(project, ['status'])).toMatch(
-    /, compacted after 2 h\nNEAR_QUOTA: .* 7 MiB, 70% of its quota of 10 MiB \(2 MiB in use\)\n .*--auto-compaction-retention.*\nCOMPACTION_FAILED: .*only root/,
+    /, compacted after 2 h\nNEAR_QUOTA: .* 7 MiB, 70% of its quota of 10 MiB \(2 MiB in use\)\n .*--auto-compaction-retention.*\nCOMPACTION_FAILED: .*requires the root role/,
   );
   expect(await doctor()).toMatchObject({
     exitCode: 1,

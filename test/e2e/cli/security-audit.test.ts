@@ -24,7 +24,7 @@ test('what strangers tried and operators did is told by the swarm, in a chain th
     subject: 'address loopback',
     kind: 'refused-hello',
     count: 1,
-    detail: 'hello: kind is wrong',
+    detail: 'invalid hello: invalid field kind',
     prev: expect.stringMatching(/^[0-9a-f]{64}$/),
   });
   expect(await audit('--quarantine', 'off')).toMatchObject({
@@ -33,7 +33,7 @@ test('what strangers tried and operators did is told by the swarm, in a chain th
   });
   const shown = await audit();
   expect(shown).toMatchObject({ exitCode: 0, stderr: '' });
-  expect(shown.stdout).toMatch(/refused-hello +address loopback +1 +hello: kind is wrong/);
+  expect(shown.stdout).toMatch(/refused-hello +address loopback +1 +invalid hello: invalid field kind/);
   expect(shown.stdout).toMatch(/cli-\d+ +policy +swarm/);
   expect(shown.stdout + (await audit('--json')).stdout).not.toContain('a guess');
   const verified = await audit('--verify', '--json');

@@ -34,7 +34,7 @@ test('the record of a task has its work, whole, and the end of its output', () =
   const limits = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null, worktree: null };
   const task = { ...TASK, ...limits, prompt: 'Pack it\r\nwell', run: null, output: 'one\ntwo\nthree' };
   expect(recordLines(task, 1).join('\n')).toMatch(
-    /\n\nprompt\n {2}Pack it\n {2}well\n(.*\n)*output\n {2}… 2 earlier lines omitted; full output: raft-manager task show pack \| less\n {2}three$/,
+    /\n\nprompt\n {2}Pack it\n {2}well\n(.*\n)*output\n {2}… 2 earlier lines omitted; see raft-manager task show pack \| less\n {2}three$/,
   );
 });
 
@@ -121,7 +121,7 @@ describe('the report', () => {
     };
     const text = reportLines({ ...run, tasks: [failed, noisy] }, { ...SHOWN, resume }).join('\n');
     expect(text).toContain('pack failed: the pre hook failed\n  pre hook failed\n  not allowed\n');
-    expect(text).toContain('pack failed\n  … 89 earlier lines omitted; full output: /run/pack.txt\n  line 89\n');
+    expect(text).toContain('pack failed\n  … 89 earlier lines omitted; see /run/pack.txt\n  line 89\n');
   });
 
   test('of an interrupted run has the tasks that someone must see, and counts the others', () => {

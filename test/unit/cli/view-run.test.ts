@@ -347,7 +347,7 @@ describe('what the log says, told to people', () => {
   test('long output is told from its end', () => {
     const output = Array.from({ length: 60 }, (_, line) => `line ${line}\n`).join('');
     const { told } = follow(change('running', 'completed', { output }));
-    expect(told[0]).toBe('output     pack run | … 10 earlier lines omitted; full output: "task show", or "run --json"');
+    expect(told[0]).toBe('output     pack run | … 10 earlier lines omitted; see "task show", or "run --json"');
     expect(told.at(-2)).toBe('output     pack run | line 59');
   });
 

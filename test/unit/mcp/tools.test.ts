@@ -233,7 +233,7 @@ describe('wrong input', () => {
       why: 'no id',
       tool: 'task_submit',
       input: { tasks: [{ id: 'x y', prompt: 'p' }] },
-      says: 'tasks[0].id: 1 to 64 of',
+      says: 'tasks[0].id: expected 1 to 64 characters',
     },
     {
       why: 'no fence',

@@ -65,7 +65,7 @@ test('one verify runs at a time, unless more are allowed', async () => {
 test.each([
   { command: 'exit 1', kind: 'failed' },
   { command: 'no-such-program', kind: 'could-not-start' },
-  { command: 'sleep 60', timeoutMs: 50, kind: 'timed-out', says: /^timed out after 0\.05 s$/ },
+  { command: 'sleep 60', timeoutMs: 50, kind: 'timed-out', says: /^timed out after 50 ms$/ },
   { command: 'echo "No test files found, exiting with code 0"', kind: 'could-not-start' },
 ])('verify "$command": $kind', async ({ command, kind, says = /./, timeoutMs = 60_000 }) => {
   const { place } = await startedRun({ 'a.txt': '1' });

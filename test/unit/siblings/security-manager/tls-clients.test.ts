@@ -93,21 +93,21 @@ describe('clients under TLS', () => {
   });
 
   test.each([
-    { why: 'a guessed token', token: 'guess', told: /not accepted/ },
+    { why: 'a guessed token', token: 'guess', told: /invalid token/ },
     {
       why: 'another secret',
       token: formatLinkToken({ kind: 'client', name: 'reader', secret: newSecret() }),
-      told: /not accepted/,
+      told: /invalid token/,
     },
     {
       why: 'an unknown name',
       token: formatLinkToken({ kind: 'client', name: 'who', secret }),
-      told: /not accepted/,
+      told: /invalid token/,
     },
     {
       why: 'a token of a client that has only a certificate',
       token: formatLinkToken({ kind: 'client', name: 'worker', secret }),
-      told: /not accepted/,
+      told: /invalid token/,
     },
     {
       why: 'expired access',
@@ -122,7 +122,7 @@ describe('clients under TLS', () => {
     {
       why: 'a used join token',
       token: formatLinkToken({ kind: 'join', name: 'j3', secret }),
-      told: /used already/,
+      told: /already been used/,
     },
   ])('$why is refused', async ({ token, told }) => {
     expect(await roleOf(token)).toMatchObject({ code: 'UNAUTHORIZED', message: expect.stringMatching(told) });

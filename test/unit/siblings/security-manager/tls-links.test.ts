@@ -91,7 +91,7 @@ describe('members under TLS', () => {
     {
       why: 'of another authority',
       row: async () => certify(await authority(), { name: 'b' }),
-      told: /not trusted here/,
+      told: /untrusted certificate authority/,
     },
     {
       why: 'of another cluster',
@@ -102,7 +102,7 @@ describe('members under TLS', () => {
     {
       why: 'of a client',
       row: () => certify(ca, { name: 'b', kind: 'client' }),
-      told: /certificate of a client/,
+      told: /presented a client certificate/,
     },
   ])('refuse a certificate that is $why, with the reason', async ({ row, told }) => {
     const a = await start(A, await tlsConfig(ca, 'a'));
@@ -151,7 +151,7 @@ describe('members under TLS', () => {
     );
     expect(await stranger.closed).toMatchObject({
       code: 4004,
-      reason: expect.stringMatching(/members show a certificate/),
+      reason: expect.stringMatching(/members must present a certificate/),
     });
     await a.misconduct.untilHas(({ kind, detail }) => kind === 'refused-hello' && /certificate/.test(detail));
   });
