@@ -64,8 +64,12 @@ async function openSmallPlugin() {
   const packages = { '': manifest, 'node_modules/tiny': { version: '1.0.0', integrity: registry.integrity } };
   write(at('package.json'), JSON.stringify(manifest));
   write(at('package-lock.json'), JSON.stringify({ name: 'small', lockfileVersion: 3, packages }));
+  // Records each start of npm.
+  const wrapper = join(project.folder, 'path/npm');
+  write(wrapper, `#!/bin/sh\necho "$1" >>'${project.folder}/npm-calls'\nPATH=\${PATH#*:} exec npm "$@"\n`);
+  fs.chmodSync(wrapper, 0o755);
   const env = {
-    PATH: project.env.PATH,
+    PATH: `${dirname(wrapper)}:${project.env.PATH}`,
     HOME: join(project.folder, 'home'),
     npm_config_registry: registry.url,
     npm_config_fetch_retries: '0',
@@ -106,10 +110,11 @@ test('concurrent first starts install once: the MCP server waits, and hooks and 
     stdout: '{"checked":false,"refused":[]}\n',
     stderr: expect.stringContaining('reservations were not checked'),
   });
+  await eventually('a request of npm', () => registry.state.requests > 0);
   release();
   expect(await Promise.all(servers)).toMatchObject([RAN, RAN]);
   await allGone(project);
-  expect(registry.state.downloads).toBe(1);
+  expect(project.read('npm-calls')).toBe('ci\n');
   expect(fs.readFileSync(at('.setup/setup.log'), 'utf8')).toContain('added 1 package');
   expect(fs.readdirSync(at('.setup'))).toEqual(['setup.log']);
   expect(await run(['hook'])).toEqual({ exitCode: 0, stdout: 'ran hook\n', stderr: '' });
