@@ -97,7 +97,7 @@ async function verifyLanding(
 async function landAsPullRequest(work: PullRequestWork): Promise<Pick<Landing, 'lines' | 'pullRequest'>> {
   const { openPullRequest } = await import('../integrations/github/pull-request.ts');
   try {
-    const { change, url } = await openPullRequest(toolNamed('gh'), work);
+    const { change, url } = await openPullRequest(toolNamed('gh', work.place.repository), work);
     return { pullRequest: url, lines: [`${change} pull request ${url}`] };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;

@@ -107,7 +107,7 @@ export async function findPullRequestTarget(
   into: string | undefined,
 ): Promise<NonNullable<RunWorktrees['pullRequest']>> {
   const { planPullRequest } = await import('../integrations/github/pull-request.ts');
-  return planPullRequest(toolNamed('gh'), repository, into);
+  return planPullRequest(toolNamed('gh', repository), repository, into);
 }
 
 /** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */

@@ -18,7 +18,7 @@ const QUIET = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1', NO_COLOR: '
 const LOUD: ReadonlySet<string> = new Set(['GH_FORCE_TTY', 'CLICOLOR_FORCE', 'GH_DEBUG', 'DEBUG']);
 
 /** Runs `program` in the directory `cwd`. It is found on the PATH, but never in that directory. */
-export function toolNamed(program: 'bd' | 'gh', cwd = '.'): Tool {
+export function toolNamed(program: 'bd' | 'gh', cwd: string): Tool {
   return async (args, input) => {
     const inherited = Object.entries(process.env).flatMap(([name, value = '']) =>
       LOUD.has(name) ? [] : [[name, value]],
