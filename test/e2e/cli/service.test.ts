@@ -133,7 +133,7 @@ test('a run whose only instance keeps crashing ends with exit code 3, and --resu
   expect({ exitCode, stdout, stderr }).toEqual({
     exitCode: 3,
     stdout: '',
-    stderr: expect.stringMatching(/stays down: crashed 5 times.*--resume/s),
+    stderr: expect.stringMatching(/will not be restarted: crashed 5 times.*--resume/s),
   });
   project.write('go', '');
   await allGone(project);

@@ -37,7 +37,7 @@ export async function killCoordinatorOfFanOut(after: number): Promise<void> {
   const { exitCode, stdout, stderr } = await run.ended;
   expect({ exitCode, stderr }).toEqual({
     exitCode: 0,
-    stderr: expect.stringContaining(`${killed.id} ended (signal SIGKILL)`),
+    stderr: expect.stringContaining(`${killed.id} exited (signal SIGKILL)`),
   });
   const report = JSON.parse(stdout);
   expect(report.summary).toMatchObject({ completed: BLOCKS.length, failed: 0, cancelled: 0 });
