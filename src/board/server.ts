@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions, ty
 import { createServer as createTlsServer } from 'node:https';
 import { type ErrorCode, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
+import { type Asker, addTask, comment, decide, detailOf, pauseOrResume, revise } from './actions.ts';
 import { type Board, streamOutput } from './board.ts';
 import { openedTask } from './cards.ts';
 import { readTaskChanges } from './changes.ts';
@@ -10,7 +11,6 @@ import { LineStream } from './line-stream.ts';
 import type { BoardMetrics } from './metrics.ts';
 import { readOutput } from './output.ts';
 import { OPENING, type PageFile } from './page-files.ts';
-import { type Asker, addTask, comment, decide, detailOf, pauseOrResume, revise } from './people.ts';
 import type { Card, Refused } from './wire.ts';
 
 /** A prompt of the greatest length, in any script. */

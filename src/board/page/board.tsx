@@ -3,6 +3,7 @@ import type { ComponentChildren, CSSProperties, JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { Card, Choice, Column } from '../wire.ts';
 import { COLUMNS } from './arrange.ts';
+import { clock, cost, duration, shortBranch, visible, whyOf } from './format.ts';
 import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';
 import {
   cards,
@@ -18,7 +19,6 @@ import {
   select,
   selected,
 } from './state.ts';
-import { clock, cost, duration, shortBranch, visible, whyOf } from './words.ts';
 
 /** Only the cards in sight are drawn, so all have the same height. Questions to the person are as long as they are. */
 const HEIGHT_REM = 5.5;

@@ -3,9 +3,9 @@ import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { Card, ChangedFile, ChangedLine, Changes } from '../wire.ts';
 import { unfoldedFirst } from './arrange.ts';
+import { visible } from './format.ts';
 import { taskPath, useAnswer } from './requests.ts';
 import { comment, now } from './state.ts';
-import { visible } from './words.ts';
 
 /** The server does not tell when an agent at work edits files. */
 const LOOK_AGAIN_MS = 10_000;

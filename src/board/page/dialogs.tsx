@@ -3,9 +3,9 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Card, Priority } from '../wire.ts';
 import { dependentsOf, PRIORITIES } from './arrange.ts';
+import { visible } from './format.ts';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
 import { add, cards, decide, dialog } from './state.ts';
-import { visible } from './words.ts';
 
 export function Dialogs(): JSX.Element | null {
   const asked = dialog.value;

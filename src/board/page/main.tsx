@@ -3,10 +3,10 @@ import { type JSX, render } from 'preact';
 import type { Foot } from '../wire.ts';
 import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
+import { clock, cost, duration, membersText, visible } from './format.ts';
 import { onKey } from './keys.ts';
 import { connection, counts, dialog, filter, follow, foot, notice, now, readAddress, setPaused } from './state.ts';
 import { TaskPanel } from './task-panel.tsx';
-import { clock, cost, duration, membersText, visible } from './words.ts';
 // Style sheets, in the order in which their rules apply.
 import './frame.css';
 import './cards.css';

@@ -3,9 +3,9 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Card, OutputLine, OutputPage } from '../wire.ts';
 import { appendOutput, NO_OUTPUT, type Output, prependOutput } from './arrange.ts';
+import { visible } from './format.ts';
 import { messageOf, request, stream, taskPath } from './requests.ts';
 import { connection } from './state.ts';
-import { visible } from './words.ts';
 
 /** Lines that are kept: while the person follows the end, and while the person reads further up. */
 const MOST = { following: 2000, reading: 20_000 };

@@ -5,6 +5,7 @@ import type { Card, OpenedTask, Priority } from '../wire.ts';
 import { PRIORITIES } from './arrange.ts';
 import { Decisions, Facts } from './board.tsx';
 import { ChangesView } from './changes.tsx';
+import { clock, cost, visible, whyOf } from './format.ts';
 import { focusPanel, focusSelected } from './keys.ts';
 import { OutputView } from './output.tsx';
 import { type Answer, taskPath, useAnswer } from './requests.ts';
@@ -22,7 +23,6 @@ import {
   revise,
   type View,
 } from './state.ts';
-import { clock, cost, visible, whyOf } from './words.ts';
 
 const VIEWS: readonly { readonly id: View; readonly name: string }[] = [
   { id: 'about', name: 'Task' },

@@ -8,7 +8,7 @@ import {
   shortBranch,
   visible,
   whyOf,
-} from '../../../../src/board/page/words.ts';
+} from '../../../../src/board/page/format.ts';
 import { card } from '../../../support/board/scripted-server.ts';
 
 const NOW = new Date(2026, 11, 23, 16, 5).getTime();
