@@ -12,27 +12,27 @@ import { linesIn, readLatest } from './output.ts';
 import type { BoardMessage, Card, Foot, OutputLine, OutputPage } from './wire.ts';
 
 export interface BoardOptions {
-  /** Of the swarm. */
+  /** The name of the swarm. */
   readonly name: string;
   readonly kind: SwarmKind;
   readonly swarm: Pick<Swarm, 'execute' | 'query'>;
-  /** Asks every node. Nodes that do not answer are down. */
+  /** Queries the status of every node. Nodes that do not respond are reported as down. */
   status(): Promise<Pick<ClusterStatus, 'coordinator' | 'nodes'>>;
-  /** The tasks of a run that has ended; undefined while it goes on. */
+  /** Returns the final tasks if the run has ended, and undefined otherwise. */
   findEnd?(): Promise<readonly TaskJson[] | undefined>;
   onTrouble(error: Error): void;
-  /** Default: that of the process. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
-/** What happens within this time is sent at once. */
-const GATHER_MS = 100;
-/** Members, lag, cost and pauses, while a page is open. */
-const LOOK_MS = 5_000;
+/** Changes within this interval are sent as one batch. */
+const BATCH_MS = 100;
+/** How often members, lag, cost and pauses are polled while a page is open. */
+const REFRESH_MS = 5_000;
 const RETRY_MS = 1_000;
 
-/** What the foot says until the nodes were asked: one has answered. */
-const FIRST_FOOT: Omit<Foot, 'swarm'> = {
+/** The footer before the first poll. It assumes a connection, because one node has already responded. */
+const INITIAL_FOOT: Omit<Foot, 'swarm'> = {
   coordinator: null,
   members: [],
   paused: null,
@@ -43,36 +43,36 @@ const FIRST_FOOT: Omit<Foot, 'swarm'> = {
   ended: null,
 };
 
-/** One open page. */
-interface Reader {
+/** A page that is subscribed to the board. */
+interface Subscriber {
   readonly stream: LineStream;
-  /** What it has not been sent, because it reads slowly. */
-  readonly behind: Set<string>;
-  isFootBehind: boolean;
+  /** The ids of the cards whose updates were deferred because of backpressure. */
+  readonly staleIds: Set<string>;
+  isFootStale: boolean;
 }
 
-/** The state of a swarm for all pages that show it. It reads all tasks once, and then follows the notices. */
+/** The swarm state that all open pages share. It loads all tasks once and then applies notices. */
 export class Board {
   readonly cards: Cards;
   readonly #options: BoardOptions;
   readonly #clock: Clock;
-  readonly #readers = new Set<Reader>();
+  readonly #subscribers = new Set<Subscriber>();
   readonly #outputs = new Map<string, Set<(lines: readonly OutputLine[]) => void>>();
   #foot: Foot;
-  /** Notices that arrived while all tasks were read, and are newer. */
-  #heard: Extract<Notice, { readonly type: 'applied' }>[] | undefined;
-  #isReadAgain = false;
+  /** Notices received during a reload, to be applied again after it; undefined if no reload is running. */
+  #buffered: Extract<Notice, { readonly type: 'applied' }>[] | undefined;
+  #needsReload = false;
   #cancelFlush: (() => void) | undefined;
-  #cancelLook: (() => void) | undefined;
-  #looking: Promise<void> | undefined;
-  #lookingAgain: Promise<void> | undefined;
+  #cancelRefresh: (() => void) | undefined;
+  #refreshing: Promise<void> | undefined;
+  #queuedRefresh: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(options: BoardOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.cards = new Cards(options.kind);
-    this.#foot = { ...FIRST_FOOT, swarm: options.name };
+    this.#foot = { ...INITIAL_FOOT, swarm: options.name };
   }
 
   get foot(): Foot {
@@ -82,78 +82,79 @@ export class Board {
   onNotice(notice: Notice): void {
     if (notice.type === 'role') return this.#setFoot({ coordinator: notice.status.leaderId ?? null });
     if (notice.type === 'restored') return;
-    this.#heard?.push(notice);
-    this.cards.take(notice);
-    for (const { lines, taskId } of linesIn(notice)) for (const tell of this.#outputs.get(taskId) ?? []) tell(lines);
-    if (this.#readers.size > 0 && notice.events.some(({ type }) => FOOT_EVENTS.has(type))) void this.look();
-    this.#flushSoon();
+    this.#buffered?.push(notice);
+    this.cards.apply(notice);
+    for (const { lines, taskId } of linesIn(notice))
+      for (const listener of this.#outputs.get(taskId) ?? []) listener(lines);
+    if (this.#subscribers.size > 0 && notice.events.some(({ type }) => FOOT_EVENTS.has(type))) void this.refresh();
+    this.#scheduleFlush();
   }
 
-  /** Notices may have been missed. Reads all tasks again, until that succeeds. */
+  /** Reloads all tasks, because notices may have been missed. Retries until it succeeds. */
   onRelinked(): void {
-    if (this.#heard !== undefined) this.#isReadAgain = true;
-    else void this.#readAll();
+    if (this.#buffered !== undefined) this.#needsReload = true;
+    else void this.#reload();
   }
 
-  /** Sends all cards, and from then on what changes. */
+  /** Sends all cards to `stream`, followed by incremental updates. */
   open(stream: LineStream): void {
-    // Otherwise it would get once more what has just changed.
+    // Flush first, so that the new subscriber does not receive pending changes twice.
     this.#flush();
-    const reader: Reader = { stream, behind: new Set(), isFootBehind: false };
-    this.#send(reader, { type: 'board', cards: this.cards.all(), foot: this.#foot });
-    this.#readers.add(reader);
-    stream.onReady = () => this.#catchUp(reader);
-    stream.onClosed(() => this.#readers.delete(reader));
-    void this.look();
+    const subscriber: Subscriber = { stream, staleIds: new Set(), isFootStale: false };
+    this.#send(subscriber, { type: 'board', cards: this.cards.all(), foot: this.#foot });
+    this.#subscribers.add(subscriber);
+    stream.onReady = () => this.#catchUp(subscriber);
+    stream.onClosed(() => this.#subscribers.delete(subscriber));
+    void this.refresh();
   }
 
-  /** Calls `tell` for new lines of a task's output. Returns a function that ends it. */
-  listen(taskId: string, tell: (lines: readonly OutputLine[]) => void): () => void {
+  /** Calls `listener` with each batch of new output lines of a task. Returns a function that unsubscribes. */
+  listen(taskId: string, listener: (lines: readonly OutputLine[]) => void): () => void {
     const all = this.#outputs.get(taskId) ?? new Set();
-    this.#outputs.set(taskId, all.add(tell));
+    this.#outputs.set(taskId, all.add(listener));
     return () => {
-      all.delete(tell);
+      all.delete(listener);
       if (all.size === 0) this.#outputs.delete(taskId);
     };
   }
 
-  /** Reads what the foot shows. It is read again every few seconds while a page is open. */
-  look(): Promise<void> {
-    if (this.#looking === undefined) {
-      this.#looking = this.#lookOnce().finally(() => {
-        this.#looking = undefined;
+  /** Refreshes the footer. This repeats every `REFRESH_MS` while a page is open. */
+  refresh(): Promise<void> {
+    if (this.#refreshing === undefined) {
+      this.#refreshing = this.#refreshOnce().finally(() => {
+        this.#refreshing = undefined;
       });
-      return this.#looking;
+      return this.#refreshing;
     }
-    // What is read now may be older than this call.
-    this.#lookingAgain ??= this.#looking.then(() => {
-      this.#lookingAgain = undefined;
-      return this.look();
+    // The refresh in progress may return data from before this call, so queue another.
+    this.#queuedRefresh ??= this.#refreshing.then(() => {
+      this.#queuedRefresh = undefined;
+      return this.refresh();
     });
-    return this.#lookingAgain;
+    return this.#queuedRefresh;
   }
 
-  async #lookOnce(): Promise<void> {
+  async #refreshOnce(): Promise<void> {
     if (this.#isClosed || this.#foot.ended !== null) return;
-    this.#cancelLook?.();
+    this.#cancelRefresh?.();
     try {
       await this.#readFoot();
     } catch (error) {
       this.#report(error);
     }
-    this.#lookLater();
+    this.#scheduleRefresh();
   }
 
-  /** Without a page, no node is asked: only the end of a run is noticed. */
-  #lookLater(): void {
+  /** Schedules the next refresh. With no page open, it queries no node and only checks if the run has ended. */
+  #scheduleRefresh(): void {
     const { findEnd } = this.#options;
-    if (this.#isClosed || this.#foot.ended !== null || (findEnd === undefined && this.#readers.size === 0)) return;
-    this.#cancelLook?.();
-    this.#cancelLook = this.#clock.setTimer(this.#clock.now() + LOOK_MS, () => {
-      if (this.#readers.size > 0) void this.look();
+    if (this.#isClosed || this.#foot.ended !== null || (findEnd === undefined && this.#subscribers.size === 0)) return;
+    this.#cancelRefresh?.();
+    this.#cancelRefresh = this.#clock.setTimer(this.#clock.now() + REFRESH_MS, () => {
+      if (this.#subscribers.size > 0) void this.refresh();
       else
         void this.#findEnd().then(
-          () => this.#lookLater(),
+          () => this.#scheduleRefresh(),
           (error) => this.#report(error),
         );
     });
@@ -162,12 +163,12 @@ export class Board {
   close(): void {
     this.#isClosed = true;
     this.#cancelFlush?.();
-    this.#cancelLook?.();
-    for (const { stream } of this.#readers) stream.end();
+    this.#cancelRefresh?.();
+    for (const { stream } of this.#subscribers) stream.end();
   }
 
-  async #readAll(): Promise<void> {
-    this.#heard = [];
+  async #reload(): Promise<void> {
+    this.#buffered = [];
     try {
       const { swarm } = this.#options;
       const { appliedIndex } = await swarm.query({ kind: 'overview' });
@@ -176,22 +177,22 @@ export class Board {
       this.cards.replace(tasks, reservations, appliedIndex);
       for (const { activity, id, state } of this.cards.all()) {
         if (state === 'running' && activity === null) {
-          this.cards.hearOutput(id, await readLatest(swarm, id, appliedIndex));
+          this.cards.recordOutput(id, await readLatest(swarm, id, appliedIndex));
         }
       }
-      for (const notice of this.#heard) this.cards.take(notice);
-      this.#flushSoon();
-      this.#lookLater();
+      for (const notice of this.#buffered) this.cards.apply(notice);
+      this.#scheduleFlush();
+      this.#scheduleRefresh();
     } catch (error) {
       this.#report(error);
-      this.#isReadAgain = true;
+      this.#needsReload = true;
       if (!this.#isClosed)
         await new Promise<void>((resolve) => this.#clock.setTimer(this.#clock.now() + RETRY_MS, resolve));
     }
-    this.#heard = undefined;
-    if (!this.#isReadAgain || this.#isClosed || this.#foot.ended !== null) return;
-    this.#isReadAgain = false;
-    await this.#readAll();
+    this.#buffered = undefined;
+    if (!this.#needsReload || this.#isClosed || this.#foot.ended !== null) return;
+    this.#needsReload = false;
+    await this.#reload();
   }
 
   async #readFoot(): Promise<void> {
@@ -203,10 +204,10 @@ export class Board {
       .map(({ id, lag, role }) => ({ id, state: role === 'down' ? 'down' : 'up', lag }) as const);
     const isConnected = nodes.some(({ role }) => role !== 'down');
     this.#setFoot({ coordinator, members, isConnected });
-    if (isConnected) this.#setFoot(partsOf(await swarm.query({ kind: 'overview' })));
+    if (isConnected) this.#setFoot(footFieldsOf(await swarm.query({ kind: 'overview' })));
   }
 
-  /** True for a run that has ended. */
+  /** Applies the final state and returns true if the run has ended. */
   async #findEnd(): Promise<boolean> {
     const tasks = await this.#options.findEnd?.();
     if (tasks !== undefined) this.#end(tasks);
@@ -217,8 +218,8 @@ export class Board {
     this.cards.end(tasks);
     const counts = new Map<string, number>();
     for (const { state } of this.cards.all()) counts.set(state, (counts.get(state) ?? 0) + 1);
-    const isLeft = this.cards.all().some(({ column }) => column === 'needs-you');
-    const ended = `the run has ended: ${countsText(Object.fromEntries(counts))}${isLeft ? NEXT_STEP : ''}`;
+    const needsReview = this.cards.all().some(({ column }) => column === 'needs-you');
+    const ended = `the run has ended: ${countsText(Object.fromEntries(counts))}${needsReview ? NEXT_STEP : ''}`;
     this.#setFoot({ ended, coordinator: null, members: [], isConnected: false });
   }
 
@@ -226,12 +227,12 @@ export class Board {
     const foot = { ...this.#foot, ...changes };
     if (isDeepStrictEqual(foot, this.#foot)) return;
     this.#foot = foot;
-    for (const reader of this.#readers) reader.isFootBehind = true;
-    this.#flushSoon();
+    for (const subscriber of this.#subscribers) subscriber.isFootStale = true;
+    this.#scheduleFlush();
   }
 
-  #flushSoon(): void {
-    this.#cancelFlush ??= this.#clock.setTimer(this.#clock.now() + GATHER_MS, () => {
+  #scheduleFlush(): void {
+    this.#cancelFlush ??= this.#clock.setTimer(this.#clock.now() + BATCH_MS, () => {
       this.#cancelFlush = undefined;
       this.#flush();
     });
@@ -239,50 +240,50 @@ export class Board {
 
   #flush(): void {
     const { changed, removed } = this.cards.changes();
-    const isNews = changed.length + removed.length > 0;
-    const line = isNews ? JSON.stringify({ type: 'cards', changed, removed } satisfies BoardMessage) : '';
-    for (const reader of this.#readers) {
-      if (reader.stream.isReady && reader.behind.size === 0) {
-        if (isNews) reader.stream.write(line);
-        this.#sendFoot(reader);
-      } else for (const id of [...changed.map((card) => card.id), ...removed]) reader.behind.add(id);
+    const hasChanges = changed.length + removed.length > 0;
+    const line = hasChanges ? JSON.stringify({ type: 'cards', changed, removed } satisfies BoardMessage) : '';
+    for (const subscriber of this.#subscribers) {
+      if (subscriber.stream.isReady && subscriber.staleIds.size === 0) {
+        if (hasChanges) subscriber.stream.write(line);
+        this.#sendFoot(subscriber);
+      } else for (const id of [...changed.map((card) => card.id), ...removed]) subscriber.staleIds.add(id);
     }
   }
 
-  /** Sends a slow page how things are now, and not all that happened. */
-  #catchUp(reader: Reader): void {
-    const ids = [...reader.behind];
-    reader.behind.clear();
+  /** Sends a slow subscriber the current state instead of every update that it missed. */
+  #catchUp(subscriber: Subscriber): void {
+    const ids = [...subscriber.staleIds];
+    subscriber.staleIds.clear();
     const cards = ids.map((id) => [id, this.cards.get(id)] as const);
     const changed = cards.flatMap(([, card]): readonly Card[] => (card === undefined ? [] : [card]));
     const removed = cards.flatMap(([id, card]) => (card === undefined ? [id] : []));
-    if (ids.length > 0) this.#send(reader, { type: 'cards', changed, removed });
-    this.#sendFoot(reader);
+    if (ids.length > 0) this.#send(subscriber, { type: 'cards', changed, removed });
+    this.#sendFoot(subscriber);
   }
 
-  #sendFoot(reader: Reader): void {
-    if (!reader.isFootBehind || !reader.stream.isReady) return;
-    reader.isFootBehind = false;
-    this.#send(reader, { type: 'foot', foot: this.#foot });
+  #sendFoot(subscriber: Subscriber): void {
+    if (!subscriber.isFootStale || !subscriber.stream.isReady) return;
+    subscriber.isFootStale = false;
+    this.#send(subscriber, { type: 'foot', foot: this.#foot });
   }
 
-  #send({ stream }: Reader, message: BoardMessage): void {
+  #send({ stream }: Subscriber, message: BoardMessage): void {
     stream.write(JSON.stringify(message));
   }
 
   #report(error: unknown): void {
     if (!(error instanceof SwarmError || isSystemError(error))) throw error;
-    // The foot says that no node answers, and it is asked again.
+    // Connection errors are shown in the footer, and the request is retried.
     if (!isRetriable(error) && !hasCode(error, 'STOPPED')) this.#options.onTrouble(error);
   }
 }
 
 const NEXT_STEP = '; use "raft-manager review" to review pending tasks and resume it';
 
-/** Events that change what the foot shows. */
+/** Events that affect the footer. */
 const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused', 'resumed']);
 
-function partsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot> {
+function footFieldsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot> {
   const { costIsPartial, costUsd } = costOf(usage);
   return {
     costIsPartial,
@@ -292,12 +293,15 @@ function partsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot>
   };
 }
 
-/** Sends the lines of a task: those that are kept, and then what is new. A slow page misses some, and is told so. */
+/**
+ * Streams the output of a task: the stored lines, then new ones. Lines are dropped for a slow client, and `hasOlder`
+ * reports the gap.
+ */
 export async function streamOutput(
   board: Pick<Board, 'listen'>,
-  { id, kept, stream }: { readonly id: string; readonly stream: LineStream; kept(): Promise<OutputPage> },
+  { id, readStored, stream }: { readonly id: string; readonly stream: LineStream; readStored(): Promise<OutputPage> },
 ): Promise<void> {
-  let early: OutputLine[] | undefined = [];
+  let buffered: OutputLine[] | undefined = [];
   let hasMissed = false;
   const send = (lines: readonly OutputLine[]): void => {
     if (!stream.isReady) {
@@ -308,14 +312,14 @@ export async function streamOutput(
     hasMissed = false;
   };
   const end = board.listen(id, (lines) => {
-    if (early === undefined) send(lines);
-    else early.push(...lines);
+    if (buffered === undefined) send(lines);
+    else buffered.push(...lines);
   });
   stream.onClosed(end);
-  const page = await kept();
+  const page = await readStored();
   stream.write(JSON.stringify(page));
   const last = page.lines.at(-1)?.n ?? 0;
-  const since = early.filter(({ n }) => n > last);
-  early = undefined;
+  const since = buffered.filter(({ n }) => n > last);
+  buffered = undefined;
   if (since.length > 0) send(since);
 }

@@ -9,24 +9,23 @@ import { findWork } from '../workspace/task-work.ts';
 import { outputLines } from './output.ts';
 import type { Card, Choice, Column, OpenedTask } from './wire.ts';
 
-/** `run`: all its tasks have to be done, so a failed one waits for a person. */
+/** In a `run`, every task must complete, so a failed task needs review. */
 export type SwarmKind = 'run' | 'service';
 
-/** What is known about a task besides its record. */
-interface Besides {
+/** The inputs of a card that are not part of the task record. */
+interface CardContext {
   readonly kind: SwarmKind;
   readonly isMerging: boolean;
-  /** The latest line of its output. */
+  /** The task's latest output line. */
   readonly activity: string | null;
   readonly waitsFor: readonly string[];
   readonly changes: number;
 }
 
-/** The large fields are not kept for every task. */
-export type KeptTask = Omit<TaskJson, 'output' | 'hooks' | 'notes' | 'history'>;
+/** A task without its large fields, which the board does not cache. */
+export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes' | 'history'>;
 
-/** Where a task is on the board. */
-export function columnOf(task: KeptTask, { isMerging, kind }: Pick<Besides, 'isMerging' | 'kind'>): Column {
+export function columnOf(task: CachedTask, { isMerging, kind }: Pick<CardContext, 'isMerging' | 'kind'>): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
   if (isFinished(task.state)) return 'done';
   if (task.state === 'assigned' || task.state === 'running') return isMerging ? 'merging' : 'at-work';
@@ -40,8 +39,8 @@ const CHOICES: Readonly<Record<Decided, Choice>> = {
   drop: 'cancel',
 };
 
-/** What the log accepts from a person now. */
-export function choicesFor(task: KeptTask): readonly Choice[] {
+/** The user actions that the state machine accepts in the task's current state. */
+export function choicesFor(task: CachedTask): readonly Choice[] {
   switch (task.state) {
     case 'parked':
       return waitsForPerson(task, 'service') ? choicesOf(task).map((choice) => CHOICES[choice]) : [];
@@ -51,7 +50,7 @@ export function choicesFor(task: KeptTask): readonly Choice[] {
     case 'blocked':
       return ['retry', 'cancel'];
     case 'queued':
-      // Ends the pause after a failure.
+      // A retry skips the backoff after a failure.
       return task.notBefore === null ? ['cancel'] : ['retry', 'cancel'];
     case 'assigned':
     case 'running':
@@ -61,10 +60,10 @@ export function choicesFor(task: KeptTask): readonly Choice[] {
   }
 }
 
-export function cardOf(task: KeptTask, besides: Besides): Card {
-  const { activity, changes, waitsFor } = besides;
-  const column = columnOf(task, besides);
-  const isAtWork = column === 'at-work' || column === 'merging';
+export function cardOf(task: CachedTask, context: CardContext): Card {
+  const { activity, changes, waitsFor } = context;
+  const column = columnOf(task, context);
+  const isRunning = column === 'at-work' || column === 'merging';
   const { priority, submittedAt = null } = task;
   return {
     id: task.id,
@@ -73,15 +72,15 @@ export function cardOf(task: KeptTask, besides: Besides): Card {
     state: task.state,
     reason: task.reason,
     code: task.code,
-    activity: isAtWork ? activity : null,
+    activity: isRunning ? activity : null,
     agent: task.agent,
     attempt: task.attempts,
     priority: priority === 'normal' ? 'medium' : priority,
     waitsFor,
     waitsUntil: task.notBefore,
-    since: (isAtWork ? task.startedAt : task.endedAt) ?? submittedAt,
+    since: (isRunning ? task.startedAt : task.endedAt) ?? submittedAt,
     startedAt: task.startedAt,
-    endedAt: isAtWork ? null : task.endedAt,
+    endedAt: isRunning ? null : task.endedAt,
     ...costOf(task.usage),
     branch: task.branch,
     choices: choicesFor(task),
@@ -89,7 +88,7 @@ export function cardOf(task: KeptTask, besides: Besides): Card {
   };
 }
 
-/** In dollars; null if nothing is known. */
+/** The cost fields of a card. `costUsd` is null if no cost is known. */
 export function costOf(usage: Usage | null): Pick<Card, 'costUsd' | 'costIsPartial' | 'tokens'> {
   if (usage === null) return { costUsd: null, costIsPartial: false, tokens: 0 };
   const { costMicros, unpricedTokens = 0 } = withUnpriced(usage);
@@ -100,12 +99,12 @@ export function costOf(usage: Usage | null): Pick<Card, 'costUsd' | 'costIsParti
   };
 }
 
-/** All that the board shows of one task. `repository`: in which its worktrees are. */
+/** Builds the detail view of a task. `repository` is the repository that contains its worktree. */
 export async function openedTask(task: TaskDetail, card: Card, repository: string | undefined): Promise<OpenedTask> {
   const { isPrompt, notes, output, prompt, run, session, state } = task;
   const work = await findWork(task, repository);
-  // Two at once would disturb each other.
-  const isFree = state !== 'assigned' && state !== 'running';
+  // Resuming a session that is still running would interfere with it.
+  const isIdle = state !== 'assigned' && state !== 'running';
   return {
     ...card,
     prompt,
@@ -113,13 +112,13 @@ export async function openedTask(task: TaskDetail, card: Card, repository: strin
     notes: notes.map(({ agent: by, at, isAnswer, text }) => ({ at, by, text, isAnswer: isAnswer === true })),
     history: historyOf(task),
     result: output === '' ? null : output,
-    continueCommand: (isFree && session != null && terminalCommand(session)) || null,
+    continueCommand: (isIdle && session != null && terminalCommand(session)) || null,
     folder: work?.folder ?? null,
     takesComments: isPrompt === true && state !== 'completed',
   };
 }
 
-const ENDS = {
+const OUTCOME_LABELS = {
   completed: 'completed by',
   failed: 'failed on',
   released: 'released by',
@@ -128,14 +127,14 @@ const ENDS = {
   'over-budget': 'exceeded its budget on',
 } as const;
 
-/** The log has one time for each of these, and its fence or index as their place. */
+/** Lists the events of a task. The `index` of an event is its log index, or the fence of its attempt. */
 function historyOf(task: TaskDetail): OpenedTask['history'] {
   const { endedAt, finishedIndex, history = [], merged, state, submittedAt, submittedIndex } = task;
   const steps = history.flatMap(({ agent, code, endedAt: until, fence, outcome, startedAt }, at) => [
     ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
     ...(until === null || outcome === null
       ? []
-      : [{ at: until, index: fence, text: `${ENDS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` }]),
+      : [{ at: until, index: fence, text: `${OUTCOME_LABELS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` }]),
   ]);
   const isOver = isFinished(state) && endedAt !== null && finishedIndex !== null;
   return [
@@ -145,35 +144,35 @@ function historyOf(task: TaskDetail): OpenedTask['history'] {
   ];
 }
 
-/** What has changed since the last look. */
+/** The changes since the previous call of `Cards.changes`. */
 export interface CardChanges {
   readonly changed: readonly Card[];
   readonly removed: readonly string[];
 }
 
-/** Of the latest line of a task's output. */
+/** The maximum length of `Card.activity`. */
 const MAX_ACTIVITY_CHARS = 200;
 
 /** The cards of all tasks, kept up to date by the notices of the swarm. */
 export class Cards {
   readonly #kind: SwarmKind;
-  readonly #tasks = new Map<string, KeptTask>();
-  /** Ids of the tasks that depend on one, also when that is not known yet. */
+  readonly #tasks = new Map<string, CachedTask>();
+  /** The ids of the dependents of each task, including tasks that have not been seen yet. */
   readonly #dependents = new Map<string, Set<string>>();
-  /** Tasks that have the right to merge, by reservation. */
+  /** The ids of the tasks that hold a merge lock, by reservation id. */
   readonly #merging = new Map<string, string>();
   readonly #activity = new Map<string, string>();
   readonly #changes = new Map<string, number>();
-  readonly #touched = new Set<string>();
+  readonly #dirty = new Set<string>();
   #isOver = false;
-  /** The cards as they were last told, as JSON. */
-  readonly #told = new Map<string, string>();
+  /** The JSON of each card as `changes` last returned it. */
+  readonly #published = new Map<string, string>();
 
   constructor(kind: SwarmKind) {
     this.#kind = kind;
   }
 
-  /** In order of submission. */
+  /** Returns all cards in submission order. */
   all(): readonly Card[] {
     return [...this.#tasks.values()].map((task) => this.#cardOf(task));
   }
@@ -183,12 +182,12 @@ export class Cards {
     return task && this.#cardOf(task);
   }
 
-  /** The card of a record that was read for an answer. The notices are told in the order of the log, and it may be older. */
+  /** Builds a card for a response without storing it: the record may be older than the applied notices. */
   preview(task: TaskJson): Card {
     return this.#cardOf(task);
   }
 
-  /** Takes what was read, after notices may have been missed. `index`: of the log, at least that of the next notice. */
+  /** Replaces the state after notices may have been missed. `index` is the log index from before the state was read. */
   replace(tasks: readonly TaskJson[], reservations: readonly ReservationJson[], index: number): void {
     const ids = new Set(tasks.map(({ id }) => id));
     for (const id of this.#tasks.keys()) if (!ids.has(id)) this.#remove(id);
@@ -199,46 +198,46 @@ export class Cards {
     for (const task of tasks) this.#put(task, index);
   }
 
-  /** Of a run that has ended: nothing can be decided any more. */
+  /** Sets the final state of a finished run, after which no actions are available. */
   end(tasks: readonly TaskJson[]): void {
     this.#isOver = true;
     this.#activity.clear();
     this.replace(tasks, [], Number.MAX_SAFE_INTEGER);
   }
 
-  take({ events, index, tasks }: Extract<Notice, { readonly type: 'applied' }>): void {
+  apply({ events, index, tasks }: Extract<Notice, { readonly type: 'applied' }>): void {
     for (const task of tasks) this.#put(task, index);
-    for (const event of events) this.#hear(event);
+    for (const event of events) this.#applyEvent(event);
   }
 
-  hearOutput(taskId: string, text: string): void {
+  recordOutput(taskId: string, text: string): void {
     const line = outputLines(text).findLast((one) => one.trim() !== '');
     if (line === undefined) return;
     this.#activity.set(taskId, line.trim().slice(0, MAX_ACTIVITY_CHARS));
-    this.#touched.add(taskId);
+    this.#dirty.add(taskId);
   }
 
-  /** All that has changed since the last call. */
+  /** Returns the cards that were changed or removed since the previous call. */
   changes(): CardChanges {
     const changed: Card[] = [];
     const removed: string[] = [];
-    for (const id of this.#touched) {
+    for (const id of this.#dirty) {
       const card = this.get(id);
       const json = card && JSON.stringify(card);
-      if (json === this.#told.get(id)) continue;
+      if (json === this.#published.get(id)) continue;
       if (card === undefined || json === undefined) {
-        this.#told.delete(id);
+        this.#published.delete(id);
         removed.push(id);
       } else {
-        this.#told.set(id, json);
+        this.#published.set(id, json);
         changed.push(card);
       }
     }
-    this.#touched.clear();
+    this.#dirty.clear();
     return { changed, removed };
   }
 
-  #cardOf(task: KeptTask): Card {
+  #cardOf(task: CachedTask): Card {
     const card = cardOf(task, {
       kind: this.#kind,
       isMerging: [...this.#merging.values()].includes(task.id),
@@ -258,35 +257,35 @@ export class Cards {
     const wasOpen = this.#isOpen(task.id);
     this.#tasks.set(task.id, task);
     this.#changes.set(task.id, index);
-    this.#touched.add(task.id);
+    this.#dirty.add(task.id);
     for (const id of task.dependsOn) {
       const others = this.#dependents.get(id) ?? new Set();
       this.#dependents.set(id, others.add(task.id));
     }
-    if (wasOpen !== this.#isOpen(task.id)) this.#touchDependents(task.id);
+    if (wasOpen !== this.#isOpen(task.id)) this.#markDependentsDirty(task.id);
   }
 
   #remove(id: string): void {
     for (const other of this.#tasks.get(id)?.dependsOn ?? []) this.#dependents.get(other)?.delete(id);
     for (const known of [this.#tasks, this.#activity, this.#changes]) known.delete(id);
-    this.#touched.add(id);
-    this.#touchDependents(id);
+    this.#dirty.add(id);
+    this.#markDependentsDirty(id);
   }
 
-  #touchDependents(id: string): void {
-    for (const dependent of this.#dependents.get(id) ?? []) this.#touched.add(dependent);
+  #markDependentsDirty(id: string): void {
+    for (const dependent of this.#dependents.get(id) ?? []) this.#dirty.add(dependent);
   }
 
-  #hear(event: TaskEvent): void {
+  #applyEvent(event: TaskEvent): void {
     switch (event.type) {
       case 'task':
-        // Its next attempt begins without a word.
+        // A new attempt starts with no output.
         if (event.to === 'assigned' || (event.to === 'running' && event.from === 'queued')) {
           this.#activity.delete(event.taskId);
         }
         return;
       case 'output':
-        return this.hearOutput(event.taskId, event.text);
+        return this.recordOutput(event.taskId, event.text);
       case 'task-forgotten':
         return this.#remove(event.taskId);
       case 'reservation': {
@@ -294,7 +293,7 @@ export class Cards {
         if (taskId === undefined || !paths.includes(MERGE)) return;
         if (change === 'granted') this.#merging.set(reservationId, taskId);
         else this.#merging.delete(reservationId);
-        this.#touched.add(taskId);
+        this.#dirty.add(taskId);
         return;
       }
       default:

@@ -2,13 +2,13 @@ import { parsePatch, type StructuredPatchHunk } from 'diff';
 import { type LookedAtTask, readPatch } from '../workspace/task-work.ts';
 import type { ChangedFile, ChangedLine, Changes } from './wire.ts';
 
-/** Of all files together. A person who reviews more opens an editor. */
+/** The limit across all files. A larger diff is better reviewed in an editor. */
 const MAX_LINES = 20_000;
 const MAX_FILES = 1_000;
-/** Of one file: beyond it there are generated files and lock files. */
+/** The limit per file. Larger diffs are usually generated files or lock files. */
 const MAX_FILE_LINES = 3_000;
 
-/** What a task has changed so far. */
+/** Reads the current diff of a task. */
 export async function readTaskChanges(
   task: LookedAtTask,
   repository: string | undefined,
@@ -18,22 +18,22 @@ export async function readTaskChanges(
   return patch === undefined ? { base: null, files: [], isCut: false } : changesIn(patch.base, patch.text);
 }
 
-/** `text`: as `git diff` prints it. */
+/** Parses the output of `git diff`. */
 export function changesIn(base: string, text: string): Changes {
   const files: ChangedFile[] = [];
-  let room = MAX_LINES;
-  for (const part of partsOf(text)) {
+  let remainingLines = MAX_LINES;
+  for (const part of splitByFile(text)) {
     if (files.length === MAX_FILES) return { base, files, isCut: true };
-    const file = fileIn(part, Math.min(room, MAX_FILE_LINES));
+    const file = parseFile(part, Math.min(remainingLines, MAX_FILE_LINES));
     if (file === undefined) continue;
-    room -= file.hunks.reduce((sum, { lines }) => sum + lines.length, 0);
+    remainingLines -= file.hunks.reduce((sum, { lines }) => sum + lines.length, 0);
     files.push(file);
   }
   return { base, files, isCut: false };
 }
 
-/** One file each. No line of a file begins like the header: all have a mark in front. */
-function* partsOf(text: string): Generator<string> {
+/** Splits a diff by file. A content line cannot be mistaken for a header, because it always has a prefix. */
+function* splitByFile(text: string): Generator<string> {
   for (let at = text.startsWith('diff --git ') ? 0 : text.indexOf('\ndiff --git ') + 1; at < text.length; ) {
     const next = text.indexOf('\ndiff --git ', at);
     const end = next === -1 ? text.length : next + 1;
@@ -42,11 +42,11 @@ function* partsOf(text: string): Generator<string> {
   }
 }
 
-function fileIn(part: string, room: number): ChangedFile | undefined {
+function parseFile(part: string, remainingLines: number): ChangedFile | undefined {
   const begin = part.search(/^@@ /m);
   const body = begin === -1 ? '' : part.slice(begin);
   const [added, removed] = [/^\+/gm, /^-/gm].map((mark) => body.match(mark)?.length ?? 0);
-  const isTooLarge = countLines(body) > room;
+  const isTooLarge = countLines(body) > remainingLines;
   const [patch] = parsePatch(isTooLarge ? part.slice(0, begin) : part);
   if (patch === undefined) return undefined;
   const [before, after] = [nameOf(patch.oldFileName), nameOf(patch.newFileName)];
@@ -75,7 +75,7 @@ function countLines(text: string): number {
   return count;
 }
 
-/** Of `a/path` or `b/path`; undefined for a file that is not there. */
+/** Strips the prefix of `a/path` or `b/path`. Returns undefined if the file is absent on that side. */
 function nameOf(name: string | undefined): string | undefined {
   return name === undefined || name === '/dev/null' ? undefined : name.slice(2);
 }
@@ -87,7 +87,7 @@ function linesOf({ lines, newStart, oldStart }: StructuredPatchHunk): readonly C
     const text = line.slice(1);
     if (line.startsWith('+')) changed.push({ kind: '+', from: null, to: to++, text });
     else if (line.startsWith('-')) changed.push({ kind: '-', from: from++, to: null, text });
-    // The others say that there is no newline at the end.
+    // Any other line is the "No newline at end of file" marker.
     else if (line.startsWith(' ')) changed.push({ kind: ' ', from: from++, to: to++, text });
   }
   return changed;

@@ -1,18 +1,18 @@
 import type { ServerResponse } from 'node:http';
 
 const HEARTBEAT_MS = 15_000;
-/** A page that takes nothing for so long is gone, or on a computer that sleeps. */
+/** A client that reads nothing for this long is assumed to be disconnected or suspended. */
 const MAX_STALL_MS = 30_000;
 
 /**
- * Lines of JSON to a page. One that reads slowly does not fill the memory: while `isReady` is false its sender has to wait, and
- * then to say at once what is true by then.
+ * A stream of JSON lines with backpressure. To bound memory, the sender must pause while `isReady` is false, and then
+ * send the current state instead of every missed update.
  */
 export class LineStream {
   readonly #response: ServerResponse;
   readonly #heartbeat: NodeJS.Timeout;
   #stall: NodeJS.Timeout | undefined;
-  /** Called when it can take more. */
+  /** Called when the write buffer has drained. */
   onReady: () => void = () => undefined;
 
   constructor(response: ServerResponse) {
@@ -35,12 +35,12 @@ export class LineStream {
     return this.#stall === undefined && !this.#response.destroyed;
   }
 
-  /** `line`: JSON. May also be called while it is not ready, for what must not be lost. */
+  /** Writes one line of JSON. A message that must not be lost may be written while `isReady` is false. */
   write(line: string): void {
     this.#write(`${line}\n`);
   }
 
-  /** Also if the page has left already. */
+  /** Calls `callback` when the connection closes, or immediately if it is already closed. */
   onClosed(callback: () => void): void {
     if (this.#response.closed) callback();
     else this.#response.once('close', callback);

@@ -21,29 +21,29 @@ import { BoardMetrics } from './metrics.ts';
 import { loadPage } from './page-files.ts';
 import { createWebServer } from './server.ts';
 
-export interface BoardPlace {
+export interface BoardTarget {
   readonly folder: SwarmFolder;
   readonly kind: SwarmKind;
-  /** In which its tasks have their worktrees, if they do. */
+  /** The repository that contains the task worktrees, if there are any. */
   readonly repository: string | undefined;
 }
 
-export interface ServeOptions extends BoardPlace {
-  /** Name of the person who uses the board, for the log. */
+export interface ServeOptions extends BoardTarget {
+  /** The user name that is recorded in the log. */
   readonly by: string;
   readonly version: string;
   readonly host: string;
-  /** 0: any that is free. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** PEM. Needed for every host but loopback ones. */
+  /** The certificate and key in PEM format. Required unless `host` is a loopback address. */
   readonly tls?: { readonly cert: Buffer; readonly key: Buffer } | undefined;
   onTrouble(error: unknown): void;
 }
 
 export interface RunningBoard {
-  /** For people. */
+  /** The URL with the access token, to display to the user. */
   readonly link: string;
-  /** For the arguments of a browser: works once. */
+  /** A one-time URL that is safe to pass to a browser as an argument. */
   readonly openingLink: string;
   close(): Promise<void>;
 }
@@ -51,14 +51,14 @@ export interface RunningBoard {
 const STATUS_TIMEOUT_MS = 1_500;
 
 /**
- * Serves the board until `close`.
+ * Serves the board until `close` is called.
  *
- * @throws SwarmError BAD_INPUT for a host that needs a certificate, or a certificate that does not fit; PORT_IN_USE;
- *   NOT_RUNNING when no node answers.
+ * @throws SwarmError BAD_INPUT if a required certificate is missing, invalid or for another host; PORT_IN_USE;
+ *   NOT_RUNNING if no node is reachable.
  */
 export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const { by, folder, host, kind, onTrouble, port, repository, tls, version } = options;
-  const names = namesOf(host, tls);
+  const names = hostNamesOf(host, tls);
   const files = loadPage();
   const client: ClusterClient = new ClusterClient({
     folder,
@@ -97,7 +97,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
     repository,
     tls,
     onTrouble,
-    asker: { by, swarm },
+    actor: { by, swarm },
   });
   try {
     await client.watch();
@@ -131,8 +131,8 @@ const LOOPBACK: Readonly<Record<string, readonly string[]>> = {
   '::1': ['[::1]', 'localhost'],
 };
 
-/** How browsers may call the board, the first in its link. */
-function namesOf(host: string, tls: ServeOptions['tls']): readonly string[] {
+/** The host names that the board accepts. The first is used in its URL. */
+function hostNamesOf(host: string, tls: ServeOptions['tls']): readonly string[] {
   const local = Object.hasOwn(LOOPBACK, host) ? LOOPBACK[host] : undefined;
   if (tls === undefined && local !== undefined) return local;
   if (tls === undefined) {
@@ -170,16 +170,16 @@ function certificateIn({ cert, key }: NonNullable<ServeOptions['tls']>): X509Cer
 }
 
 /**
- * The swarm of a run. Its nodes stop when the run ends, and its folder is removed when all tasks are done. After that, queries
- * are answered from what is known of the tasks.
+ * The swarm of a run. Its nodes stop when the run ends, and its directory is removed if all tasks completed. After
+ * that, queries are served from the last known state of the tasks.
  */
 class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
   readonly #client: ClusterClient;
   readonly #folder: SwarmFolder;
   readonly #specs: ReadonlyMap<string, TaskSpec>;
-  /** As they were last heard of. */
-  readonly #heard = new Map<string, TaskJson>();
-  #ended: ReadonlyMap<string, TaskDetail> | undefined;
+  /** The last known state of each task. */
+  readonly #lastKnown = new Map<string, TaskJson>();
+  #finalTasks: ReadonlyMap<string, TaskDetail> | undefined;
 
   constructor(client: ClusterClient, folder: SwarmFolder) {
     this.#client = client;
@@ -188,11 +188,11 @@ class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
   }
 
   onNotice(notice: Notice): void {
-    if (notice.type === 'applied') for (const task of notice.tasks) this.#heard.set(task.id, task);
+    if (notice.type === 'applied') for (const task of notice.tasks) this.#lastKnown.set(task.id, task);
   }
 
   execute: Swarm['execute'] = async (command, options) => {
-    if (this.#ended === undefined) return this.#client.execute(command, options);
+    if (this.#finalTasks === undefined) return this.#client.execute(command, options);
     throw new SwarmError(
       'STOPPED',
       'the run has ended; use "raft-manager review" to review pending tasks and resume it',
@@ -200,25 +200,27 @@ class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
   };
 
   query = (async (query: Query, options?: ExecuteOptions) => {
-    if (this.#ended === undefined) {
-      const answer = await this.#client.query(query, options);
-      if (query.kind === 'tasks') for (const task of answer as readonly TaskJson[]) this.#heard.set(task.id, task);
-      return answer;
+    if (this.#finalTasks === undefined) {
+      const result = await this.#client.query(query, options);
+      if (query.kind === 'tasks') for (const task of result as readonly TaskJson[]) this.#lastKnown.set(task.id, task);
+      return result;
     }
-    if (query.kind === 'task') return this.#ended.get(query.id) ?? null;
+    if (query.kind === 'task') return this.#finalTasks.get(query.id) ?? null;
     if (query.kind === 'log') return { lines: [], commitIndex: 0, next: query.from + query.limit + 1 };
     throw new SwarmError('STOPPED', 'the run has ended');
   }) as Swarm['query'];
 
-  /** Its tasks, once it has ended. */
+  /** Returns the final tasks if the run has ended, and undefined otherwise. */
   async findEnd(): Promise<readonly TaskJson[] | undefined> {
-    if (this.#ended !== undefined) return [...this.#ended.values()];
-    const isThere = existsSync(this.#folder.roster);
-    if (isThere && isUp(this.#folder)) return undefined;
-    // It would look for nodes in a folder that may be gone.
+    if (this.#finalTasks !== undefined) return [...this.#finalTasks.values()];
+    const hasRoster = existsSync(this.#folder.roster);
+    if (hasRoster && isUp(this.#folder)) return undefined;
+    // Otherwise the client would search for nodes in a directory that may have been removed.
     await this.#client.close();
-    const tasks = isThere ? await this.#readTasks() : [...this.#heard.values()].map((task) => this.#completed(task));
-    this.#ended = new Map(tasks.map((task) => [task.id, task]));
+    const tasks = hasRoster
+      ? await this.#readTasks()
+      : [...this.#lastKnown.values()].map((task) => this.#completed(task));
+    this.#finalTasks = new Map(tasks.map((task) => [task.id, task]));
     return tasks;
   }
 
@@ -228,7 +230,7 @@ class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
     return [...records].map((record) => ({ ...toDetail(record), session: sessionIn(record.saved) }));
   }
 
-  /** The last notices may not have arrived. */
+  /** Treats an unfinished task as completed, because the final notices may not have arrived. */
   #completed(task: TaskJson): TaskDetail {
     const {
       maxTurns = null,

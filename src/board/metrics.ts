@@ -8,20 +8,20 @@ import { bearerToken, type HttpText } from '../transport/port.ts';
 
 export interface BoardMetricsOptions {
   readonly clusterId: string;
-  /** Of the swarm's folder: its holder may do everything. */
+  /** The token from the swarm's data directory. It grants full access. */
   readonly localToken: string;
   readonly swarm: Pick<Swarm, 'query'>;
   readonly version: string;
-  /** Asks every node. */
+  /** Queries the status of every node. */
   status(): Promise<Pick<ClusterStatus, 'elections' | 'nodes' | 'term'>>;
 }
 
-/** The metrics of a whole swarm, for Prometheus. Until they are asked for, it counts nothing and loads nothing. */
+/** Swarm-wide metrics for Prometheus. Nothing is loaded or counted before the first scrape. */
 export class BoardMetrics {
   readonly #options: BoardMetricsOptions;
   #opened: Promise<SwarmMetrics> | undefined;
   #metrics: SwarmMetrics | undefined;
-  /** Those of the last answer hold while no node answers. */
+  /** The most recently fetched records, which stay in effect while no node is reachable. */
   #records: SecurityRecords | undefined;
 
   constructor(options: BoardMetricsOptions) {
@@ -34,9 +34,10 @@ export class BoardMetrics {
   }
 
   /**
-   * The token of a page is new each time, so a scrape has that of a client, as for an instance.
+   * Serves a scrape. The page token changes on every start, so a scrape authenticates with a client token, as it does
+   * with an instance.
    *
-   * @throws SwarmError UNAUTHORIZED; NO_QUORUM or NOT_RUNNING if no node has answered yet.
+   * @throws SwarmError UNAUTHORIZED; NO_QUORUM or NOT_RUNNING if no node has responded yet.
    */
   async read(authorization: string | undefined): Promise<HttpText> {
     await this.#authorize(bearerToken(authorization));

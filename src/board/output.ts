@@ -2,22 +2,25 @@ import { stripVTControlCharacters } from 'node:util';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
 import type { OutputLine, OutputPage } from './wire.ts';
 
-/** Lines of one answer. */
+/** The maximum number of lines in a response. */
 const MAX_LINES = 500;
-/** Entries of the log that a node looks at for one request. */
+/** The number of log entries that a node scans per request. */
 const BLOCK = 2_000;
-/** A command has at most 4 Ki characters of output, and so of lines. */
+/** A command holds at most 4 Ki characters of output, and therefore at most as many lines. */
 const LINES_PER_ENTRY = 4 * 1024;
-/** In front of a tool call: `callLine` in `executors/port.ts`. */
+/** The prefix of a tool call; see `callLine` in `executors/call-line.ts`. */
 const CALL = '→ ';
 
-/** Lines as a terminal would show them: without escape sequences, and in the last state of those drawn over themselves. */
+/**
+ * Splits text into lines as a terminal displays them: strips escape sequences, and keeps only the last version of a
+ * line that was overwritten after a carriage return.
+ */
 export function outputLines(text: string): readonly string[] {
   const lines = text.replace(/\n$/, '').split('\n');
   return lines.map((line) => stripVTControlCharacters(line.replace(/\r+$/, '').split('\r').at(-1) ?? ''));
 }
 
-/** The lines of one command of the log. */
+/** The output lines of the log entry at `index`. */
 function linesAt(index: number, text: string): readonly OutputLine[] {
   return outputLines(text).map((line, at) => {
     const isCall = line.startsWith(CALL);
@@ -29,7 +32,7 @@ function linesAt(index: number, text: string): readonly OutputLine[] {
   });
 }
 
-/** The lines that a notice brings, by task. */
+/** The output lines in a notice, by task. */
 export function linesIn({ events, index }: Extract<Notice, { readonly type: 'applied' }>) {
   return events.flatMap((event) =>
     event.type === 'output' ? [{ taskId: event.taskId, lines: linesAt(index, event.text) }] : [],
@@ -38,16 +41,16 @@ export function linesIn({ events, index }: Extract<Notice, { readonly type: 'app
 
 export interface OutputQuery {
   readonly id: string;
-  /** The part of the log that may have any. Default end: the newest entry. */
+  /** The range of log indexes to search. `to` defaults to the newest entry. */
   readonly from: number;
   readonly to?: number | undefined;
-  /** Only lines before this one. */
+  /** Restricts the result to lines with a lower `n`. */
   readonly before?: number | undefined;
 }
 
 /**
- * Output of a task from the log, which keeps it for some ten thousand entries. It is read from its end, as most people look only
- * there.
+ * Reads the output of a task from the log, which retains it for tens of thousands of entries. Reads backwards, because
+ * most users need only the end.
  */
 export async function readOutput(
   swarm: Pick<Swarm, 'query'>,
@@ -70,19 +73,19 @@ export async function readOutput(
   return { lines: lines.slice(-MAX_LINES), hasOlder: lines.length > MAX_LINES };
 }
 
-/** The latest output of a task that is at work, if it is among the last entries of the log. `last`: index of the newest one. */
+/** Returns the latest output of a running task within `BLOCK` entries of the index `last`, or an empty string. */
 export async function readLatest(swarm: Pick<Swarm, 'query'>, id: string, last: number): Promise<string> {
   const { lines } = await readBlock(swarm, { id, start: Math.max(1, last - BLOCK + 1), end: last });
   return lines.map(({ command }) => textOf(command)).findLast((text) => text !== undefined) ?? '';
 }
 
-/** Undefined for a command without output. */
+/** Returns the output in a command, or undefined if it has none. */
 function textOf(command: unknown): string | undefined {
   const { kind, text } = (command ?? {}) as { readonly kind?: unknown; readonly text?: unknown };
   return kind === 'progress' && typeof text === 'string' ? text : undefined;
 }
 
-/** The commands for one task in a part of the log. `isFirst`: the log begins behind `start`. */
+/** Reads the commands of one task in a range of the log. `isFirst` is true if the log starts after `start`. */
 async function readBlock(
   swarm: Pick<Swarm, 'query'>,
   { end, id, start }: { readonly id: string; readonly start: number; readonly end: number },
@@ -93,7 +96,7 @@ async function readBlock(
     const limit = end - from + 1;
     const page = await swarm.query({ kind: 'log', from, limit, task: id });
     const next = page.next ?? (page.lines.at(-1)?.index ?? from - 1) + 1;
-    // A node whose log begins later goes on from there.
+    // A node whose log is compacted past `from` starts at its first entry instead.
     isFirst ||= next > from + limit;
     lines.push(...page.lines.filter(({ command, index }) => index <= end && taskOf(command) === id));
     if (next <= from) break;

@@ -7,11 +7,11 @@ import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { PageManifest } from './wire.ts';
 
-/** A file of the page, in memory. */
+/** A static file of the page, held in memory. */
 export interface PageFile {
   readonly type: string;
   readonly content: Buffer;
-  /** Names the content, so that a browser asks for it once. */
+  /** A hash of the content, so that a browser downloads it only once. */
   readonly etag: string;
 }
 
@@ -23,19 +23,19 @@ const manifestSchema: z.ZodType<PageManifest> = z.object({
 const PAGE_DIRECTORY = fileURLToPath(new URL('../../dist/board/', import.meta.url));
 
 /**
- * The files of the page by the path of their URL. No other file is ever read for a request.
+ * Loads the static files, keyed by URL path. No other file is ever served.
  *
- * @throws SwarmError BAD_INPUT when the page was not built.
+ * @throws SwarmError BAD_INPUT if the page has not been built.
  */
-export function loadPage(folder: string = PAGE_DIRECTORY): ReadonlyMap<string, PageFile> {
-  if (!existsSync(join(folder, 'manifest.json'))) {
-    throw new SwarmError('BAD_INPUT', `cannot find the board's web page in ${folder}; run "npm run build"`);
+export function loadPage(directory: string = PAGE_DIRECTORY): ReadonlyMap<string, PageFile> {
+  if (!existsSync(join(directory, 'manifest.json'))) {
+    throw new SwarmError('BAD_INPUT', `cannot find the board's web page in ${directory}; run "npm run build"`);
   }
-  const manifest = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'));
-  const { files } = checked(manifestSchema, manifest, `${folder}: invalid manifest.json`, 'DATA_DAMAGED');
+  const manifest = JSON.parse(readFileSync(join(directory, 'manifest.json'), 'utf8'));
+  const { files } = checked(manifestSchema, manifest, `${directory}: invalid manifest.json`, 'DATA_DAMAGED');
   return new Map(
     files.map(({ path, type }) => {
-      const content = readFileSync(join(folder, path));
+      const content = readFileSync(join(directory, path));
       return [path === 'index.html' ? '/' : `/${path}`, pageFile(type, content)];
     }),
   );
@@ -58,10 +58,10 @@ else location.replace('/#' + token);
 `;
 
 /**
- * What a browser is started with: `/open#CODE`. All users of a machine can read the arguments of its programs, so the code works
- * once, and the page gets the token for it.
+ * The files behind `/open#CODE`, the URL that a browser is launched with. Process arguments are visible to all local
+ * users, so the URL carries a one-time code that the page exchanges for the token.
  */
-export const OPENING: ReadonlyMap<string, PageFile> = new Map([
+export const LAUNCH_FILES: ReadonlyMap<string, PageFile> = new Map([
   ['/open', pageFile('text/html; charset=utf-8', Buffer.from(OPEN_PAGE))],
   ['/open.js', pageFile('text/javascript; charset=utf-8', Buffer.from(OPEN_SCRIPT))],
 ]);

@@ -1,16 +1,16 @@
 /**
- * What the server of `raft-manager board` and its page say to each other. Types only: the page is compiled without Node.
+ * The protocol between the server of `raft-manager board` and its page. Types only: the page is compiled without Node.
  *
- * The link is `http://127.0.0.1:PORT/#TOKEN`. Every request to `/api/…` has the header `authorization: Bearer TOKEN`. Bodies and
- * answers are JSON. Anything else than a 2xx status comes with a `Refused`. Streams are lines of JSON over `fetch`, with an
- * empty line at least every 15 s; a page that hears nothing for 30 s connects again. Browsers open six connections to one
- * server, for all tabs together, so a hidden page should end its streams.
+ * The URL is `http://127.0.0.1:PORT/#TOKEN`. Every request to `/api/…` has the header `authorization: Bearer TOKEN`.
+ * Request and response bodies are JSON. Any status other than 2xx comes with a `Refused`. Streams are JSON lines over
+ * `fetch`, with an empty line at least every 15 s; a page that receives nothing for 30 s reconnects. Browsers allow
+ * six connections per server across all tabs, so a hidden page should close its streams.
  *
- * | request | body → answer |
+ * | request | body → response |
  * |---|---|
  * | GET  /api/board            | stream of `BoardMessage`; the first is `board` |
- * | GET  /api/tasks/ID         | `OpenedTask`; ask again when `changes` of its card has grown |
- * | GET  /api/tasks/ID/output  | stream of `OutputPage`: the latest lines, then what is new |
+ * | GET  /api/tasks/ID         | `OpenedTask`; refetch when `changes` of its card increases |
+ * | GET  /api/tasks/ID/output  | stream of `OutputPage`: the latest lines, then new ones |
  * | GET  /api/tasks/ID/output?before=N | `OutputPage` with the lines before line `N` |
  * | GET  /api/tasks/ID/changes | `Changes` |
  * | POST /api/tasks            | `NewTask` → `Card` |
@@ -19,16 +19,16 @@
  * | POST /api/tasks/ID/revise  | `Revision` → `Card` |
  * | POST /api/swarm            | `{paused: boolean}` → `Foot` |
  *
- * The page has no inline script or style: `default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src
- * 'self'; connect-src 'self'`.
+ * The page has no inline script or style: `default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';
+ * font-src 'self'; connect-src 'self'`.
  */
 
-/** `manifest.json` in the folder of the built page. The server sends these files and no others. */
+/** `manifest.json` in the build directory of the page. The server serves only these files. */
 export interface PageManifest {
   readonly files: readonly {
-    /** Name in the folder, and path in the URL: `board.js` is `/board.js`. `index.html` is `/`. */
+    /** The file name and URL path: `board.js` is served at `/board.js`, and `index.html` at `/`. */
     readonly path: string;
-    /** The header `content-type`. */
+    /** The value of the `content-type` header. */
     readonly type: string;
   }[];
 }
@@ -41,56 +41,56 @@ export interface Card {
   readonly id: string;
   readonly title: string;
   readonly column: Column;
-  /** In the log: queued, assigned, running, completed, failed, cancelled, blocked, parked. */
+  /** The task state: queued, assigned, running, completed, failed, cancelled, blocked or parked. */
   readonly state: string;
-  /** Why it is in this column, for people: what is asked, what it waits for, how it ended. Often empty. */
+  /** Why the task is in this column, for display: its question, what blocks it, or its outcome. Often empty. */
   readonly reason: string;
   /** Machine-readable outcome of the latest attempt, such as `VERIFY_FAILED`. */
   readonly code: string | null;
-  /** The latest line of its output, such as `→ Bash: npm test`; null while no agent works on it. */
+  /** The latest output line, such as `→ Bash: npm test`; null unless an agent is running the task. */
   readonly activity: string | null;
   readonly agent: string | null;
-  /** Attempts so far, with the current one. */
+  /** The number of attempts, including the current one. */
   readonly attempt: number;
   readonly priority: Priority;
-  /** Ids of unfinished tasks that it waits for. */
+  /** The ids of its unfinished dependencies. */
   readonly waitsFor: readonly string[];
-  /** Wall clock in ms before which it does not begin, after a failure or a usage limit; null: it may. */
+  /** The earliest start time (epoch ms) after a failure or a usage limit; null if the task is not delayed. */
   readonly waitsUntil: number | null;
-  /** Wall clock in ms at which it entered this column; null: not known. */
+  /** When the task entered this column (epoch ms); null if unknown. */
   readonly since: number | null;
-  /** Wall clock in ms, of the current or the latest attempt. */
+  /** When the current or latest attempt started and ended (epoch ms). */
   readonly startedAt: number | null;
   readonly endedAt: number | null;
-  /** US dollars; null: nothing was used, or the price is not known. */
+  /** The cost in US dollars; null if there was no usage or the price is unknown. */
   readonly costUsd: number | null;
-  /** It has cost more: the price of some models is not known. */
+  /** True if `costUsd` is a lower bound because the price of some models is unknown. */
   readonly costIsPartial: boolean;
   readonly tokens: number;
   readonly branch: string | null;
-  /** What a person can do with it now. */
+  /** The actions that are currently available to the user. */
   readonly choices: readonly Choice[];
-  /** Grows when something changes that only `OpenedTask` has. */
+  /** Increases whenever a field that only `OpenedTask` has changes. */
   readonly changes: number;
 }
 
-/** The line at the foot. */
+/** The swarm status that the page footer displays. */
 export interface Foot {
   readonly swarm: string;
-  /** Null: there is none now, or no node answers. */
+  /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
-  /** `lag`: entries of the log behind the newest. */
+  /** `lag` is the number of log entries by which a member trails the newest entry. */
   readonly members: readonly { readonly id: string; readonly state: 'up' | 'down'; readonly lag: number }[];
-  /** Why no new work starts, for people; null: it does. */
+  /** Why scheduling is paused, for display; null if it is not. */
   readonly paused: string | null;
-  /** As of a card, for all tasks ever. */
+  /** Like `Card.costUsd`, summed over all tasks that the swarm has ever run. */
   readonly costUsd: number | null;
   readonly costIsPartial: boolean;
-  /** Accounts that wait, for example for the end of a usage limit. `until`: wall clock in ms. */
+  /** Paused accounts, for example after a usage limit. `until` is in epoch ms. */
   readonly holds: readonly { readonly account: string; readonly until: number; readonly reason: string }[];
-  /** False while no node of the swarm answers; the cards are the last known ones then. */
+  /** False while no node is reachable. The cards then show the last known state. */
   readonly isConnected: boolean;
-  /** How a run has ended, for people; nothing can be changed then. Null: it goes on. */
+  /** The outcome of a finished run, for display; null until then. A finished run is read-only. */
   readonly ended: string | null;
 }
 
@@ -103,26 +103,29 @@ export interface OpenedTask extends Card {
   readonly prompt: string | null;
   /** A shell command. */
   readonly run: string | null;
-  /** The oldest first. `isAnswer`: of a person, to the agent. */
+  /** Oldest first. `isAnswer` marks a user's answer to the agent. */
   readonly notes: readonly {
     readonly at: number;
     readonly by: string;
     readonly text: string;
     readonly isAnswer: boolean;
   }[];
-  /** From the log, the oldest first: submitted, assigned, began, completed, merged, parked … */
+  /** Events from the log, oldest first: submitted, attempt started, completed, merged and so on. */
   readonly history: readonly { readonly at: number; readonly index: number; readonly text: string }[];
-  /** What the latest ended attempt has said at its end. */
+  /** The final output of the latest finished attempt. */
   readonly result: string | null;
-  /** A shell command that continues the agent's session in a terminal of this machine; null: there is none. */
+  /** A shell command that resumes the agent's session on this machine; null if there is none. */
   readonly continueCommand: string | null;
-  /** Its worktree on this machine. */
+  /** The path of the task's worktree on this machine. */
   readonly folder: string | null;
-  /** `POST …/comment` is possible. */
+  /** Whether the task accepts `POST …/comment`. */
   readonly takesComments: boolean;
 }
 
-/** `n` grows from line to line, but not by 1: it names a place in the log. `tool`: a call of the agent, such as `Bash: npm test`. */
+/**
+ * A line of task output. `n` encodes a log position, so it increases but is not consecutive. The kind `tool` marks a
+ * tool call, such as `Bash: npm test`.
+ */
 export interface OutputLine {
   readonly n: number;
   readonly kind: 'text' | 'tool';
@@ -131,31 +134,31 @@ export interface OutputLine {
 
 export interface OutputPage {
   readonly lines: readonly OutputLine[];
-  /** There are lines before the first of these that were not sent: older ones, or some that a slow page has missed. */
+  /** True if earlier lines were not sent: older output, or lines dropped for a slow client. */
   readonly hasOlder: boolean;
 }
 
-/** What the task has changed, against the commit at which it began. */
+/** The diff of a task against its base commit. */
 export interface Changes {
-  /** Null: the task has no worktree of its own, or its repository is not on this machine. */
+  /** Null if the task has no dedicated worktree, or its repository is not on this machine. */
   readonly base: string | null;
   readonly files: readonly ChangedFile[];
-  /** There is more than is shown. */
+  /** True if the list of files is truncated. */
   readonly isCut: boolean;
 }
 
 export interface ChangedFile {
   readonly path: string;
-  /** Its former path, if it was moved. */
+  /** The previous path, if the file was renamed. */
   readonly was: string | null;
   readonly added: number;
   readonly removed: number;
   readonly hunks: readonly { readonly header: string; readonly lines: readonly ChangedLine[] }[];
-  /** Why there are no hunks, for people: binary, too large. */
+  /** Why the hunks are omitted, for display: for example, the file is binary or too large. */
   readonly omitted: string | null;
 }
 
-/** `from`, `to`: line numbers in the old and the new file; null where the line is not in it. */
+/** `from` and `to` are the line numbers in the old and new file; null if that file lacks the line. */
 export interface ChangedLine {
   readonly kind: ' ' | '+' | '-';
   readonly from: number | null;
@@ -163,7 +166,7 @@ export interface ChangedLine {
   readonly text: string;
 }
 
-/** With a `prompt`, a `run` or both. */
+/** Requires `prompt`, `run` or both. */
 export interface NewTask {
   readonly title: string;
   readonly prompt?: string;
@@ -172,22 +175,22 @@ export interface NewTask {
   readonly dependsOn?: readonly string[];
 }
 
-/** `text`: for `answer` only. */
+/** `text` applies only to the choice `answer`. */
 export interface Decision {
   readonly choice: Choice;
   readonly text?: string;
 }
 
 /**
- * Tells the agent something, about a line of its changes or in general. It hears that when its current turn has ended, or when
- * the task is tried again.
+ * A message to the agent, optionally about a line of its diff. It is delivered when the agent's current turn ends, or
+ * when the task is retried.
  */
 export interface Comment {
   readonly text: string;
   readonly path?: string;
-  /** In the new file; for a deleted line, in the old one. */
+  /** The line number in the new file, or in the old file for a deleted line. */
   readonly line?: number;
-  /** The line itself, as the file may have changed when the agent reads this. */
+  /** The text of the line, because the file may change before the agent reads the comment. */
   readonly quote?: string;
 }
 
@@ -195,7 +198,10 @@ export interface Revision {
   readonly priority: Priority;
 }
 
-/** `error`: for people. `code`: such as `WRONG_STATE`; `UNAUTHORIZED` for a token of an earlier board. */
+/**
+ * An error response. `error` is for display. `code` is an error code such as `WRONG_STATE`, or `UNAUTHORIZED` for a
+ * token of a previous board process.
+ */
 export interface Refused {
   readonly error: string;
   readonly code: string;

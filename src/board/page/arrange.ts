@@ -1,4 +1,4 @@
-/** What stands where on the board. Nothing here needs a browser. */
+/** Orders and groups cards, files and output lines. This module does not depend on the DOM. */
 import type { Card, ChangedFile, Column, OutputLine, OutputPage, Priority } from '../wire.ts';
 
 export const COLUMNS: readonly { readonly id: Column; readonly name: string; readonly empty: string }[] = [
@@ -9,29 +9,29 @@ export const COLUMNS: readonly { readonly id: Column; readonly name: string; rea
   { id: 'done', name: 'Done', empty: 'No finished tasks yet.' },
 ];
 
-/** The most urgent first. */
+/** Highest priority first. */
 export const PRIORITIES: readonly Priority[] = ['critical', 'high', 'medium', 'low'];
 
 export type Columns = Readonly<Record<Column, readonly Card[]>>;
 
 /**
- * The cards that have every word of `filter`, in the order in which people deal with them. A column that has not changed since
- * `before` is the same array.
+ * Groups the cards that match every word of `filter` into sorted columns. A column that is unchanged from `before`
+ * keeps its array identity.
  */
 export function arrange(cards: Iterable<Card>, filter: string, before?: Columns): Columns {
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
   const columns: Record<Column, Card[]> = { 'needs-you': [], ready: [], 'at-work': [], merging: [], done: [] };
   for (const card of cards) if (words.every((word) => textOf(card).includes(word))) columns[card.column].push(card);
   const arranged = COLUMNS.map(({ id }) => {
-    const [list, was] = [columns[id].sort(ORDER[id]), before?.[id]];
-    return [id, was?.length === list.length && was.every((card, at) => card === list[at]) ? was : list];
+    const [list, previous] = [columns[id].sort(ORDER[id]), before?.[id]];
+    return [id, previous?.length === list.length && previous.every((card, at) => card === list[at]) ? previous : list];
   });
   return Object.fromEntries(arranged) as Columns;
 }
 
 const texts = new WeakMap<Card, string>();
 
-/** What the filter looks at. Kept, as cards are replaced and never changed. */
+/** The text that the filter searches. It can be cached because cards are immutable. */
 function textOf(card: Card): string {
   const known = texts.get(card);
   if (known !== undefined) return known;
@@ -47,10 +47,10 @@ const byPriority: Order = (a, b) => PRIORITIES.indexOf(a.priority) - PRIORITIES.
 const oldestFirst: Order = (a, b) => (a.since ?? 0) - (b.since ?? 0) || compareIds(a, b);
 const compareIds: Order = (a, b) => (a.id < b.id ? -1 : Number(a.id > b.id));
 
-/** Cards at work keep their place until they leave the column. */
+/** Running cards keep their order until they leave the column. */
 const ORDER: Readonly<Record<Column, Order>> = {
   'needs-you': (a, b) => byPriority(a, b) || oldestFirst(a, b),
-  // As the coordinator assigns them; those that cannot begin yet come last.
+  // The order in which the coordinator assigns tasks; those with unfinished dependencies come last.
   ready: (a, b) =>
     Number(a.waitsFor.length > 0) - Number(b.waitsFor.length > 0) || byPriority(a, b) || oldestFirst(a, b),
   'at-work': oldestFirst,
@@ -58,25 +58,25 @@ const ORDER: Readonly<Record<Column, Order>> = {
   done: (a, b) => oldestFirst(b, a),
 };
 
-/** The tasks that cannot begin without `id`, also through others. */
+/** The tasks that depend on `id`, directly or transitively. */
 export function dependentsOf(id: string, cards: Iterable<Card>): readonly Card[] {
   const waiting = [...cards].filter(({ waitsFor }) => waitsFor.length > 0);
   const found = new Map<string, Card | undefined>([[id, undefined]]);
-  // Grows during the loop.
+  // The iterator also visits the keys that the loop adds.
   for (const one of found.keys()) for (const card of waiting) if (card.waitsFor.includes(one)) found.set(card.id, card);
   return [...found.values()].filter((card) => card !== undefined);
 }
 
-/** Changed lines that are unfolded at first: more would delay the first look. */
-const MAX_UNFOLDED = 1500;
+/** The maximum number of diff lines that are expanded initially. More would delay the first render. */
+const MAX_EXPANDED_LINES = 1500;
 
-/** The paths of the files that are unfolded at first: from the top, as many as can be drawn at once. */
-export function unfoldedFirst(files: readonly ChangedFile[]): ReadonlySet<string> {
+/** The paths of the initially expanded files: the leading files that fit the limit, and at least one. */
+export function initiallyExpanded(files: readonly ChangedFile[]): ReadonlySet<string> {
   const paths = new Set<string>();
   let lines = 0;
   for (const { hunks, path } of files) {
     lines += hunks.reduce((sum, hunk) => sum + hunk.lines.length, 0);
-    if (lines > MAX_UNFOLDED && paths.size > 0) break;
+    if (lines > MAX_EXPANDED_LINES && paths.size > 0) break;
     paths.add(path);
   }
   return paths;
@@ -93,14 +93,14 @@ export const NO_OUTPUT: Output = { blocks: [], hasOlder: false };
 const BLOCK_LINES = 100;
 
 /**
- * Adds what a stream has sent. `isFirst`: the latest lines, after which it goes on. They repeat some that are known, or are behind
- * a gap, which begins the output anew, as does a gap later on. Of more than `most` lines the oldest are forgotten. All that is
- * missing can be asked for again.
+ * Appends a page from the output stream. `isFirst` marks the first page of a connection, which holds the latest lines:
+ * it either overlaps the known lines or follows a gap. Any gap discards the known lines. The oldest lines beyond
+ * `maxLines` are dropped. Missing lines can be requested again.
  */
 export function appendOutput(
   output: Output,
   page: OutputPage,
-  { isFirst, most }: { readonly isFirst: boolean; readonly most: number },
+  { isFirst, maxLines }: { readonly isFirst: boolean; readonly maxLines: number },
 ): Output {
   const end = output.blocks.at(-1)?.at(-1)?.n ?? -1;
   const begin = page.lines[0]?.n;
@@ -114,7 +114,7 @@ export function appendOutput(
   for (let at = last.length > 0 ? room : 0; at < added.length; at += BLOCK_LINES) {
     blocks.push(added.slice(at, at + BLOCK_LINES));
   }
-  const surplus = Math.max(0, blocks.length - Math.ceil(most / BLOCK_LINES));
+  const surplus = Math.max(0, blocks.length - Math.ceil(maxLines / BLOCK_LINES));
   const hasOlder = surplus > 0 || (continues ? output.hasOlder : page.hasOlder);
   return { blocks: blocks.slice(surplus), hasOlder };
 }

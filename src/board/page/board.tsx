@@ -3,7 +3,7 @@ import type { ComponentChildren, CSSProperties, JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { Card, Choice, Column } from '../wire.ts';
 import { COLUMNS } from './arrange.ts';
-import { clock, cost, duration, shortBranch, visible, whyOf } from './format.ts';
+import { clock, cost, duration, shortBranch, statusText, visible } from './format.ts';
 import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';
 import {
   cards,
@@ -20,7 +20,7 @@ import {
   selected,
 } from './state.ts';
 
-/** Only the cards in sight are drawn, so all have the same height. Questions to the person are as long as they are. */
+/** Lists are virtualized, so cards have a fixed height. Only cards that need review grow with their content. */
 const HEIGHT_REM = 5.5;
 
 const size = signal(measure());
@@ -60,7 +60,7 @@ export function Board(): JSX.Element {
 }
 
 function ColumnOfCards({ empty, id, name }: { id: Column; name: string; empty: string }): JSX.Element {
-  // Other columns may change.
+  // Subscribe to this column only, so that changes to other columns cause no render.
   const list = useMemo(() => computed(() => columns.value[id]), []).value;
   const all = useMemo(() => computed(() => counts.value[id]), []).value;
   const isKnown = foot.value !== undefined;
@@ -79,7 +79,7 @@ function ColumnOfCards({ empty, id, name }: { id: Column; name: string; empty: s
         <p class="empty">{isKnown && (filter.value === '' ? empty : 'No tasks match the filter.')}</p>
       )}
       {id === 'ready' && isKnown && cards.value.size === 0 && <FirstTask />}
-      {list.length > 0 && (id === 'needs-you' ? <Calls list={list} /> : <Cards column={id} list={list} />)}
+      {list.length > 0 && (id === 'needs-you' ? <ReviewList list={list} /> : <Cards column={id} list={list} />)}
     </section>
   );
 }
@@ -92,16 +92,16 @@ function FirstTask(): JSX.Element {
   );
 }
 
-/** Drawn at once; more when the person comes near the end. */
-const CALLS = 30;
-/** After a card has moved away from under the pointer, for this time a click would hit another one than was meant. */
+/** The number of review cards rendered initially, and added whenever the user scrolls near the end. */
+const REVIEW_PAGE_SIZE = 30;
+/** How long clicks are ignored after cards move, because a click would hit the wrong card. */
 const MOVING_MS = 350;
 
-/** Tasks that need the person, with what they ask. */
-function Calls({ list }: { list: readonly Card[] }): JSX.Element {
+/** The tasks that need review, with their questions. */
+function ReviewList({ list }: { list: readonly Card[] }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
-  const most = useSignal(CALLS);
-  const chosen = list.findIndex(({ id }) => id === selected.value);
+  const limit = useSignal(REVIEW_PAGE_SIZE);
+  const selectedIndex = list.findIndex(({ id }) => id === selected.value);
   const before = useRef(list);
   useLayoutEffect(() => {
     const hasMoved = before.current.some(({ id }, index) => list[index]?.id !== id);
@@ -116,7 +116,7 @@ function Calls({ list }: { list: readonly Card[] }): JSX.Element {
     };
   }, [list.map(({ id }) => id).join('\n')]);
   useLayoutEffect(() => {
-    if (chosen >= 0) box.current?.querySelectorAll('li')[chosen]?.scrollIntoView({ block: 'nearest' });
+    if (selectedIndex >= 0) box.current?.querySelectorAll('li')[selectedIndex]?.scrollIntoView({ block: 'nearest' });
   }, [selected.value]);
   return (
     <div
@@ -124,13 +124,13 @@ function Calls({ list }: { list: readonly Card[] }): JSX.Element {
       id="list-needs-you"
       ref={box}
       onScroll={({ currentTarget: { clientHeight, scrollHeight, scrollTop } }) => {
-        if (scrollHeight - scrollTop < 2 * clientHeight && most.value < list.length) most.value += CALLS;
+        if (scrollHeight - scrollTop < 2 * clientHeight && limit.value < list.length) limit.value += REVIEW_PAGE_SIZE;
       }}
     >
       <ol>
-        {list.slice(0, Math.max(most.value, chosen + 1)).map((card, index) => (
+        {list.slice(0, Math.max(limit.value, selectedIndex + 1)).map((card, index) => (
           <Item key={card.id} card={card} index={index} count={list.length}>
-            <Face card={card} isTabStop={index === Math.max(0, chosen)} />
+            <CardButton card={card} isTabStop={index === Math.max(0, selectedIndex)} />
             <Decisions card={card} />
           </Item>
         ))}
@@ -162,30 +162,30 @@ function Item({ card: { id }, children, count, index, style = {} }: ItemProps): 
   );
 }
 
-/** Cards are drawn this many at a time. */
+/** The rendered range moves in steps of this many cards. */
 const STEP = 4;
 
 function Cards({ column, list }: { column: Column; list: readonly Card[] }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const first = useSignal(0);
   const height = Math.round(HEIGHT_REM * size.value.rem);
-  const chosen = list.findIndex(({ id }) => id === selected.value);
+  const selectedIndex = list.findIndex(({ id }) => id === selected.value);
   const begin = Math.max(0, first.value - STEP);
   const end = Math.min(list.length, first.value + Math.ceil(size.value.height / height) + 2 * STEP);
-  const drawn = Array.from({ length: Math.max(0, end - begin) }, (_, index) => begin + index);
-  // The card with the focus stays when it is scrolled away.
-  if (chosen >= 0 && chosen < begin) drawn.unshift(chosen);
-  if (chosen >= end) drawn.push(chosen);
-  useSteadyPlace(box, { list, height, first: first.value });
+  const rendered = Array.from({ length: Math.max(0, end - begin) }, (_, index) => begin + index);
+  // Keep the focused card mounted when it is scrolled out of view.
+  if (selectedIndex >= 0 && selectedIndex < begin) rendered.unshift(selectedIndex);
+  if (selectedIndex >= end) rendered.push(selectedIndex);
+  useScrollAnchor(box, { list, height, first: first.value });
   useLayoutEffect(() => {
     const { current } = box;
-    if (current === null || chosen < 0) return;
-    const top = chosen * height;
+    if (current === null || selectedIndex < 0) return;
+    const top = selectedIndex * height;
     if (top < current.scrollTop) current.scrollTop = top;
     else if (top + height > current.scrollTop + current.clientHeight) {
       current.scrollTop = top + height - current.clientHeight;
     }
-    // Only when the person goes to another card, not when cards move.
+    // Scroll only when the selection changes, not when cards move.
   }, [selected.value]);
   return (
     <div
@@ -198,13 +198,13 @@ function Cards({ column, list }: { column: Column; list: readonly Card[] }): JSX
       }}
     >
       <ol style={{ height: `${list.length * height}px` }}>
-        {drawn.map((index) => {
+        {rendered.map((index) => {
           const card = list[index];
           if (card === undefined) return null;
           const style = { height: `${height}px`, top: `${index * height}px` };
           return (
             <Item key={card.id} card={card} index={index} count={list.length} style={style}>
-              <Face card={card} isTabStop={index === (chosen < 0 ? first.value : chosen)} />
+              <CardButton card={card} isTabStop={index === (selectedIndex < 0 ? first.value : selectedIndex)} />
             </Item>
           );
         })}
@@ -213,8 +213,8 @@ function Cards({ column, list }: { column: Column; list: readonly Card[] }): JSX
   );
 }
 
-/** Keeps the cards in sight where they are when others come and go above them. */
-function useSteadyPlace(
+/** Keeps the visible cards in position when cards are inserted or removed above them. */
+function useScrollAnchor(
   box: { readonly current: HTMLDivElement | null },
   { first, height, list }: { list: readonly Card[]; height: number; first: number },
 ): void {
@@ -229,7 +229,7 @@ function useSteadyPlace(
   });
 }
 
-function Face({ card, isTabStop }: { card: Card; isTabStop: boolean }): JSX.Element {
+function CardButton({ card, isTabStop }: { card: Card; isTabStop: boolean }): JSX.Element {
   const { branch, column, id, title } = card;
   return (
     <button
@@ -253,7 +253,7 @@ function Face({ card, isTabStop }: { card: Card; isTabStop: boolean }): JSX.Elem
           {visible(title === '' ? id : title)}
         </span>
         <span class="reason" dir="auto">
-          {visible(whyOf(card, now.peek()))}
+          {visible(statusText(card, now.peek()))}
         </span>
       </span>
       <Facts card={card}>
@@ -267,7 +267,7 @@ function Face({ card, isTabStop }: { card: Card; isTabStop: boolean }): JSX.Elem
   );
 }
 
-/** Who, how long, how often. */
+/** The priority, state, agent, duration and attempt number of a task. */
 export function Facts({ card, children }: { card: Card; children?: ComponentChildren }): JSX.Element {
   const { agent, attempt, priority, state } = card;
   return (
@@ -282,7 +282,7 @@ export function Facts({ card, children }: { card: Card; children?: ComponentChil
   );
 }
 
-/** How long it waits or is worked on; of a finished one, how long that took. Only this text changes as time goes by. */
+/** How long a task has been waiting or running, or how long it took. Only this text is updated every second. */
 function Time({ card: { column, endedAt, since, startedAt } }: { card: Card }): JSX.Element {
   const from = column === 'at-work' || column === 'done' ? (startedAt ?? since) : since;
   const until = column === 'done' ? endedAt : undefined;
@@ -306,7 +306,7 @@ const CHOICES: Readonly<Record<Choice, string>> = {
   cancel: 'Cancel',
 };
 
-/** `without`: a choice that is offered in another way. */
+/** The action buttons of a task. `without` omits an action that is offered elsewhere. */
 export function Decisions({ card, without }: { card: Card; without?: Choice }): JSX.Element | null {
   const choices = card.choices.filter((choice) => choice !== without);
   if (choices.length === 0) return null;

@@ -2,47 +2,47 @@ import { computed, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { Card, ChangedFile, ChangedLine, Changes } from '../wire.ts';
-import { unfoldedFirst } from './arrange.ts';
+import { initiallyExpanded } from './arrange.ts';
 import { visible } from './format.ts';
-import { taskPath, useAnswer } from './requests.ts';
+import { taskPath, useFetch } from './requests.ts';
 import { comment, now } from './state.ts';
 
-/** The server does not tell when an agent at work edits files. */
-const LOOK_AGAIN_MS = 10_000;
+/** The diff is polled, because the server does not report file edits by a running agent. */
+const POLL_MS = 10_000;
 
-/** A comment that is being written, or was sent, at `file line`. */
-interface Remarks {
+/** The comment being written and the comments already sent, identified by file and line. */
+interface CommentState {
   readonly writing: string | undefined;
   readonly sent: ReadonlyMap<string, readonly string[]>;
 }
 
 interface CommentPort {
-  readonly remarks: Remarks;
-  begin(place: string | undefined): void;
-  send(place: string, about: { readonly path: string; readonly line: ChangedLine }, text: string): Promise<void>;
+  readonly state: CommentState;
+  begin(location: string | undefined): void;
+  send(location: string, about: { readonly path: string; readonly line: ChangedLine }, text: string): Promise<void>;
 }
 
 export function ChangesView({ card, takesComments }: { card: Card; takesComments: boolean }): JSX.Element {
-  const remarks = useSignal<Remarks>({ writing: undefined, sent: new Map() });
-  const tick = useMemo(() => computed(() => Math.floor(now.value / LOOK_AGAIN_MS)), []);
+  const state = useSignal<CommentState>({ writing: undefined, sent: new Map() });
+  const tick = useMemo(() => computed(() => Math.floor(now.value / POLL_MS)), []);
   const version = useRef<string>(undefined);
-  // Lines must not move while the person writes beside them.
-  if (remarks.value.writing === undefined || version.current === undefined) {
+  // Lines must not move while the user writes a comment.
+  if (state.value.writing === undefined || version.current === undefined) {
     version.current = `${card.state} ${card.changes} ${card.column === 'at-work' ? tick.value : ''}`;
   }
-  const { error, value } = useAnswer<Changes>(taskPath(card.id, '/changes'), version.current, 2000);
+  const { error, value } = useFetch<Changes>(taskPath(card.id, '/changes'), version.current, 2000);
   const comments: CommentPort | undefined = takesComments
     ? {
-        remarks: remarks.value,
+        state: state.value,
         begin: (writing) => {
-          remarks.value = { ...remarks.value, writing };
+          state.value = { ...state.value, writing };
         },
-        send: async (place, { line, path }, text) => {
+        send: async (location, { line, path }, text) => {
           const isDone = await comment(card, { path, line: line.to ?? line.from ?? 0, quote: line.text, text });
           if (!isDone) return;
-          const sent = new Map(remarks.value.sent);
-          sent.set(place, [...(sent.get(place) ?? []), text]);
-          remarks.value = { writing: undefined, sent };
+          const sent = new Map(state.value.sent);
+          sent.set(location, [...(sent.get(location) ?? []), text]);
+          state.value = { writing: undefined, sent };
         },
       }
     : undefined;
@@ -57,9 +57,9 @@ export function ChangesView({ card, takesComments }: { card: Card; takesComments
 
 function Files({ changes, comments }: { changes: Changes; comments: CommentPort | undefined }): JSX.Element {
   const { base, files, isCut } = changes;
-  const first = useMemo(() => unfoldedFirst(files), []);
-  /** Folded or unfolded by the person. */
-  const turned = useSignal<ReadonlySet<string>>(new Set());
+  const first = useMemo(() => initiallyExpanded(files), []);
+  /** The files that the user has toggled from their initial state. */
+  const toggled = useSignal<ReadonlySet<string>>(new Set());
   if (base === null)
     return <p class="empty">No diff is available: this task has no worktree or commit on this machine.</p>;
   if (files.length === 0) return <p class="empty">No changes yet.</p>;
@@ -74,11 +74,11 @@ function Files({ changes, comments }: { changes: Changes; comments: CommentPort 
         <FileView
           key={file.path}
           file={file}
-          isOpen={first.has(file.path) !== turned.value.has(file.path)}
-          onTurn={() => {
-            const others = new Set(turned.value);
+          isOpen={first.has(file.path) !== toggled.value.has(file.path)}
+          onToggle={() => {
+            const others = new Set(toggled.value);
             if (!others.delete(file.path)) others.add(file.path);
-            turned.value = others;
+            toggled.value = others;
           }}
           comments={comments}
         />
@@ -100,15 +100,15 @@ interface FileProps {
   readonly file: ChangedFile;
   readonly isOpen: boolean;
   readonly comments: CommentPort | undefined;
-  onTurn(): void;
+  onToggle(): void;
 }
 
-function FileView({ comments, file, isOpen, onTurn }: FileProps): JSX.Element {
+function FileView({ comments, file, isOpen, onToggle }: FileProps): JSX.Element {
   const { added, hunks, omitted, path, removed, was } = file;
   return (
     <section class="file" aria-label={visible(path)}>
       <h3>
-        <button type="button" aria-expanded={isOpen} onClick={onTurn}>
+        <button type="button" aria-expanded={isOpen} onClick={onToggle}>
           <bdi>{visible(path)}</bdi>
           {was !== null && (
             <span class="was">
@@ -143,7 +143,7 @@ const KINDS = { '+': 'added', '-': 'removed', ' ': undefined } as const;
 interface LineProps {
   readonly path: string;
   readonly line: ChangedLine;
-  /** The arrows go on from there. */
+  /** Whether Tab stops at this line. The arrow keys reach the other lines. */
   readonly isTabStop: boolean;
   readonly comments: CommentPort | undefined;
 }
@@ -151,7 +151,7 @@ interface LineProps {
 function Line({ comments, isTabStop, line, path }: LineProps): JSX.Element {
   const { from, kind, text, to } = line;
   const number = to ?? from;
-  const place = `${path} ${from} ${to}`;
+  const location = `${path} ${from} ${to}`;
   return (
     <>
       <div class="line" data-kind={KINDS[kind]}>
@@ -163,8 +163,8 @@ function Line({ comments, isTabStop, line, path }: LineProps): JSX.Element {
             class="number"
             tabIndex={isTabStop ? 0 : -1}
             aria-label={`Comment on ${KINDS[kind] ?? ''} line ${number}`}
-            onKeyDown={toNeighbour}
-            onClick={() => comments.begin(place)}
+            onKeyDown={focusAdjacentLine}
+            onClick={() => comments.begin(location)}
           >
             {number}
           </button>
@@ -172,22 +172,22 @@ function Line({ comments, isTabStop, line, path }: LineProps): JSX.Element {
         <span class="sign">{kind}</span>
         <code dir="ltr">{visible(text)}</code>
       </div>
-      {comments?.remarks.sent.get(place)?.map((said, index) => (
+      {comments?.state.sent.get(location)?.map((message, index) => (
         <p class="remark" dir="auto" key={index}>
-          {visible(said)}
+          {visible(message)}
         </p>
       ))}
-      {comments?.remarks.writing === place && (
+      {comments?.state.writing === location && (
         <CommentForm
           onCancel={() => comments.begin(undefined)}
-          onSend={(said) => comments.send(place, { path, line }, said)}
+          onSend={(message) => comments.send(location, { path, line }, message)}
         />
       )}
     </>
   );
 }
 
-function toNeighbour(event: KeyboardEvent): void {
+function focusAdjacentLine(event: KeyboardEvent): void {
   const by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   const button = event.currentTarget;
   if (by === undefined || !(button instanceof HTMLElement)) return;

@@ -8,14 +8,14 @@ import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
 import { add, cards, decide, dialog } from './state.ts';
 
 export function Dialogs(): JSX.Element | null {
-  const asked = dialog.value;
-  switch (asked?.kind) {
+  const current = dialog.value;
+  switch (current?.kind) {
     case 'add':
       return <AddTask />;
     case 'keys':
       return <Keys />;
     case 'cancel':
-      return <CancelTask card={asked.card} />;
+      return <CancelTask card={current.card} />;
     default:
       return null;
   }
@@ -38,7 +38,7 @@ function Modal({ children, name }: { name: string; children: ComponentChildren }
   );
 }
 
-/** The browser gives the focus back to where it was. */
+/** Closes the dialog natively, so that the browser restores the previous focus. */
 function closeDialog(): void {
   document.querySelector('dialog')?.close();
 }
@@ -72,7 +72,7 @@ function CancelTask({ card }: { card: Card }): JSX.Element {
         </>
       )}
       <div class="buttons">
-        {/* The first one has the focus: who types without looking cancels nothing. */}
+        {/* The first button has the focus, so that a stray keystroke cannot cancel the task. */}
         <button type="button" onClick={closeDialog}>
           Keep task
         </button>
@@ -96,14 +96,14 @@ function Keys(): JSX.Element {
   return (
     <Modal name="Keyboard shortcuts">
       <dl class="keys">
-        {HELP.map(({ does, keys }) => (
-          <div key={does}>
+        {HELP.map(({ description, keys }) => (
+          <div key={description}>
             <dt>
               {keys.map((key) => (
                 <kbd key={key}>{key}</kbd>
               ))}
             </dt>
-            <dd>{does}</dd>
+            <dd>{description}</dd>
           </div>
         ))}
       </dl>
@@ -136,15 +136,15 @@ interface Form {
 }
 
 const EMPTY: Form = { title: '', kind: 'prompt', work: '', priority: 'medium', after: '' };
-/** What was typed outlasts the dialog. */
-let kept = EMPTY;
+/** The form content, which is preserved when the dialog closes. */
+let savedForm = EMPTY;
 
 function AddTask(): JSX.Element {
-  const form = useSignal(kept);
+  const form = useSignal(savedForm);
   const error = useSignal<string | undefined>(undefined);
   const set = (changed: Partial<Form>): void => {
-    kept = { ...form.value, ...changed };
-    form.value = kept;
+    savedForm = { ...form.value, ...changed };
+    form.value = savedForm;
     error.value = undefined;
   };
   const send = async (): Promise<void> => {
@@ -157,7 +157,7 @@ function AddTask(): JSX.Element {
     // For an agent the title alone can be enough.
     const text = work.trim() === '' ? title.trim() : work;
     if (!(await add({ title: title.trim(), [kind]: text, priority, dependsOn }))) return;
-    kept = EMPTY;
+    savedForm = EMPTY;
     closeDialog();
   };
   const { after, kind, priority, title, work } = form.value;

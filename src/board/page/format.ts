@@ -1,15 +1,18 @@
-/** Short texts for people: of times, amounts, and text that others wrote. Nothing here needs a browser. */
+/** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
 import type { Card, Foot } from '../wire.ts';
 
-/** The time between two clock readings, in whole seconds and at least one. */
+/** Formats a duration, rounded down to whole seconds with a minimum of one. */
 export function duration(ms: number): string {
   return durationText(Math.max(1, Math.floor(ms / 1_000)) * 1_000);
 }
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-/** `16:05`, or `22 Dec 16:05` unless that is the day of `now`. Not by `Intl`, which takes longer to load than the whole page. */
+/**
+ * Formats a time as `16:05` on the day of `now`, and as `22 Dec 16:05` otherwise. Avoids `Intl`, which takes longer to
+ * load than the whole page.
+ */
 export function clock(at: number, now: number): string {
   const date = new Date(at);
   const time = [date.getHours(), date.getMinutes()].map((part) => String(part).padStart(2, '0')).join(':');
@@ -17,13 +20,13 @@ export function clock(at: number, now: number): string {
   return `${date.getDate()} ${MONTHS[date.getMonth()]} ${time}`;
 }
 
-/** What stands below the title: what its agent does, what it waits for, or why it is where it is. */
-export function whyOf(card: Card, now: number): string {
+/** The line below a card's title: the agent's activity, what the task waits for, or the reason for its state. */
+export function statusText(card: Card, now: number): string {
   const { activity, column, reason, state, waitsFor, waitsUntil } = card;
   if (activity !== null) return activity;
   if (column === 'needs-you' && reason === '')
     return state === 'failed' ? 'The task failed.' : 'The task needs review.';
-  // Then the reason names what stops it.
+  // The reason of a blocked task already names the blocking dependency.
   const isBlocked = state === 'blocked' && reason !== '';
   const parts = [
     waitsFor.length > 0 && !isBlocked && `waiting for ${waitsFor.join(', ')}`,
@@ -40,7 +43,7 @@ export function amount(count: number): string {
   return `${value < 9.95 ? value.toFixed(1) : Math.round(value)}${unit}`;
 }
 
-/** `$0.42`; `≥ $0.42` when the price of some models is not known. Empty when nothing was used. */
+/** `$0.42`, or `≥ $0.42` if the price of some models is unknown. Empty if there was no usage. */
 export function cost({ costIsPartial, costUsd, tokens }: Pick<Card, 'costIsPartial' | 'costUsd' | 'tokens'>): string {
   if (costUsd === null) return tokens === 0 ? '' : `${amount(tokens)} tokens`;
   const isSmall = costUsd > 0 && costUsd < 0.01;
@@ -63,18 +66,18 @@ export function membersText(members: Foot['members']): string {
 }
 
 /**
- * Control characters but tab and line feed; characters that change the direction of the text after them; characters without a
- * width, tags among them, in which text can be hidden from people and not from models. Not the joiners of Persian and of emoji.
+ * Matches control characters except tab and line feed, bidirectional controls, and zero-width characters, including
+ * tags, which can hide text from users but not from models. Excludes the joiners that Persian and emoji need.
  */
 const HIDDEN =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
   /[\0-\x08\x0b-\x1f\x7f-\x9f\xad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e0fff}]/gu;
 
-/** Text of users and models, with everything visible that would otherwise act on the page or hide in it. */
+/** Replaces the characters in untrusted text that are invisible or would affect the layout with visible ones. */
 export function visible(text: string): string {
   return text.replaceAll('\r\n', '\n').replace(HIDDEN, (character) => {
     const code = character.codePointAt(0) ?? 0;
-    // Unicode has pictures of these.
+    // Use the Unicode Control Pictures block.
     if (code < 0x20) return String.fromCharCode(0x2400 + code);
     if (code === 0x7f) return '\u2421';
     return `[U+${code.toString(16).toUpperCase().padStart(4, '0')}]`;

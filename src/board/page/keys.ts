@@ -1,4 +1,4 @@
-/** The keyboard: moving between tasks, and one key a decision. */
+/** Keyboard shortcuts for navigation and task actions. */
 import type { Card, Choice, Column } from '../wire.ts';
 import { COLUMNS } from './arrange.ts';
 import {
@@ -20,33 +20,33 @@ import {
 
 export const CHOICE_KEYS: Readonly<Record<Choice, string>> = { approve: 'a', answer: 'n', retry: 'r', cancel: 'c' };
 
-/** For the list that `?` shows. */
-export const HELP: readonly { readonly keys: readonly string[]; readonly does: string }[] = [
-  { keys: ['j', 'k'], does: 'next or previous task (also arrow keys)' },
-  { keys: ['h', 'l'], does: 'previous or next column (also arrow keys)' },
-  { keys: ['Enter'], does: 'open the task' },
-  { keys: ['Esc'], does: 'close the panel or dialog' },
-  { keys: ['1', '2', '3'], does: 'show the Task, Output or Changes tab' },
-  { keys: ['a'], does: 'approve' },
-  { keys: ['n'], does: 'answer' },
-  { keys: ['r'], does: 'retry' },
-  { keys: ['c'], does: 'cancel' },
-  { keys: ['+', '-'], does: 'raise or lower the priority' },
-  { keys: ['t'], does: 'add a task' },
-  { keys: ['p'], does: 'pause or resume scheduling' },
-  { keys: ['/'], does: 'filter tasks' },
-  { keys: ['?'], does: 'show keyboard shortcuts' },
+/** The entries of the help dialog that `?` opens. */
+export const HELP: readonly { readonly keys: readonly string[]; readonly description: string }[] = [
+  { keys: ['j', 'k'], description: 'next or previous task (also arrow keys)' },
+  { keys: ['h', 'l'], description: 'previous or next column (also arrow keys)' },
+  { keys: ['Enter'], description: 'open the task' },
+  { keys: ['Esc'], description: 'close the panel or dialog' },
+  { keys: ['1', '2', '3'], description: 'show the Task, Output or Changes tab' },
+  { keys: ['a'], description: 'approve' },
+  { keys: ['n'], description: 'answer' },
+  { keys: ['r'], description: 'retry' },
+  { keys: ['c'], description: 'cancel' },
+  { keys: ['+', '-'], description: 'raise or lower the priority' },
+  { keys: ['t'], description: 'add a task' },
+  { keys: ['p'], description: 'pause or resume scheduling' },
+  { keys: ['/'], description: 'filter tasks' },
+  { keys: ['?'], description: 'show keyboard shortcuts' },
 ];
 
 const ACTIONS: Readonly<Record<string, () => void>> = {
   j: () => move(1),
   k: () => move(-1),
-  h: () => cross(-1),
-  l: () => cross(1),
+  h: () => moveColumn(-1),
+  l: () => moveColumn(1),
   arrowdown: () => move(1),
   arrowup: () => move(-1),
-  arrowleft: () => cross(-1),
-  arrowright: () => cross(1),
+  arrowleft: () => moveColumn(-1),
+  arrowright: () => moveColumn(1),
   home: () => move(Number.NEGATIVE_INFINITY),
   end: () => move(Number.POSITIVE_INFINITY),
   escape: leave,
@@ -68,14 +68,14 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   },
 };
 
-/** In the panel these scroll. */
+/** Keys that scroll when the focus is in the panel. */
 const ARROWS = new Set(['arrowdown', 'arrowup', 'arrowleft', 'arrowright', 'home', 'end']);
-/** Those that may be held down. */
+/** Keys that repeat when held down. */
 const MOVES = new Set([...ARROWS, 'j', 'k', 'h', 'l']);
 
 const OFF = 'keys-off';
 
-/** People who speak to their computer, or press keys by accident, can switch the letters off. */
+/** Single-key shortcuts can be disabled, for users of speech input and those who press keys by accident. */
 export function hasLetterKeys(): boolean {
   return localStorage.getItem(OFF) === null;
 }
@@ -85,7 +85,7 @@ export function setLetterKeys(areOn: boolean): void {
   else localStorage.setItem(OFF, '');
 }
 
-/** A field can vanish while the person types, and the rest of the word must not decide anything. */
+/** A field can disappear while the user types, and the remaining keystrokes must not trigger shortcuts. */
 const AFTER_TYPING_MS = 700;
 let typedAt = Number.NEGATIVE_INFINITY;
 const ENDS_OF_TYPING = new Set(['Enter', 'Escape', 'Tab']);
@@ -101,18 +101,18 @@ export function onKey(event: KeyboardEvent): void {
   }
   const key = nameOf(event);
   const action = Object.hasOwn(ACTIONS, key) ? ACTIONS[key] : undefined;
-  if (action === undefined || !isMeant(key, event, target)) return;
+  if (action === undefined || !isIntentional(key, event, target)) return;
   event.preventDefault();
   action();
 }
 
-function isMeant(key: string, { repeat, timeStamp }: KeyboardEvent, target: Element): boolean {
+function isIntentional(key: string, { repeat, timeStamp }: KeyboardEvent, target: Element): boolean {
   if (repeat && !MOVES.has(key)) return false;
   if (key.length === 1) return hasLetterKeys() && timeStamp - typedAt >= AFTER_TYPING_MS;
   return !ARROWS.has(key) || target.closest('.panel') === null;
 }
 
-/** On a keyboard without Latin letters, those of its keys. */
+/** The lower-case key name. On a non-Latin layout, it is the name of the physical key. */
 function nameOf({ code, key }: KeyboardEvent): string {
   return (key.length > 1 || key <= '~' ? key : code.replace(/^Key/, '')).toLowerCase();
 }
@@ -138,7 +138,7 @@ function show(view: 'about' | 'output' | 'changes'): void {
   if (opened.value !== undefined) open(opened.value.id, view);
 }
 
-/** The task that has the focus, or is open: never one that the person does not see marked. */
+/** Calls `act` with the focused or open task, so that it never affects a task that is not highlighted. */
 function withTask(act: (card: Card) => void): void {
   const focused = document.activeElement?.closest<HTMLElement>('[data-task]')?.dataset.task;
   const card = cards.value.get(focused ?? opened.value?.id ?? '');
@@ -146,7 +146,7 @@ function withTask(act: (card: Card) => void): void {
 }
 
 export function choose(card: Card, choice: Choice): void {
-  // An agent at work can be told something, too.
+  // A running agent also accepts messages.
   const hasField = choice === 'answer' && document.getElementById('reply') !== null;
   if (!card.choices.includes(choice) && !hasField) return;
   if (choice === 'cancel') dialog.value = { kind: 'cancel', card };
@@ -156,27 +156,27 @@ export function choose(card: Card, choice: Choice): void {
 
 function answer(card: Card): void {
   open(card.id);
-  afterDrawing(() => document.getElementById('reply')?.focus());
+  afterRender(() => document.getElementById('reply')?.focus());
 }
 
-/** Where the keys go on when the selected task has left its column. */
-let place = 0;
+/** The row at which navigation continues after the selected task has left its column. */
+let lastRow = 0;
 
 function move(by: number): void {
   const list = columns.value[currentColumn.value];
   const at = list.findIndex(({ id }) => id === selected.value);
-  go(list, at < 0 ? place : at + by);
+  selectRow(list, at < 0 ? lastRow : at + by);
 }
 
-function cross(by: number): void {
+function moveColumn(by: number): void {
   const all = COLUMNS.map(({ id }) => id);
   let at = all.indexOf(currentColumn.value) + by;
   while (all[at] !== undefined && columns.value[all[at] as Column].length === 0) at += by;
   const column = all[at];
-  if (column !== undefined) go(columns.value[column], rowBeside(column));
+  if (column !== undefined) selectRow(columns.value[column], rowBeside(column));
 }
 
-/** The row of another column that is level with the selected task; the first one of a column that is not in sight. */
+/** The row of `column` that is level with the selected task, or the first row if the column is hidden. */
 function rowBeside(column: Column): number {
   const from = cardElement()?.getBoundingClientRect();
   const rows = [...document.querySelectorAll<HTMLElement>(`#list-${column} li`)];
@@ -186,27 +186,27 @@ function rowBeside(column: Column): number {
   return Number(row?.getAttribute('aria-posinset') ?? 1) - 1;
 }
 
-function go(list: readonly Card[], to: number): void {
-  place = Math.max(0, Math.min(list.length - 1, to));
-  const card = list[place];
+function selectRow(list: readonly Card[], to: number): void {
+  lastRow = Math.max(0, Math.min(list.length - 1, to));
+  const card = list[lastRow];
   if (card === undefined) return;
   select(card);
   if (document.activeElement?.closest('.panel') === null || document.activeElement === null) focusSelected();
 }
 
-/** There the arrows scroll, and the letters decide. */
+/** Focuses the panel, where the arrow keys scroll and the letter keys act on the open task. */
 export function focusPanel(): void {
-  afterDrawing(() => document.getElementById('panel')?.focus({ preventScroll: true }));
+  afterRender(() => document.getElementById('panel')?.focus({ preventScroll: true }));
 }
 
 export function focusSelected(): void {
-  afterDrawing(() => cardElement()?.focus({ preventScroll: true }));
+  afterRender(() => cardElement()?.focus({ preventScroll: true }));
 }
 
 function cardElement(): HTMLElement | null {
   return document.getElementById(`card-${selected.value}`);
 }
 
-function afterDrawing(act: () => void): void {
+function afterRender(act: () => void): void {
   requestAnimationFrame(() => setTimeout(act));
 }

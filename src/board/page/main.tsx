@@ -17,14 +17,14 @@ function App(): JSX.Element {
   if (connection.value.state === 'refused') return <NoLink />;
   return (
     <>
-      <Head />
-      <Strip />
+      <Header />
+      <Banner />
       <main>
         <Board />
         <TaskPanel />
       </main>
       <Notice />
-      <FootLine />
+      <Footer />
       <Dialogs />
     </>
   );
@@ -41,7 +41,7 @@ function NoLink(): JSX.Element {
   );
 }
 
-function Head(): JSX.Element {
+function Header(): JSX.Element {
   const isOver = foot.value === undefined || foot.value.ended !== null;
   return (
     <header class="head">
@@ -61,7 +61,7 @@ function Head(): JSX.Element {
           filter.value = currentTarget.value;
         }}
       />
-      <button type="button" aria-disabled={isOver} aria-keyshortcuts="t" data-key="t" onClick={() => ask('add')}>
+      <button type="button" aria-disabled={isOver} aria-keyshortcuts="t" data-key="t" onClick={() => openDialog('add')}>
         Add task
       </button>
       <button
@@ -78,7 +78,7 @@ function Head(): JSX.Element {
         class="help"
         aria-label="Keyboard shortcuts"
         aria-keyshortcuts="?"
-        onClick={() => ask('keys')}
+        onClick={() => openDialog('keys')}
       >
         ?
       </button>
@@ -86,24 +86,24 @@ function Head(): JSX.Element {
   );
 }
 
-function ask(kind: 'add' | 'keys'): void {
+function openDialog(kind: 'add' | 'keys'): void {
   if (kind === 'keys' || foot.value?.ended === null) dialog.value = { kind };
 }
 
-/** What concerns all tasks: the end of the run, or a pause. */
-function Strip(): JSX.Element | null {
+/** A banner for the end of the run or a scheduling pause. */
+function Banner(): JSX.Element | null {
   const { ended, paused } = foot.value ?? { ended: null, paused: null };
   if (ended !== null) return <p class="strip">{visible(ended)}</p>;
   return paused === null ? null : <p class="strip">Scheduling is paused: {visible(paused)}</p>;
 }
 
 function Notice(): JSX.Element {
-  const said = notice.value;
+  const message = notice.value;
   return (
-    <div class="notice" role={said?.isError === true ? 'alert' : 'status'} hidden={said === undefined}>
-      {said !== undefined && (
+    <div class="notice" role={message?.isError === true ? 'alert' : 'status'} hidden={message === undefined}>
+      {message !== undefined && (
         <>
-          <span dir="auto">{visible(said.text)}</span>
+          <span dir="auto">{visible(message.text)}</span>
           <button
             type="button"
             aria-label="Dismiss message"
@@ -119,23 +119,23 @@ function Notice(): JSX.Element {
   );
 }
 
-function FootLine(): JSX.Element {
+function Footer(): JSX.Element {
   const line = foot.value;
   const { state } = connection.value;
   return (
     <footer>
-      {connection.value.state === 'lost' && <Lost since={connection.value.since} />}
+      {connection.value.state === 'lost' && <Disconnected since={connection.value.since} />}
       {line !== undefined && state !== 'lost' && <SwarmState line={line} />}
       {line !== undefined && <span class="end">{cost({ ...line, tokens: 0 })}</span>}
-      {/* For screen readers: how many tasks need the person, when these have become more. */}
+      {/* Announces the number of tasks that need review to screen readers when it increases. */}
       <span class="unseen" role="status">
-        {call}
+        {announcement}
       </span>
     </footer>
   );
 }
 
-function Lost({ since }: { since: number }): JSX.Element {
+function Disconnected({ since }: { since: number }): JSX.Element {
   return (
     <span class="lost">
       Disconnected for {duration(now.value - since)}; reconnecting. Showing data from {clock(since, now.value)}. If the
@@ -149,14 +149,14 @@ function SwarmState({ line }: { line: Foot }): JSX.Element {
   if (ended !== null) return <span>The board is read-only.</span>;
   if (!isConnected) return <span class="lost">All nodes are unreachable. Showing the last known state.</span>;
   const lag = Math.max(0, ...members.filter(({ state }) => state === 'up').map((member) => member.lag));
-  const isWhole = members.every(({ state }) => state === 'up');
+  const areAllUp = members.every(({ state }) => state === 'up');
   return (
     <>
       <span class={coordinator === null ? 'lost' : ''}>
         {coordinator === null ? 'Electing a coordinator' : 'Coordinator: '}
         {coordinator !== null && <bdi>{visible(coordinator)}</bdi>}
       </span>
-      <span class={isWhole ? '' : 'lost'}>{visible(membersText(members))}</span>
+      <span class={areAllUp ? '' : 'lost'}>{visible(membersText(members))}</span>
       <span>{lag === 0 ? 'no lag' : `lag of ${lag} ${lag === 1 ? 'entry' : 'entries'}`}</span>
       {holds.map(({ account, reason, until }) => (
         <span class="lost" key={account}>
@@ -167,24 +167,24 @@ function SwarmState({ line }: { line: Foot }): JSX.Element {
   );
 }
 
-const CALL_AFTER_MS = 1000;
-const call = signal('');
-let known = 0;
-let calling: ReturnType<typeof setTimeout> | undefined;
+const ANNOUNCE_DELAY_MS = 1000;
+const announcement = signal('');
+let previousCount = 0;
+let announceTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** The tab tells how many tasks need the person, also while another one is in sight. */
+/** Shows the number of tasks that need review in the tab, where it is visible from other tabs. */
 effect(() => {
   const waiting = counts.value['needs-you'];
   const name = visible(foot.value?.swarm ?? 'raft-manager');
   document.title = waiting === 0 ? name : `(${waiting}) ${name}`;
   document.querySelector('link[rel=icon]')?.setAttribute('href', waiting === 0 ? '/icon.svg' : '/icon-needs-you.svg');
-  clearTimeout(calling);
-  if (waiting > known) {
-    calling = setTimeout(() => {
-      call.value = `${waiting} ${waiting === 1 ? 'task needs' : 'tasks need'} review`;
-    }, CALL_AFTER_MS);
+  clearTimeout(announceTimer);
+  if (waiting > previousCount) {
+    announceTimer = setTimeout(() => {
+      announcement.value = `${waiting} ${waiting === 1 ? 'task needs' : 'tasks need'} review`;
+    }, ANNOUNCE_DELAY_MS);
   }
-  known = waiting;
+  previousCount = waiting;
 });
 
 readAddress();
@@ -192,7 +192,7 @@ addEventListener('hashchange', readAddress);
 addEventListener('popstate', readAddress);
 addEventListener('keydown', onKey);
 void follow();
-const begin = (): void => render(<App />, document.body);
-// The browser shows the empty page first. In a hidden tab it draws nothing, and would not begin.
-if (document.visibilityState === 'hidden') begin();
-else requestAnimationFrame(() => setTimeout(begin));
+const mount = (): void => render(<App />, document.body);
+// Let the browser paint the empty page first. A hidden tab gets no animation frames, so render immediately there.
+if (document.visibilityState === 'hidden') mount();
+else requestAnimationFrame(() => setTimeout(mount));

@@ -7,22 +7,22 @@ import { visible } from './format.ts';
 import { messageOf, request, stream, taskPath } from './requests.ts';
 import { connection } from './state.ts';
 
-/** Lines that are kept: while the person follows the end, and while the person reads further up. */
-const MOST = { following: 2000, reading: 20_000 };
-const GATHER_MS = 80;
+/** The number of lines retained while the user follows the output, and while the user has scrolled up. */
+const MAX_LINES = { following: 2000, reading: 20_000 };
+const BATCH_MS = 80;
 const AT_END_PX = 40;
 
-/** A browser has six connections to a server, and tabs in the background should leave some to the others. */
-const isInSight = signal(document.visibilityState === 'visible');
+/** Browsers allow six connections per server, so background tabs release theirs. */
+const isPageVisible = signal(document.visibilityState === 'visible');
 document.addEventListener('visibilitychange', () => {
-  isInSight.value = document.visibilityState === 'visible';
+  isPageVisible.value = document.visibilityState === 'visible';
 });
 
 export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Element {
   const isFollowing = useSignal(true);
   const { error, output } = useOutput(`${id} ${attempt}`, taskPath(id, '/output'), isFollowing);
   const box = useRef<HTMLDivElement>(null);
-  /** What was below the top edge before older lines came above it. */
+  /** The distance from the top of the viewport to the end of the content, before older lines were prepended. */
   const below = useRef<number>(undefined);
   useEffect(() => {
     const view = box.current?.parentElement;
@@ -44,7 +44,7 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
   }, [output.value]);
   const { blocks, hasOlder } = output.value ?? NO_OUTPUT;
   const before = blocks[0]?.[0]?.n;
-  const askOlder = async (): Promise<void> => {
+  const loadOlder = async (): Promise<void> => {
     const page = await request<OutputPage>(taskPath(id, `/output?before=${before}`));
     const view = box.current?.parentElement;
     if (view) below.current = view.scrollHeight - view.scrollTop;
@@ -59,7 +59,7 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
           type="button"
           class="older"
           onClick={() =>
-            void askOlder().catch((reason: unknown) => {
+            void loadOlder().catch((reason: unknown) => {
               error.value = messageOf(reason);
             })
           }
@@ -68,7 +68,7 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
         </button>
       )}
       {output.value !== undefined && blocks.length === 0 && <p class="empty">No output yet.</p>}
-      {/* Not announced: it would never be silent. */}
+      {/* Not announced, because a screen reader would never stop speaking. */}
       <div role="log" aria-live="off" aria-label="Output">
         {blocks.map((lines) => (
           <Block key={lines[0]?.n} lines={lines} />
@@ -84,8 +84,8 @@ export function OutputView({ card: { attempt, id } }: { card: Card }): JSX.Eleme
 }
 
 function Block({ lines }: { lines: readonly OutputLine[] }): JSX.Element {
-  // A signal that is read makes the component one that is drawn only when its lines have changed.
-  void isInSight.value;
+  // Reading a signal memoizes the component, so that new output does not render unchanged blocks again.
+  void isPageVisible.value;
   return (
     <div class="block">
       {lines.map(({ kind, n, text }) => (
@@ -97,7 +97,7 @@ function Block({ lines }: { lines: readonly OutputLine[] }): JSX.Element {
   );
 }
 
-/** The output of an attempt, live while the page is in sight. Undefined until the first answer. */
+/** Streams the output of an attempt while the page is visible. `output` is undefined until the first response. */
 function useOutput(
   attempt: string,
   path: string,
@@ -105,38 +105,38 @@ function useOutput(
 ): { readonly output: Signal<Output | undefined>; readonly error: Signal<string | undefined> } {
   const output = useSignal<Output | undefined>(undefined);
   const error = useSignal<string | undefined>(undefined);
-  const isPossible = isInSight.value && connection.value.state === 'open';
+  const canStream = isPageVisible.value && connection.value.state === 'open';
   useEffect(() => {
-    if (!isPossible) return;
-    const ending = new AbortController();
-    const arrived: OutputPage[] = [];
+    if (!canStream) return;
+    const aborter = new AbortController();
+    const queued: OutputPage[] = [];
     let isFirst = true;
-    let drawing: ReturnType<typeof setTimeout> | undefined;
-    const draw = (): void => {
-      drawing = undefined;
-      const most = isFollowing.peek() ? MOST.following : MOST.reading;
+    let flushTimer: ReturnType<typeof setTimeout> | undefined;
+    const flush = (): void => {
+      flushTimer = undefined;
+      const maxLines = isFollowing.peek() ? MAX_LINES.following : MAX_LINES.reading;
       let all = output.peek() ?? NO_OUTPUT;
-      for (const page of arrived.splice(0)) {
-        all = appendOutput(all, page, { isFirst, most });
+      for (const page of queued.splice(0)) {
+        all = appendOutput(all, page, { isFirst, maxLines });
         isFirst = false;
       }
       output.value = all;
     };
     const read = async (): Promise<void> => {
-      for await (const pages of stream<OutputPage>(path, ending.signal)) {
-        arrived.push(...pages);
+      for await (const pages of stream<OutputPage>(path, aborter.signal)) {
+        queued.push(...pages);
         error.value = undefined;
-        if (isFirst) draw();
-        else drawing ??= setTimeout(draw, GATHER_MS);
+        if (isFirst) flush();
+        else flushTimer ??= setTimeout(flush, BATCH_MS);
       }
     };
     read().catch((reason: unknown) => {
-      if (!ending.signal.aborted) error.value = messageOf(reason);
+      if (!aborter.signal.aborted) error.value = messageOf(reason);
     });
     return () => {
-      clearTimeout(drawing);
-      ending.abort();
+      clearTimeout(flushTimer);
+      aborter.abort();
     };
-  }, [attempt, isPossible]);
+  }, [attempt, canStream]);
   return { output, error };
 }

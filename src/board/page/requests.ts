@@ -2,10 +2,10 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Refused } from '../wire.ts';
 
-/** The server sends an empty line at least every 15 s. A computer that slept has connections that are open and dead. */
-const MAX_QUIET_MS = 30_000;
+/** The server sends a heartbeat every 15 s. After a suspend, a dead connection can still appear open. */
+const IDLE_TIMEOUT_MS = 30_000;
 
-/** The server refused, with its code and its words for people. `UNREACHABLE`: it did not answer. */
+/** An error response with the server's code and message. The code is `UNREACHABLE` if there was no response. */
 export class RequestError extends Error {
   readonly code: string;
 
@@ -15,20 +15,20 @@ export class RequestError extends Error {
   }
 }
 
-/** For people. Throws every error that is not the server's. */
+/** Returns the message of a `RequestError`, and rethrows any other error. */
 export function messageOf(error: unknown): string {
   if (error instanceof RequestError) return error.message;
   throw error;
 }
 
-/** Kept for this tab alone, so that the page can be loaded again. */
+/** The session storage key of the token, which is private to this tab and survives a reload. */
 const TOKEN = 'token';
 
 export function hasToken(): boolean {
   return sessionStorage.getItem(TOKEN) !== null;
 }
 
-export function keepToken(token: string): void {
+export function storeToken(token: string): void {
   sessionStorage.setItem(TOKEN, token);
 }
 
@@ -36,30 +36,33 @@ export function taskPath(id: string, part = ''): string {
   return `/api/tasks/${encodeURIComponent(id)}${part}`;
 }
 
-/** With a `body` it is a POST. */
+/** Sends a POST request if `body` is given, and a GET request otherwise. */
 export async function request<T>(
   path: string,
   { body, signal }: { body?: object; signal?: AbortSignal } = {},
 ): Promise<T> {
   const sent = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
-  const response = await answered(path, signal === undefined ? sent : { ...sent, signal });
+  const response = await fetchOk(path, signal === undefined ? sent : { ...sent, signal });
   return (await response.json()) as T;
 }
 
-/** Lines of JSON, all that have arrived together at once. Ends when the server ends it; throws when the connection is lost. */
+/**
+ * Yields JSON lines, in batches as they arrive. Returns when the server ends the stream, and throws if the connection
+ * is lost.
+ */
 export async function* stream<T>(path: string, signal: AbortSignal): AsyncGenerator<readonly T[]> {
-  const quiet = new AbortController();
-  const end = (): void => quiet.abort(new RequestError('UNREACHABLE', 'timed out waiting for the board server'));
-  let timer = setTimeout(end, MAX_QUIET_MS);
+  const idle = new AbortController();
+  const end = (): void => idle.abort(new RequestError('UNREACHABLE', 'timed out waiting for the board server'));
+  let timer = setTimeout(end, IDLE_TIMEOUT_MS);
   try {
-    const { body } = await answered(path, { signal: AbortSignal.any([signal, quiet.signal]) });
+    const { body } = await fetchOk(path, { signal: AbortSignal.any([signal, idle.signal]) });
     if (body === null) return;
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-    const read = () => reader.read().catch((error: unknown) => lost(error, signal));
+    const read = () => reader.read().catch((error: unknown) => throwUnreachable(error, signal));
     let rest = '';
     for (let part = await read(); !part.done; part = await read()) {
       clearTimeout(timer);
-      timer = setTimeout(end, MAX_QUIET_MS);
+      timer = setTimeout(end, IDLE_TIMEOUT_MS);
       const [first = '', ...others] = part.value.split('\n');
       const lines = [rest + first, ...others];
       rest = lines.pop() ?? '';
@@ -68,14 +71,14 @@ export async function* stream<T>(path: string, signal: AbortSignal): AsyncGenera
     }
   } finally {
     clearTimeout(timer);
-    quiet.abort();
+    idle.abort();
   }
 }
 
-async function answered(path: string, init: RequestInit): Promise<Response> {
+async function fetchOk(path: string, init: RequestInit): Promise<Response> {
   const headers = { authorization: `Bearer ${sessionStorage.getItem(TOKEN)}`, 'content-type': 'application/json' };
   const response = await fetch(path, { ...init, headers, cache: 'no-store', credentials: 'omit' }).catch(
-    (error: unknown) => lost(error, init.signal),
+    (error: unknown) => throwUnreachable(error, init.signal),
   );
   if (response.ok) return response;
   const refused = (await response.json().catch(() => undefined)) as Refused | undefined;
@@ -85,32 +88,32 @@ async function answered(path: string, init: RequestInit): Promise<Response> {
   );
 }
 
-function lost(error: unknown, signal: AbortSignal | null | undefined): never {
+function throwUnreachable(error: unknown, signal: AbortSignal | null | undefined): never {
   if (signal?.aborted === true) throw error;
   throw new RequestError('UNREACHABLE', 'cannot connect to the board server');
 }
 
-export interface Answer<T> {
-  /** The latest one; undefined at first. */
+export interface FetchState<T> {
+  /** The latest successful response; undefined before the first. */
   readonly value?: T;
-  /** Why the latest request failed, for people. */
+  /** The error message, if the latest request failed. */
   readonly error?: string;
 }
 
-/** Asks for `path`, and again when `version` has changed, but at most once in `everyMs`. */
-export function useAnswer<T extends object>(path: string, version: unknown, everyMs: number): Answer<T> {
-  const latest = useSignal<Answer<T> & { readonly path: string }>({ path: '' });
-  const asked = useRef({ path: '', at: 0 });
+/** Fetches `path`, and refetches it when `version` changes, at most once per `everyMs`. */
+export function useFetch<T extends object>(path: string, version: unknown, everyMs: number): FetchState<T> {
+  const latest = useSignal<FetchState<T> & { readonly path: string }>({ path: '' });
+  const lastRequest = useRef({ path: '', at: 0 });
   useEffect(() => {
-    const pause = asked.current.path === path ? asked.current.at + everyMs - Date.now() : 0;
+    const pause = lastRequest.current.path === path ? lastRequest.current.at + everyMs - Date.now() : 0;
     const timer = setTimeout(async () => {
-      asked.current = { path, at: Date.now() };
+      lastRequest.current = { path, at: Date.now() };
       const known = latest.peek().path === path ? latest.peek() : { path };
-      const answer = await request<T>(path).then(
+      const result = await request<T>(path).then(
         (value) => ({ path, value }),
         (error: unknown) => ({ ...known, error: messageOf(error) }),
       );
-      if (asked.current.path === path) latest.value = answer;
+      if (lastRequest.current.path === path) latest.value = result;
     }, pause);
     return () => clearTimeout(timer);
   }, [path, version]);

@@ -1,24 +1,24 @@
-/** What the page shows, and what people do with it. Components read the signals, and call the functions. */
+/** The state of the page and the user actions on it. Components read the signals and call the functions. */
 import { batch, computed, effect, signal } from '@preact/signals';
 import type { BoardMessage, Card, Choice, Column, Comment, Foot, NewTask, Priority, Revision } from '../wire.ts';
 import { arrange, COLUMNS, type Columns, PRIORITIES } from './arrange.ts';
-import { hasToken, keepToken, RequestError, request, stream, taskPath } from './requests.ts';
+import { hasToken, RequestError, request, storeToken, stream, taskPath } from './requests.ts';
 
 export type View = 'about' | 'output' | 'changes';
 
 export type Connection =
   | { readonly state: 'connecting' }
   | { readonly state: 'open' }
-  | { readonly state: 'lost' /** Wall clock in ms. */; readonly since: number }
-  /** The token of another board, or none. */
+  | { readonly state: 'lost' /** Epoch ms. */; readonly since: number }
+  /** The token is missing or belongs to another board process. */
   | { readonly state: 'refused' };
 
-/** A question that must be answered before anything else. */
+/** A modal dialog. */
 export type Dialog = { readonly kind: 'add' | 'keys' } | { readonly kind: 'cancel'; readonly card: Card };
 
 export const connection = signal<Connection>({ state: 'connecting' });
 export const cards = signal<ReadonlyMap<string, Card>>(new Map());
-/** Undefined until the first answer. */
+/** Undefined until the first response. */
 export const foot = signal<Foot | undefined>(undefined);
 export const filter = signal('');
 let arranged: Columns | undefined;
@@ -26,48 +26,48 @@ export const columns = computed(() => {
   arranged = arrange(cards.value.values(), filter.value, arranged);
   return arranged;
 });
-/** Cards of each column, whatever the filter says. */
+/** The number of cards in each column, ignoring the filter. */
 export const counts = computed(() => {
   const found = Object.fromEntries(COLUMNS.map(({ id }) => [id, 0])) as Record<Column, number>;
   for (const { column } of cards.value.values()) found[column] += 1;
   return found;
 });
 
-/** The task that has the focus, or had it last; and the column from which the keys go on. */
+/** The most recently focused task, and the column in which keyboard navigation continues. */
 export const selected = signal<string | undefined>(undefined);
 export const currentColumn = signal<Column>('needs-you');
 /** The task in the panel. */
 export const opened = signal<{ readonly id: string; readonly view: View } | undefined>(undefined);
 export const dialog = signal<Dialog | undefined>(undefined);
-/** The outcome of what the person has done last. */
+/** The result of the user's latest action. */
 export const notice = signal<{ readonly text: string; readonly isError: boolean } | undefined>(undefined);
-/** Tasks with a request under way. */
+/** The ids of the tasks with a request in flight. */
 export const pending = signal<ReadonlySet<string>>(new Set());
-/** Wall clock in ms, for texts like `4m`. */
+/** The current time in epoch ms, for relative times such as `4m`. */
 export const now = signal(Date.now());
 setInterval(() => {
   now.value = Date.now();
 }, 1000);
 
-// ---- from the server
+// ---- server updates
 
-/** Changes that come within this time are drawn together. */
-const GATHER_MS = 80;
-const LONGEST_PAUSE_MS = 4000;
+/** Updates within this interval are rendered as one batch. */
+const BATCH_MS = 80;
+const MAX_BACKOFF_MS = 4000;
 
-const arrived: BoardMessage[] = [];
-let drawing: ReturnType<typeof setTimeout> | undefined;
+const queued: BoardMessage[] = [];
+let flushTimer: ReturnType<typeof setTimeout> | undefined;
 
 function receive(messages: readonly BoardMessage[]): void {
-  arrived.push(...messages);
-  if (foot.value === undefined) draw();
-  else drawing ??= setTimeout(draw, GATHER_MS);
+  queued.push(...messages);
+  if (foot.value === undefined) flush();
+  else flushTimer ??= setTimeout(flush, BATCH_MS);
 }
 
-function draw(): void {
-  clearTimeout(drawing);
-  drawing = undefined;
-  const messages = arrived.splice(0);
+function flush(): void {
+  clearTimeout(flushTimer);
+  flushTimer = undefined;
+  const messages = queued.splice(0);
   const isFirst = foot.value === undefined;
   batch(() => {
     for (const message of messages) if (message.type !== 'cards') foot.value = message.foot;
@@ -95,12 +95,12 @@ export async function follow(): Promise<void> {
     if (error?.code === 'UNAUTHORIZED') break;
     if (connection.value.state === 'open') failures = 0;
     if (connection.value.state !== 'lost') connection.value = { state: 'lost', since: Date.now() };
-    await pause(Math.min(LONGEST_PAUSE_MS, 250 * 2 ** failures));
+    await pause(Math.min(MAX_BACKOFF_MS, 250 * 2 ** failures));
   }
   connection.value = { state: 'refused' };
 }
 
-/** Takes what the server tells, until the connection ends. Returns why. */
+/** Applies server messages until the connection closes. Returns the error, if there was one. */
 async function listen(): Promise<RequestError | undefined> {
   try {
     for await (const messages of stream<BoardMessage>('/api/board', new AbortController().signal)) {
@@ -114,7 +114,7 @@ async function listen(): Promise<RequestError | undefined> {
   }
 }
 
-/** Ends early when the person comes back to the page, or the computer to its network. */
+/** Waits for `ms`, or until the visibility of the page changes or the network comes back online. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
@@ -129,13 +129,13 @@ function pause(ms: number): Promise<void> {
   });
 }
 
-// ---- the address: `#TOKEN`, as the server's link has it, or `#/TASK/VIEW`
+// ---- the URL fragment: `#TOKEN` in the link that the server prints, or `#/TASK/VIEW`
 
 export function readAddress(): void {
   const [, token = '', id = '', view = ''] = /^#?([^/]*)\/?([^/]*)\/?(.*)$/.exec(location.hash) ?? [];
   if (token !== '') {
-    // Neither the address bar nor the history shows the token.
-    keepToken(token);
+    // Keep the token out of the address bar and the history.
+    storeToken(token);
     history.replaceState(null, '', id === '' ? location.pathname : `#/${id}/${view}`);
     if (connection.value.state !== 'connecting') location.reload();
   }
@@ -155,12 +155,12 @@ function isView(text: string): text is View {
   return text === 'about' || text === 'output' || text === 'changes';
 }
 
-let writing: ReturnType<typeof setTimeout> | undefined;
+let addressTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** Browsers refuse more than some hundred changes of the address a minute. */
-function noteAddress(): void {
-  clearTimeout(writing);
-  writing = setTimeout(() => {
+/** Updates the URL after a delay, because browsers allow only a few hundred history updates per minute. */
+function scheduleAddressUpdate(): void {
+  clearTimeout(addressTimer);
+  addressTimer = setTimeout(() => {
     if (opened.value !== undefined) history.replaceState(history.state, '', addressOf(opened.value));
   }, 200);
 }
@@ -169,7 +169,7 @@ function addressOf({ id, view }: { readonly id: string; readonly view: View }): 
   return `#/${encodeURIComponent(id)}/${view}`;
 }
 
-// ---- moving about
+// ---- navigation
 
 export function select({ column, id }: Card): void {
   batch(() => {
@@ -179,29 +179,29 @@ export function select({ column, id }: Card): void {
   });
 }
 
-/** Without a `view`, the one that is open already, or else the one that helps first. */
-export function open(id: string, view: View = opened.value?.view ?? firstView(cards.value.get(id))): void {
+/** Opens a task in the panel. `view` defaults to the current view, or else to the most relevant one. */
+export function open(id: string, view: View = opened.value?.view ?? defaultView(cards.value.get(id))): void {
   const wasOpen = opened.value !== undefined;
   opened.value = { id, view };
   selected.value = id;
-  if (wasOpen) noteAddress();
-  // The button "back" closes the panel.
+  if (wasOpen) scheduleAddressUpdate();
+  // Push a history entry, so that the Back button closes the panel.
   else history.pushState({ isOpened: true }, '', addressOf({ id, view }));
 }
 
-function firstView(card: Card | undefined): View {
+function defaultView(card: Card | undefined): View {
   if (card?.column === 'at-work' || card?.column === 'merging') return 'output';
   return card?.column === 'needs-you' && card.branch !== null && card.choices.includes('approve') ? 'changes' : 'about';
 }
 
 export function close(): void {
-  clearTimeout(writing);
+  clearTimeout(addressTimer);
   opened.value = undefined;
   if ((history.state as { isOpened?: boolean } | null)?.isOpened === true) history.back();
   else history.replaceState(null, '', location.pathname);
 }
 
-// ---- changes
+// ---- actions
 
 const DECIDED: Readonly<Record<Choice, string>> = {
   approve: 'Approved',
@@ -210,7 +210,7 @@ const DECIDED: Readonly<Record<Choice, string>> = {
   cancel: 'Cancelled',
 };
 
-/** False when the server refused. */
+/** Resolves to false if the request fails. */
 export function decide(card: Card, choice: Choice, text?: string): Promise<boolean> {
   return change(card, '/decide', text === undefined ? { choice } : { choice, text }, DECIDED[choice]);
 }
@@ -219,7 +219,7 @@ export function comment(card: Card, body: Comment): Promise<boolean> {
   return change(card, '/comment', body, 'Sent to the agent');
 }
 
-/** `by`: 1 for more urgent, -1 for less. */
+/** Raises the priority by one level if `by` is 1, and lowers it if `by` is -1. */
 export function raise(card: Card, by: 1 | -1): void {
   const priority = PRIORITIES[PRIORITIES.indexOf(card.priority) - by];
   if (priority !== undefined) void revise(card, priority);
@@ -234,12 +234,12 @@ async function change(card: Card, part: string, body: object, done: string): Pro
   pending.value = new Set([...pending.value, card.id]);
   const changed = await attempt(request<Card>(taskPath(card.id, part), { body }), `${done}: ${card.title}`);
   pending.value = new Set([...pending.value].filter((id) => id !== card.id));
-  // The stream may have brought a later state already.
+  // The stream may already have delivered a newer state.
   if (changed !== undefined && cards.value.get(card.id) === card) put(changed);
   return changed !== undefined;
 }
 
-/** False when the server refused. */
+/** Resolves to false if the request fails. */
 export async function add(task: NewTask): Promise<boolean> {
   const card = await attempt(request<Card>('/api/tasks', { body: task }), `Added: ${task.title}`);
   if (card === undefined) return false;
@@ -252,16 +252,16 @@ function put(card: Card): void {
 }
 
 export async function setPaused(paused: boolean): Promise<void> {
-  const said = paused ? 'Paused: running tasks will finish, and no new tasks will start' : 'Resumed';
-  const changed = await attempt(request<Foot>('/api/swarm', { body: { paused } }), said);
+  const message = paused ? 'Paused: running tasks will finish, and no new tasks will start' : 'Resumed';
+  const changed = await attempt(request<Foot>('/api/swarm', { body: { paused } }), message);
   if (changed !== undefined) foot.value = changed;
 }
 
-/** Says `done`, or why not. */
+/** Shows `done` if the request succeeds. Otherwise shows the error and returns undefined. */
 async function attempt<T>(answer: Promise<T>, done: string): Promise<T | undefined> {
   try {
     const value = await answer;
-    say(done);
+    showSuccess(done);
     return value;
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
@@ -272,16 +272,16 @@ async function attempt<T>(answer: Promise<T>, done: string): Promise<T | undefin
 
 const NOTICE_MS = 5000;
 
-/** An error stays until it is closed. */
-function say(text: string): void {
-  const said = { text, isError: false };
-  notice.value = said;
+/** Shows a success message for `NOTICE_MS`. Errors, in contrast, stay until they are dismissed. */
+function showSuccess(text: string): void {
+  const message = { text, isError: false };
+  notice.value = message;
   setTimeout(() => {
-    if (notice.value === said) notice.value = undefined;
+    if (notice.value === message) notice.value = undefined;
   }, NOTICE_MS);
 }
 
-// ---- texts that are not sent yet, by task: they outlast a reload, and a task that changes while the person types
+// ---- unsent drafts, by task: they survive a reload, and changes to the task while the user types
 
 const DRAFTS = 'drafts';
 

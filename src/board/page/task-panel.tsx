@@ -5,10 +5,10 @@ import type { Card, OpenedTask, Priority } from '../wire.ts';
 import { PRIORITIES } from './arrange.ts';
 import { Decisions, Facts } from './board.tsx';
 import { ChangesView } from './changes.tsx';
-import { clock, cost, visible, whyOf } from './format.ts';
+import { clock, cost, statusText, visible } from './format.ts';
 import { focusPanel, focusSelected } from './keys.ts';
 import { OutputView } from './output.tsx';
-import { type Answer, taskPath, useAnswer } from './requests.ts';
+import { type FetchState, taskPath, useFetch } from './requests.ts';
 import {
   cards,
   close,
@@ -37,8 +37,8 @@ export function TaskPanel(): JSX.Element | null {
 
 function Panel({ id, view }: { id: string; view: View }): JSX.Element {
   const known = cards.value.get(id);
-  const answer = useAnswer<OpenedTask>(taskPath(id), known?.changes, 1000);
-  const card = known ?? answer.value;
+  const detail = useFetch<OpenedTask>(taskPath(id), known?.changes, 1000);
+  const card = known ?? detail.value;
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (box.current !== null) box.current.scrollTop = 0;
@@ -62,7 +62,7 @@ function Panel({ id, view }: { id: string; view: View }): JSX.Element {
           ×
         </button>
       </header>
-      {card !== undefined && <Summary card={card} takesComments={answer.value?.takesComments === true} />}
+      {card !== undefined && <Summary card={card} takesComments={detail.value?.takesComments === true} />}
       <div class="views" role="tablist" aria-label="Views">
         {VIEWS.map((one, index) => (
           <button
@@ -79,30 +79,30 @@ function Panel({ id, view }: { id: string; view: View }): JSX.Element {
           </button>
         ))}
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, also for people without a mouse */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <div class="view" id="panel" role="tabpanel" tabIndex={0} aria-labelledby={`view-${view}`} ref={box}>
-        {view === 'about' && <About key={id} card={card} answer={answer} />}
+        {view === 'about' && <About key={id} card={card} detail={detail} />}
         {view === 'output' && card !== undefined && <OutputView key={id} card={card} />}
         {view === 'changes' && card !== undefined && (
-          <ChangesView key={id} card={card} takesComments={answer.value?.takesComments === true} />
+          <ChangesView key={id} card={card} takesComments={detail.value?.takesComments === true} />
         )}
       </div>
     </section>
   );
 }
 
-/** What can be decided, and why it should be. */
+/** The status of a task and the available actions. */
 function Summary({ card, takesComments }: { card: Card; takesComments: boolean }): JSX.Element {
-  // What the agent does stands in its output.
-  const why = whyOf({ ...card, activity: null }, now.peek());
+  // The Output tab already shows the agent's activity.
+  const status = statusText({ ...card, activity: null }, now.peek());
   return (
     <div class="summary">
       <Facts card={card}>
         <span>{cost(card)}</span>
       </Facts>
-      {why !== '' && (
+      {status !== '' && (
         <p class="asked" dir="auto" data-column={card.column}>
-          {visible(why)}
+          {visible(status)}
         </p>
       )}
       <Decisions card={card} without="answer" />
@@ -111,16 +111,16 @@ function Summary({ card, takesComments }: { card: Card; takesComments: boolean }
   );
 }
 
-/** One field for answers to questions and for remarks to an agent at work. What was typed stays until it is sent. */
+/** The field for both answers and messages to a running agent. The draft is kept until it is sent. */
 function Reply({ card, takesComments }: { card: Card; takesComments: boolean }): JSX.Element | null {
   const text = drafts.value.get(card.id) ?? '';
   const isAnswer = card.choices.includes('answer');
   const isPossible = isAnswer || takesComments;
   if (!isPossible && text === '') return null;
   const send = async (): Promise<void> => {
-    const said = text.trim();
-    if (said === '' || !isPossible) return;
-    const isDone = await (isAnswer ? decide(card, 'answer', said) : comment(card, { text: said }));
+    const message = text.trim();
+    if (message === '' || !isPossible) return;
+    const isDone = await (isAnswer ? decide(card, 'answer', message) : comment(card, { text: message }));
     if (!isDone) return;
     draft(card.id, '');
     focusPanel();
@@ -160,8 +160,8 @@ function Reply({ card, takesComments }: { card: Card; takesComments: boolean }):
   );
 }
 
-function About({ answer, card }: { card: Card | undefined; answer: Answer<OpenedTask> }): JSX.Element {
-  const { error, value: task } = answer;
+function About({ detail, card }: { card: Card | undefined; detail: FetchState<OpenedTask> }): JSX.Element {
+  const { error, value: task } = detail;
   if (task === undefined || card === undefined) return <p class="empty">{error ?? ''}</p>;
   return (
     <div class="about">
@@ -232,7 +232,7 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
   return (
     <dl>
       <Row name="ID">
-        <Copied text={card.id} />
+        <Copyable text={card.id} />
       </Row>
       <Row name="Priority">
         <select
@@ -256,17 +256,17 @@ function Record({ card, task }: { card: Card; task: OpenedTask }): JSX.Element {
       )}
       {card.branch !== null && (
         <Row name="Branch">
-          <Copied text={card.branch} />
+          <Copyable text={card.branch} />
         </Row>
       )}
       {task.folder !== null && (
         <Row name="Worktree">
-          <Copied text={task.folder} />
+          <Copyable text={task.folder} />
         </Row>
       )}
       {task.continueCommand !== null && (
         <Row name="Resume in a terminal">
-          <Copied text={task.continueCommand} />
+          <Copyable text={task.continueCommand} />
         </Row>
       )}
     </dl>
@@ -284,23 +284,23 @@ function Row({ children, name }: { name: string; children: ComponentChildren }):
 
 const COPIED_MS = 1500;
 
-/** Copies the text as it is; shows what is hidden in it. */
-function Copied({ text }: { text: string }): JSX.Element {
-  const said = useSignal('Copy');
+/** Text with a copy button. Hidden characters are displayed as escapes but copied unchanged. */
+function Copyable({ text }: { text: string }): JSX.Element {
+  const label = useSignal('Copy');
   const copy = async (): Promise<void> => {
-    said.value = await navigator.clipboard.writeText(text).then(
+    label.value = await navigator.clipboard.writeText(text).then(
       () => 'Copied',
       () => 'Copy failed',
     );
     setTimeout(() => {
-      said.value = 'Copy';
+      label.value = 'Copy';
     }, COPIED_MS);
   };
   return (
     <span class="copied">
       <code>{visible(text)}</code>
       <button type="button" aria-label={`Copy ${visible(text)}`} onClick={() => void copy()}>
-        {said}
+        {label}
       </button>
     </span>
   );

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type BoardPlace, serveBoard } from '../../board/main.ts';
+import { type BoardTarget, serveBoard } from '../../board/main.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { loadSpawn } from '../../shell/spawn.ts';
 import { listRuns } from '../../swarm/data-dir/discovery.ts';
@@ -65,7 +65,7 @@ async function executeBoard(options: BoardOptions): Promise<void> {
 }
 
 /** The swarm that is up: of `up`, or of a run in another terminal. */
-async function placeOf(options: PlaceOptions): Promise<BoardPlace> {
+async function placeOf(options: PlaceOptions): Promise<BoardTarget> {
   const folder = await reachableFolder(options);
   const isRun = listRuns(openProject({ dir: options.dir })).some(({ root }) => root === folder.root);
   const repository = await findRepository(loadRoster(folder).workspace).catch((error: unknown) => {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { cardOf, choicesFor, columnOf, costOf, type KeptTask } from '../../../src/board/cards.ts';
+import { type CachedTask, cardOf, choicesFor, columnOf, costOf } from '../../../src/board/cards.ts';
 import type { Choice, Column } from '../../../src/board/wire.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
-const PROMPT: KeptTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
+const PROMPT: CachedTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
 const SERVICE = { kind: 'service', isMerging: false } as const;
 
-test.each<{ why: string; task: Partial<KeptTask>; place?: object; column: Column; choices: readonly Choice[] }>([
+test.each<{ why: string; task: Partial<CachedTask>; place?: object; column: Column; choices: readonly Choice[] }>([
   { why: 'waits for an agent', task: {}, column: 'ready', choices: ['cancel'] },
   { why: 'pauses after a failure', task: { notBefore: 9 }, column: 'ready', choices: ['retry', 'cancel'] },
   { why: 'needs a task that has failed', task: { state: 'blocked' }, column: 'ready', choices: ['retry', 'cancel'] },

@@ -94,7 +94,7 @@ export class LogSwarm {
       board: this.board,
       repository: undefined,
       files: new Map([['/', { type: 'text/html', content: Buffer.from('<p>board</p>'), etag: '"1"' }]]),
-      asker: { by: 'ann', swarm: this.#swarm },
+      actor: { by: 'ann', swarm: this.#swarm },
       metrics: this.metrics,
       onTrouble: (error) => this.troubles.push(error),
     });

@@ -101,7 +101,7 @@ test('the foot says who coordinates, who is down and why nothing begins', async 
   const foot = await footOf(({ paused }) => paused !== null);
   expect(foot?.members.map(({ state }) => state)).toEqual(['down', 'up', 'up']);
   swarm.up = [];
-  void swarm.board.look();
+  void swarm.board.refresh();
   expect(await footOf(({ isConnected }) => !isConnected)).toMatchObject({ coordinator: null });
 });
 

@@ -3,9 +3,9 @@ import {
   appendOutput,
   arrange,
   dependentsOf,
+  initiallyExpanded,
   NO_OUTPUT,
   prependOutput,
-  unfoldedFirst,
 } from '../../../../src/board/page/arrange.ts';
 import type { Card, ChangedFile, OutputLine } from '../../../../src/board/wire.ts';
 import { card } from '../../../support/board/scripted-server.ts';
@@ -70,8 +70,8 @@ test('files are unfolded as long as they can be drawn at once, and the first one
     omitted: null,
     hunks: [{ header: '', lines: Array.from({ length }, () => line) }],
   });
-  expect([...unfoldedFirst([file('huge', 5000), file('small', 1)])]).toEqual(['huge']);
-  expect([...unfoldedFirst([file('a', 700), file('b', 700), file('c', 700), file('d', 1)])]).toEqual(['a', 'b']);
+  expect([...initiallyExpanded([file('huge', 5000), file('small', 1)])]).toEqual(['huge']);
+  expect([...initiallyExpanded([file('a', 700), file('b', 700), file('c', 700), file('d', 1)])]).toEqual(['a', 'b']);
 });
 
 describe('output', () => {
@@ -80,8 +80,8 @@ describe('output', () => {
   const numbers = ({ blocks }: { readonly blocks: readonly (readonly OutputLine[])[] }) =>
     blocks.flat().map(({ n }) => n);
   const range = (from: number, to: number) => lines(from, to).map(({ n }) => n);
-  const first = { isFirst: true, most: 1000 };
-  const next = { isFirst: false, most: 1000 };
+  const first = { isFirst: true, maxLines: 1000 };
+  const next = { isFirst: false, maxLines: 1000 };
 
   test('grows at its end, and leaves full blocks as they are', () => {
     const before = appendOutput(NO_OUTPUT, { lines: lines(0, 250), hasOlder: false }, first);
@@ -103,13 +103,13 @@ describe('output', () => {
     { why: 'a page that was too slow', isFirst: false },
   ])('begins anew behind a gap: $why', ({ isFirst }) => {
     const before = appendOutput(NO_OUTPUT, { lines: lines(0, 30), hasOlder: false }, first);
-    const after = appendOutput(before, { lines: lines(50, 60), hasOlder: true }, { isFirst, most: 1000 });
+    const after = appendOutput(before, { lines: lines(50, 60), hasOlder: true }, { isFirst, maxLines: 1000 });
     expect(numbers(after)).toEqual(range(50, 60));
     expect(after.hasOlder).toBe(true);
   });
 
   test('forgets the oldest lines, which can be asked for again', () => {
-    const after = appendOutput(NO_OUTPUT, { lines: lines(0, 1000), hasOlder: false }, { isFirst: true, most: 300 });
+    const after = appendOutput(NO_OUTPUT, { lines: lines(0, 1000), hasOlder: false }, { isFirst: true, maxLines: 300 });
     expect(numbers(after)).toEqual(range(700, 1000));
     expect(after.hasOlder).toBe(true);
     const whole = prependOutput(after, { lines: lines(650, 705), hasOlder: false });

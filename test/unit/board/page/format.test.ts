@@ -6,8 +6,8 @@ import {
   duration,
   membersText,
   shortBranch,
+  statusText,
   visible,
-  whyOf,
 } from '../../../../src/board/page/format.ts';
 import { card } from '../../../support/board/scripted-server.ts';
 
@@ -87,7 +87,7 @@ describe('below the title stands', () => {
     },
     { why: 'nothing of a pause that is over', changed: { waitsUntil: NOW - 60_000 }, text: '' },
   ] as const)('$why', ({ changed, text }) => {
-    expect(whyOf(card('x', changed), NOW)).toBe(text);
+    expect(statusText(card('x', changed), NOW)).toBe(text);
   });
 });
 
