@@ -3,10 +3,10 @@ import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { buildTask } from '../swarm/client/task-requests.ts';
+import { buildTask, execute } from '../swarm/client/task-requests.ts';
 import type { Swarm } from '../swarm/port.ts';
+import type { TaskSpec } from '../tasks/command.ts';
 import { commandFor } from '../tasks/decision.ts';
-import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import { choicesFor } from './cards.ts';
 
@@ -49,10 +49,6 @@ function parseBody<Name extends keyof typeof SCHEMAS>(name: Name, body: unknown)
   return checked(SCHEMAS[name] as z.ZodType, body, 'invalid request', 'BAD_INPUT') as never;
 }
 
-function execute({ swarm }: Actor, command: unknown): Promise<unknown> {
-  return swarm.execute(parseCommand(command));
-}
-
 /** @throws SwarmError UNKNOWN_TASK */
 export async function detailOf({ swarm }: Pick<Actor, 'swarm'>, id: string): Promise<TaskDetail> {
   const task = await swarm.query({ kind: 'task', id });
@@ -70,7 +66,8 @@ export async function addTask(actor: Actor, body: unknown, latest: string | unde
     ...work,
     ...present({ worktree: template?.worktree ?? undefined }),
   });
-  await execute(actor, { kind: 'submit', key: randomUUID(), tasks: [spec] });
+  // `execute` fills in the defaults that the task lacks.
+  await execute(actor.swarm, { kind: 'submit', key: randomUUID(), tasks: [spec as Partial<TaskSpec> as TaskSpec] });
   return spec.id;
 }
 
@@ -93,8 +90,8 @@ export async function decide(actor: Actor, id: string, body: unknown): Promise<v
   }
   if (choice === 'answer') {
     if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer requires text');
-    await execute(actor, commandFor(id, { choice, text: answer }, actor.by));
-  } else await execute(actor, commandFor(id, { choice: choice === 'cancel' ? 'drop' : choice }, actor.by));
+    await execute(actor.swarm, commandFor(id, { choice, text: answer }, actor.by));
+  } else await execute(actor.swarm, commandFor(id, { choice: choice === 'cancel' ? 'drop' : choice }, actor.by));
 }
 
 const MAX_QUOTE_CHARS = 300;
@@ -104,14 +101,14 @@ export async function comment(actor: Actor, id: string, body: unknown): Promise<
   const location = path === undefined ? '' : `${path}${line === undefined ? '' : `:${line}`}`;
   const subject = quote === undefined ? location : `${location}\n> ${quote.trim().slice(0, MAX_QUOTE_CHARS)}`;
   const fullText = location === '' ? message : `About ${subject}\n${message}`;
-  await execute(actor, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
+  await execute(actor.swarm, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
 }
 
 export async function revise(actor: Actor, id: string, body: unknown): Promise<void> {
-  await execute(actor, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
+  await execute(actor.swarm, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
 }
 
 export async function pauseOrResume(actor: Actor, body: unknown): Promise<void> {
   const { paused } = parseBody('swarm', body);
-  await execute(actor, paused ? { kind: 'pause', reason: `paused by ${actor.by}` } : { kind: 'resume' });
+  await execute(actor.swarm, paused ? { kind: 'pause', reason: `paused by ${actor.by}` } : { kind: 'resume' });
 }
