@@ -1,7 +1,7 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import type { Extent } from '../../integrations/init/desired-state.ts';
 import type { Change } from '../../integrations/init/plan.ts';
 import type { InitResult } from '../../integrations/init/setup.ts';
-import type { Extent } from '../../integrations/init/wish.ts';
 
 /** The output of `init --json`. */
 export function initJson(

@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { absolutePath, runProgram } from '../../shell/program.ts';
+import { type Calls, type Extent, extentIn, IN_PROJECT, ON_PATH, OWN_BIN, wishForClaudeCode } from './desired-state.ts';
 import { JsonDocument } from './json-document.ts';
 import { draftOf } from './manifest.ts';
 import { type Change, type Plan, planInit, planUndo } from './plan.ts';
@@ -18,7 +19,6 @@ import {
   topOf,
   wasReplacedHere,
 } from './repository.ts';
-import { type Calls, type Extent, extentIn, IN_PROJECT, ON_PATH, OWN_BIN, wishForClaudeCode } from './wish.ts';
 
 export interface InitOptions {
   /** The version of this package, for the manifest. */

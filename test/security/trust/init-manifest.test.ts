@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { wishForClaudeCode } from '../../../src/integrations/init/desired-state.ts';
 import { ABOUT, fingerprintOf, MANIFEST_PATH, type Writing } from '../../../src/integrations/init/manifest.ts';
 import { changeRepository, type InitOptions } from '../../../src/integrations/init/setup.ts';
-import { wishForClaudeCode } from '../../../src/integrations/init/wish.ts';
 
 const SETTINGS = '.claude/settings.json';
 const SERVERS = '.mcp.json';

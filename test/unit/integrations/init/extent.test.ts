@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { extentIn, wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
+import { extentIn, wishForClaudeCode } from '../../../../src/integrations/init/desired-state.ts';
 import { AGENT, type Files, init, SERVERS, undo } from './repository.ts';
 
 const SOME = wishForClaudeCode({ version: '1.0.0', extent: 'some' });

@@ -1,5 +1,5 @@
+import { wishForClaudeCode } from '../../../../src/integrations/init/desired-state.ts';
 import { type Plan, planInit, planUndo, type Wish } from '../../../../src/integrations/init/plan.ts';
-import { wishForClaudeCode } from '../../../../src/integrations/init/wish.ts';
 
 /** Files of a repository, by path. */
 export type Files = Readonly<Record<string, string>>;
