@@ -13,7 +13,7 @@ export function identityOf({ timeout }: ReachOptions): ClientIdentity {
   return { name: OPERATOR, version: packageVersion(), timeoutMs: timeout };
 }
 
-/** As `folderOfSwarm`. @throws SwarmError NOT_RUNNING, without waiting, if the swarm is not running. */
+/** Like `folderOfSwarm`. @throws SwarmError NOT_RUNNING immediately if the swarm is not running. */
 export async function reachableFolder(options: PlaceOptions): Promise<SwarmFolder> {
   const { expectRunning } = await import('../swarm/client/client.ts');
   const folder = await folderOfSwarm(options);
@@ -21,14 +21,14 @@ export async function reachableFolder(options: PlaceOptions): Promise<SwarmFolde
   return folder;
 }
 
-/** The folder of the swarm that a command acts on: the service, a run in progress, or a swarm that was joined. */
+/** The data directory of the swarm that a command acts on: the background swarm, an active run, or a joined swarm. */
 export async function folderOfSwarm({ dir }: PlaceOptions): Promise<SwarmFolder> {
   const { openProject } = await import('../swarm/data-dir/state-folder.ts');
   const { findSwarmOrJoined } = await import('../swarm/data-dir/discovery.ts');
   return findSwarmOrJoined(openProject({ dir }));
 }
 
-/** Runs `work` with a client of the swarm, whose commands and queries have the time of `--timeout`. */
+/** Runs `work` with a client of the swarm whose commands and queries time out after `--timeout`. */
 export async function withSwarm<T>(options: ReachOptions, work: (client: ClusterClient) => Promise<T>): Promise<T> {
   return withClient({ folder: await reachableFolder(options), timeoutMs: options.timeout }, work);
 }
@@ -42,13 +42,13 @@ export async function withClient<T>(
   return swarm.withClient({ ...options, name: OPERATOR, version: packageVersion() }, work);
 }
 
-/** The status of every node, as far as it answers in time. */
+/** The status of the cluster, from the nodes that respond within `timeoutMs`. */
 export async function clusterStatusOf(folder: SwarmFolder, timeoutMs = 2_000): Promise<ClusterStatus> {
   const { fetchClusterStatus } = await import('../swarm/cluster/fetch-status.ts');
   return fetchClusterStatus(folder, packageVersion(), timeoutMs);
 }
 
-/** The result of a command: JSON if the user has asked for it, or lines to read. */
+/** Prints the result of a command: `value` as JSON with `--json`, and otherwise `lines`. */
 export function printResult(
   { json }: Pick<PlaceOptions, 'json'>,
   value: unknown,
@@ -58,7 +58,7 @@ export function printResult(
   else for (const line of typeof lines === 'string' ? [lines] : lines()) printLine(line);
 }
 
-/** Machine output: one JSON document. */
+/** Prints one JSON document on one line. */
 export function printJson(value: unknown): void {
   process.stdout.write(`${JSON.stringify(value)}\n`);
 }
@@ -71,7 +71,7 @@ export function tableLines<Row>(rows: readonly Row[], columns: readonly Column<R
   return table(rows, columns, tableOptions());
 }
 
-/** How wide a table on stdout may be, and whether it has colours. */
+/** The maximum width and the colour setting for tables on stdout. */
 export function tableOptions(): TableOptions {
   const { columns, isTTY } = process.stdout;
   const paint = paintFor({ isTTY: isTTY === true, env: process.env });

@@ -14,7 +14,7 @@ export interface RunPage extends RunReport {
   readonly name: string;
 }
 
-/** Lines of the output of a failed task, and of all changes of one task. */
+/** The maximum number of lines shown of a failed task's output, and of one task's patch. */
 const MAX_OUTPUT_LINES = 200;
 const MAX_PATCH_LINES = 3_000;
 
@@ -97,50 +97,57 @@ function spanOf(tasks: readonly TaskJson[]): Span | undefined {
 }
 
 function periodText({ from, to }: Span): string {
-  const [begin, end] = [momentOf(from), momentOf(to)];
-  if (begin === end) return begin;
-  return `${begin} to ${dayOf(from) === dayOf(to) ? end.slice(-5) : end}`;
+  const [start, end] = [momentOf(from), momentOf(to)];
+  if (start === end) return start;
+  return `${start} to ${dayOf(from) === dayOf(to) ? end.slice(-5) : end}`;
 }
 
 const numbers = new Intl.NumberFormat('en');
 
-/** Tasks that wait for a decision, and what people have told agents. */
+/** Lists the tasks that failed or need review, and the answers that users gave to agents. */
 function reviewSection(tasks: readonly TaskJson[]): Markup {
   const items = tasks.flatMap((task): readonly Markup[] => {
     const answers = task.notes.filter(({ isAnswer }) => isAnswer === true);
-    const told = answers.map(
+    const answerItems = answers.map(
       ({ agent, text }) =>
         html`<li><strong>${task.id}</strong>: ${agent} answered<blockquote>${text}</blockquote></li>`,
     );
     if (task.state === 'failed')
-      return [...told, html`<li><strong>${task.id}</strong> <span class="bad">failed</span>: ${task.reason}</li>`];
-    if (task.state !== 'parked') return told;
-    return [...told, html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}</li>`];
+      return [
+        ...answerItems,
+        html`<li><strong>${task.id}</strong> <span class="bad">failed</span>: ${task.reason}</li>`,
+      ];
+    if (task.state !== 'parked') return answerItems;
+    return [
+      ...answerItems,
+      html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}</li>`,
+    ];
   });
   return html`<section><h2>Reviews</h2>
 ${items.length === 0 ? html`<p>No task needed review.</p>` : html`<ul class="needs">${items}</ul>`}</section>`;
 }
 
 const WIDTH = 1_000;
-const NAMES = 130;
-const LANE = 26;
-/** Of a small letter, so that a name is only written where it fits. */
-const LETTER = 6.6;
+const LABEL_WIDTH = 130;
+const LANE_HEIGHT = 26;
+/** The approximate width of a character, used to label only the bars that are wide enough. */
+const CHAR_WIDTH = 6.6;
 
-/** One lane an agent, and one bar an attempt. */
+/** The timeline, with one lane per agent and one bar per attempt. */
 function agentSection(tasks: readonly TaskJson[], span: Span): Markup {
   const attempts = tasks.flatMap((task) => (task.history ?? []).map((attempt) => ({ task, attempt })));
   const agents = [...new Set(attempts.map(({ attempt }) => attempt.agent))].sort();
-  const height = agents.length * LANE + 20;
-  const at = (time: number): number => NAMES + ((time - span.from) / (span.to - span.from)) * (WIDTH - NAMES);
+  const height = agents.length * LANE_HEIGHT + 20;
+  const at = (time: number): number =>
+    LABEL_WIDTH + ((time - span.from) / (span.to - span.from)) * (WIDTH - LABEL_WIDTH);
   const bars = attempts.flatMap(({ attempt, task }) => {
     const { agent, endedAt, startedAt } = attempt;
     if (startedAt === null) return [];
     const [x, end] = [at(startedAt), at(endedAt ?? span.to)];
-    const y = agents.indexOf(agent) * LANE + 3;
+    const y = agents.indexOf(agent) * LANE_HEIGHT + 3;
     const width = Math.max(1.5, end - x - 1);
     const name =
-      task.id.length * LETTER < width - 8
+      task.id.length * CHAR_WIDTH < width - 8
         ? html`<text class="inside" x="${round(x + 5)}" y="${y + 14}">${task.id}</text>`
         : undefined;
     return html`<rect class="${classOf(attempt)}" x="${round(x)}" y="${y}" width="${round(width)}" height="20" rx="3"><title>${attemptText(task, attempt)}</title></rect>${name}`;
@@ -149,7 +156,7 @@ function agentSection(tasks: readonly TaskJson[], span: Span): Markup {
     (time) =>
       html`<line x1="${round(at(time))}" x2="${round(at(time))}" y1="0" y2="${height - 16}"/><text class="tick" text-anchor="middle" x="${round(at(time))}" y="${height - 3}">${elapsed(time - span.from)}</text>`,
   );
-  const names = agents.map((agent, row) => html`<text x="0" y="${row * LANE + 17}">${shortened(agent)}</text>`);
+  const names = agents.map((agent, row) => html`<text x="0" y="${row * LANE_HEIGHT + 17}">${shortened(agent)}</text>`);
   return html`<section><h2>Timeline</h2>
 <div class="scroll"><svg class="lanes" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="Attempts of each agent over time; the task table below contains the same data">${ticks}${names}${bars}</svg></div>
 <p class="legend muted">${LEGEND}</p></section>`;
@@ -168,7 +175,7 @@ const LEGEND = (
     html`<span><svg viewBox="0 0 10 10"><rect class="${name}" width="10" height="10" rx="2"/></svg> ${text}</span>`,
 );
 
-/** Round times, at most eight of them. */
+/** The times of at most eight axis ticks, at round intervals. */
 function ticksOf({ from, to }: Span): readonly number[] {
   const steps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400, 604_800];
   const step = 1_000 * (steps.find((seconds) => (to - from) / 1_000 / seconds <= 8) ?? (to - from) / 8_000);
@@ -176,8 +183,8 @@ function ticksOf({ from, to }: Span): readonly number[] {
 }
 
 function shortened(name: string): string {
-  const room = Math.floor(NAMES / 7.2);
-  return name.length <= room ? name : `${name.slice(0, room - 1)}…`;
+  const maxLength = Math.floor(LABEL_WIDTH / 7.2);
+  return name.length <= maxLength ? name : `${name.slice(0, maxLength - 1)}…`;
 }
 
 function classOf({ outcome }: AttemptJson): string {
@@ -212,16 +219,16 @@ function taskSection(tasks: readonly TaskJson[], span: Span | undefined): Markup
 
 const STATE_CLASSES: Readonly<Record<string, string>> = { completed: 'good', failed: 'bad', blocked: 'bad' };
 
-/** `waited`: for an agent, from when the task could begin, and between attempts. */
+/** The wait and run times in ms. `waited` is the time spent waiting for an agent once ready, and between attempts. */
 function timesOf(task: TaskJson, byId: ReadonlyMap<string, TaskJson>) {
   const { history = [] } = task;
   const readyAt = readyAtOf(task, (id) => byId.get(id));
-  let [free, waited, worked] = [readyAt, 0, 0];
+  let [idleSince, waited, worked] = [readyAt, 0, 0];
   for (const { endedAt, startedAt } of history) {
     if (startedAt === null) continue;
-    waited += Math.max(0, startedAt - free);
-    free = endedAt ?? startedAt;
-    worked += Math.max(0, free - startedAt);
+    waited += Math.max(0, startedAt - idleSince);
+    idleSince = endedAt ?? startedAt;
+    worked += Math.max(0, idleSince - startedAt);
   }
   return { readyAt, waited, worked };
 }

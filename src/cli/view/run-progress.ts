@@ -21,55 +21,55 @@ interface NamedTask {
   readonly agent: string;
 }
 
-/** What the live view of a run shows at one moment. */
+/** A snapshot of a run for the live view. */
 export interface RunView extends Leadership {
   readonly swarm: string;
   readonly nodes: readonly {
     readonly id: string;
     readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'down';
-    /** Entries behind the newest commit. */
+    /** The number of entries by which the node trails the highest commit index. */
     readonly lag: number;
   }[];
   readonly counts: Readonly<Record<TaskState, number>>;
   readonly usage: Usage;
-  /** Accounts that cannot work for now, a line each. */
+  /** One line for each account that is temporarily unavailable. */
   readonly holds: readonly string[];
   readonly running: readonly (NamedTask & { readonly elapsedMs: number })[];
-  /** The newest last. */
+  /** The most recent output lines, oldest first. */
   readonly output: readonly OutputLine[];
   readonly elapsedMs: number;
-  /** `stopping`: asked to stop, running tasks are brought to an end. */
+  /** `stopping`: a stop was requested, and running tasks are being ended. */
   readonly phase: 'working' | 'stopping';
 }
 
 export type ProgressEvent =
   | { readonly type: 'elected'; readonly coordinator: string; readonly term: number }
   | (NamedTask & {
-      /** `finished`: completed. */
+      /** `finished` means that the task completed successfully. */
       readonly type: 'assigned' | 'running' | 'finished' | 'cancelled';
-      /** Of the attempt, where it is known. */
+      /** The duration of the attempt, if known. */
       readonly elapsedMs: number | undefined;
     })
   | (NamedTask & {
-      /** `retry`: it failed and waits for its next attempt; `returned`: its worker gave it back or vanished. */
+      /** `retry`: the attempt failed and will be retried. `returned`: the worker released the task or was lost. */
       readonly type: 'failed' | 'retry' | 'returned' | 'blocked' | 'parked';
       readonly reason: string;
     })
   | ({ readonly type: 'output' } & OutputLine)
   | { readonly type: 'node'; readonly id: string; readonly change: 'registered' | 'gone' }
   | { readonly type: 'paused'; readonly reason: string }
-  /** No new work begins, or it does again. */
+  /** The budget is exhausted and scheduling stops, or, if `exhausted` is undefined, scheduling resumes. */
   | { readonly type: 'budget'; readonly exhausted: string | undefined }
   | { readonly type: 'resumed' }
-  /** `words`: which account waits, until when and why; or that it may work again. */
+  /** `words` states which account is on hold, until when and why, or that it is available again. */
   | { readonly type: 'account'; readonly words: string }
   | { readonly type: 'stopping' };
 
 /** Lines of output kept for the live view. */
 const KEPT_LINES = 20;
 
-/** Lines of one attempt that are printed. */
-const MAX_TOLD_LINES = 50;
+/** The maximum number of lines printed from the output of a finished attempt, and from each of its hooks. */
+const MAX_PRINTED_LINES = 50;
 
 type TaskChange = Extract<TaskEvent, { readonly type: 'task' }>;
 
@@ -92,26 +92,26 @@ export class RunProgress {
   #nodes: RunView['nodes'] = [];
   #output: readonly OutputLine[] = [];
   /** Output lines of running attempts that were printed already, by task. */
-  readonly #heard = new Map<string, Set<string>>();
+  readonly #printedLines = new Map<string, Set<string>>();
   #phase: RunView['phase'] = 'working';
   readonly #holds = new Map<string, Hold>();
   /** Tasks with the default number of retries; emptied when the first of them is retried. */
-  #unexplained: ReadonlySet<string>;
+  #withDefaultRetries: ReadonlySet<string>;
 
   /** All times are wall clock in ms, like those of the task records. */
   constructor({ swarm, startedAt, now = Date.now, withDefaultRetries = new Set() }: RunOrigin) {
     this.#now = now;
-    this.#unexplained = withDefaultRetries;
+    this.#withDefaultRetries = withDefaultRetries;
     this.#swarm = swarm;
     this.#startedAt = startedAt;
   }
 
   /** Applies one notice and returns the events to print, in order. */
   take(notice: Notice): readonly ProgressEvent[] {
-    if (notice.type === 'role') return this.#takeRole(notice);
+    if (notice.type === 'role') return this.#onRole(notice);
     if (notice.type === 'restored') return [];
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
-    const events = notice.events.flatMap((event) => this.#tell(event));
+    const events = notice.events.flatMap((event) => this.#eventsOf(event));
     const printed = events.filter((event) => event.type === 'output');
     this.#output = [...this.#output, ...printed].slice(-KEPT_LINES);
     return events;
@@ -162,19 +162,19 @@ export class RunProgress {
     };
   }
 
-  #takeRole({ status }: Extract<Notice, { readonly type: 'role' }>): readonly ProgressEvent[] {
+  #onRole({ status }: Extract<Notice, { readonly type: 'role' }>): readonly ProgressEvent[] {
     const before = this.#leadership;
     this.#leadership = observeLeader(before, status);
     const { coordinator, term } = this.#leadership;
     return this.#leadership === before || coordinator === undefined ? [] : [{ type: 'elected', coordinator, term }];
   }
 
-  #tell(event: TaskEvent): readonly ProgressEvent[] {
+  #eventsOf(event: TaskEvent): readonly ProgressEvent[] {
     switch (event.type) {
       case 'task':
-        return this.#tellTask(event);
+        return this.#onTask(event);
       case 'output':
-        return this.#tellOutput(event);
+        return this.#onOutput(event);
       case 'budget':
         return [{ type: 'budget', exhausted: event.exhausted }];
       case 'task-forgotten':
@@ -183,7 +183,7 @@ export class RunProgress {
       case 'instance':
         return [{ type: 'node', id: event.instanceId, change: event.change }];
       case 'account':
-        return [{ type: 'account', words: this.#tellAccount(event) }];
+        return [{ type: 'account', words: this.#onAccount(event) }];
       case 'paused':
         return [{ type: 'paused', reason: event.reason }];
       case 'resumed':
@@ -193,43 +193,46 @@ export class RunProgress {
     }
   }
 
-  #tellAccount({ account, hold }: Extract<TaskEvent, { readonly type: 'account' }>): string {
+  #onAccount({ account, hold }: Extract<TaskEvent, { readonly type: 'account' }>): string {
     if (hold === undefined) this.#holds.delete(account);
     else this.#holds.set(account, { account, ...hold });
     const name = accountNames([account, ...this.#holds.keys()])(account);
     return hold === undefined ? `${name} is available again` : holdWords(name, hold, this.#now());
   }
 
-  /** The output of an ended attempt that was not printed while it ran. */
-  #tellTask(event: TaskChange): readonly ProgressEvent[] {
-    const heard = this.#heard.get(event.taskId);
-    this.#heard.delete(event.taskId);
+  /** The events of a task's state change, without the output lines that were printed while the attempt ran. */
+  #onTask(event: TaskChange): readonly ProgressEvent[] {
+    const printedLines = this.#printedLines.get(event.taskId);
+    this.#printedLines.delete(event.taskId);
     return taskEvents(event, this.#tasks.get(event.taskId))
-      .filter((told) => told.type !== 'output' || told.source !== 'run' || heard?.has(told.text) !== true)
-      .map((told) => (told.type === 'retry' ? this.#explainRetry(told) : told));
+      .filter(
+        (progress) =>
+          progress.type !== 'output' || progress.source !== 'run' || printedLines?.has(progress.text) !== true,
+      )
+      .map((progress) => (progress.type === 'retry' ? this.#addRetryHint(progress) : progress));
   }
 
-  /** The first retry that the user did not ask for names the option: a script may change the outside world twice. */
-  #explainRetry(event: Extract<ProgressEvent, { readonly reason: string; readonly taskId: string }>): ProgressEvent {
-    if (!this.#unexplained.has(event.taskId)) return event;
-    this.#unexplained = new Set();
+  /** Mentions `--retries 0` at the first retry by default, because a retried script may repeat its side effects. */
+  #addRetryHint(event: Extract<ProgressEvent, { readonly reason: string; readonly taskId: string }>): ProgressEvent {
+    if (!this.#withDefaultRetries.has(event.taskId)) return event;
+    this.#withDefaultRetries = new Set();
     return { ...event, reason: `${event.reason} (disable retries with --retries 0)` };
   }
 
-  #tellOutput({ taskId, text }: Extract<TaskEvent, { readonly type: 'output' }>): readonly ProgressEvent[] {
-    const heard = this.#heard.get(taskId) ?? new Set();
-    this.#heard.set(taskId, heard);
+  #onOutput({ taskId, text }: Extract<TaskEvent, { readonly type: 'output' }>): readonly ProgressEvent[] {
+    const printedLines = this.#printedLines.get(taskId) ?? new Set();
+    this.#printedLines.set(taskId, printedLines);
     const lines = plainLines(text).filter((line) => line.trim() !== '');
-    for (const line of lines) heard.add(line);
+    for (const line of lines) printedLines.add(line);
     return lines.map((line) => ({ type: 'output', taskId, source: 'run', text: line }));
   }
 }
 
-/** How a task ended whose end was not reported when it happened. */
+/** The events for a finished task whose final state change was not reported when it happened. */
 export function endEvents(task: TaskJson): readonly ProgressEvent[] {
   const { id: taskId, reason, state: to } = task;
-  const whose = { agent: task.agent ?? undefined, fence: task.fence ?? undefined };
-  return taskEvents({ type: 'task', taskId, from: 'running', to, reason, ...whose }, task);
+  const owner = { agent: task.agent ?? undefined, fence: task.fence ?? undefined };
+  return taskEvents({ type: 'task', taskId, from: 'running', to, reason, ...owner }, task);
 }
 
 /** The output of an attempt is printed before its result. */
@@ -253,7 +256,7 @@ function taskEvent(change: TaskChange, task: TaskJson | undefined): ProgressEven
     case 'cancelled':
       return { ...named, type: 'cancelled', elapsedMs };
     case 'parked':
-      // For a moment, by the command that submits it.
+      // The task is parked only briefly, until its submission is complete.
       if (waitsForSubmission(reason)) return undefined;
       return { ...named, type: to, reason };
     case 'failed':
@@ -277,6 +280,6 @@ function outputOf(task: TaskJson): readonly ProgressEvent[] {
 
 function linesOf(taskId: string, source: OutputLine['source'], text: string): readonly OutputLine[] {
   const lines = plainLines(text).filter((line) => line.trim() !== '');
-  const shown = lastLines(lines, MAX_TOLD_LINES, '"task show", or "run --json"');
+  const shown = lastLines(lines, MAX_PRINTED_LINES, '"task show", or "run --json"');
   return shown.map((line) => ({ taskId, source, text: line }));
 }

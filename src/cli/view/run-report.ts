@@ -13,7 +13,7 @@ interface ReportOptions extends TableOptions {
   outputFile(taskId: string): string;
 }
 
-/** Failed tasks whose output is shown, and how much of each. */
+/** The maximum number of failed tasks whose output is shown, and of lines for each. */
 const MAX_SHOWN_FAILURES = 3;
 const MAX_SHOWN_LINES = 10;
 
@@ -37,19 +37,19 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 ];
 
 /**
- * The report for a terminal: the tasks, the totals, and the next command if tasks are unfinished. Of an interrupted run,
- * completed and queued tasks are only counted.
+ * The report for a terminal: the tasks, the totals, and the next command if tasks are unfinished. For an interrupted
+ * run, completed and queued tasks are counted but not listed.
  */
 export function reportLines(report: RunReport, options: ReportOptions): string[] {
   const { tasks, coordinator, term } = report;
   const { paint = noColours } = options;
   const isDone = allCompleted(tasks);
-  const who = coordinator === null ? 'no coordinator' : `coordinator ${plain(coordinator)}, term ${term}`;
+  const coordinatorText = coordinator === null ? 'no coordinator' : `coordinator ${plain(coordinator)}, term ${term}`;
   const isInterrupted = canProgress(tasks);
   const listed = isInterrupted ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
   return [
     ...(listed.length === 0 && isInterrupted ? [] : [...table(listed, COLUMNS, options), '']),
-    `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${who})`,
+    `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
     ...usageLines(report, options),
     ...(report.landing?.lines ?? []),
     ...failureLines(tasks, options),
@@ -67,7 +67,7 @@ function usageLines({ exhausted, tasks }: RunReport, { columns }: TableOptions):
     : [...lines, `budget exhausted (${exhausted}); raise it with --budget-usd or --budget-tokens`];
 }
 
-/** What each agent has cost, if there are several. */
+/** The cost of each agent, wrapped to `columns`. Empty for fewer than two agents. */
 function agentCosts(tasks: readonly TaskJson[], columns = Number.POSITIVE_INFINITY): string[] {
   const costs = new Map<string, Usage>();
   for (const { agent, usage } of tasks) {
@@ -115,11 +115,11 @@ function nextLines(
   { columns = Number.POSITIVE_INFINITY, resume, paint = noColours }: ReportOptions,
 ): string[] {
   const parked = tasks.filter(({ state }) => state === 'parked');
-  const isStuck = tasks.some(({ state }) => state === 'failed');
-  const isLeft = tasks.some(({ state }) => !isSettled(state));
+  const hasFailed = tasks.some(({ state }) => state === 'failed');
+  const hasUnfinished = tasks.some(({ state }) => !isSettled(state));
   const hints = parked.map(({ id, reason }) => cut(`${plain(id)} needs review: ${plain(reason)}`, columns - 2));
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
-  if (isStuck) hints.push(`fix the cause, then resume: ${resume}`);
-  else if (isLeft && parked.length === 0) hints.push(`to resume: ${resume}`);
+  if (hasFailed) hints.push(`fix the cause, then resume: ${resume}`);
+  else if (hasUnfinished && parked.length === 0) hints.push(`to resume: ${resume}`);
   return hints.length === 0 ? [] : ['', ...hints.map((hint) => `${paint('dim', '→')} ${hint}`)];
 }

@@ -10,11 +10,11 @@ import { countsText, type TaskJson } from '../../tasks/task.ts';
 import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/usage.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
-/** Fit 80 columns. */
+/** The default columns, which fit a terminal that is 80 characters wide. */
 const COLUMNS: readonly Column<NodeJson>[] = [
   { title: 'NODE', value: ({ id }) => id, least: 12 },
   { title: 'ROLE', value: ({ role }) => role, style: ({ role }) => (role === 'down' ? 'red' : undefined) },
-  { title: 'VOTER', value: standing },
+  { title: 'VOTER', value: voterText },
   { title: 'LAG', value: ({ lag }) => String(lag), align: 'right' },
   {
     title: 'CONTACT',
@@ -23,8 +23,8 @@ const COLUMNS: readonly Column<NodeJson>[] = [
   },
 ];
 
-/** With `--verbose`, behind the others. */
-const MORE_COLUMNS: readonly Column<NodeJson>[] = [
+/** The columns that `--verbose` appends. */
+const VERBOSE_COLUMNS: readonly Column<NodeJson>[] = [
   { title: 'TERM', value: ({ term }) => String(term), align: 'right' },
   { title: 'COMMIT', value: ({ commitIndex }) => String(commitIndex), align: 'right' },
   { title: 'APPLIED', value: ({ appliedIndex }) => String(appliedIndex), align: 'right' },
@@ -37,7 +37,7 @@ const MORE_COLUMNS: readonly Column<NodeJson>[] = [
   { title: 'URL', value: ({ url }) => url ?? '-' },
 ];
 
-function standing({ voter, member, repairing }: Pick<NodeJson, 'voter' | 'member' | 'repairing'>): string {
+function voterText({ voter, member, repairing }: Pick<NodeJson, 'voter' | 'member' | 'repairing'>): string {
   if (!member) return 'no member';
   if (repairing !== null) return `repairing ${repairing.from}/${repairing.to}`;
   return voter ? 'yes' : 'no';
@@ -55,19 +55,19 @@ export function statusLines(
 ): readonly string[] {
   const { configuration, coordinator, engine, etcd, nodes, quorum, swarm, term } = clusterStatus;
   const { voters, votersOutgoing } = configuration;
-  const words = `coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
+  const summary = `coordinator ${coordinator ?? 'none'}  term ${term}  ${quorum ? 'quorum' : 'NO QUORUM'}`;
   return [
-    `swarm ${swarm}  ${words}`,
+    `swarm ${swarm}  ${summary}`,
     ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
     ...nodes.flatMap(quarantineLine),
     ...holdLines(overview?.holds, now),
     ...budgetLines(overview),
-    `tasks ${taskWords(overview)}`,
+    `tasks ${taskText(overview)}`,
     ...(nodes.every(({ role }) => role === 'down') ? ['no nodes are running; start them with "raft-manager up"'] : []),
     '',
-    ...table(nodes, verbose ? [...COLUMNS, ...MORE_COLUMNS] : COLUMNS, options),
+    ...table(nodes, verbose ? [...COLUMNS, ...VERBOSE_COLUMNS] : COLUMNS, options),
   ];
 }
 
@@ -79,7 +79,7 @@ function etcdLines(engine: string, etcd: EtcdHealth | undefined): readonly strin
 }
 
 /** `ok`, or the codes of the warnings. Sizes change all the time and are left out. */
-function etcdWords({ space, warnings }: EtcdHealth): string {
+function etcdText({ space, warnings }: EtcdHealth): string {
   return warnings.map(({ code }) => code).join(', ') || (space === null ? 'space unknown' : 'ok');
 }
 
@@ -87,7 +87,7 @@ function quarantineLine({ id, quarantined }: NodeJson): readonly string[] {
   return quarantined === null ? [] : [`QUARANTINED: ${id} ${plain(quarantined)}; run "raft-manager doctor"`];
 }
 
-/** No lines, while no model has worked and no budget is set. */
+/** Empty if no model was used and no budget is set. */
 function budgetLines(overview: Pick<Overview, 'usage' | 'budget'> | undefined): readonly string[] {
   if (overview === undefined) return [];
   const { budget, usage } = overview;
@@ -111,12 +111,12 @@ export function briefLine({ configuration, coordinator, etcd, nodes, quorum, ter
   const up = nodes.filter(({ role, voter }) => voter && role !== 'down').length;
   const voters = `${up} of ${nodes.filter(({ voter }) => voter).length} voters up`;
   const joint = isJoint(configuration) ? ', joint' : '';
-  const warned = etcd === undefined || etcd.warnings.length === 0 ? '' : `, etcd ${etcdWords(etcd)}`;
+  const warned = etcd === undefined || etcd.warnings.length === 0 ? '' : `, etcd ${etcdText(etcd)}`;
   return `${quorum ? 'quorum' : 'NO QUORUM'}: coordinator ${coordinator ?? 'none'}, term ${term}, ${voters}${joint}${warned}`;
 }
 
-/** `3 queued, 1 running`. */
-function taskWords(overview: Pick<Overview, 'counts'> | undefined): string {
+/** Formats the task counts: `3 queued, 1 running`. */
+function taskText(overview: Pick<Overview, 'counts'> | undefined): string {
   return overview === undefined ? 'unknown' : countsText(overview.counts) || 'none';
 }
 
@@ -131,12 +131,12 @@ type Facts = ReadonlyMap<string, string>;
 
 /** One line for each fact that changed; all of them when there is no `before`. */
 export function changedLines(before: Look | undefined, now: Look): readonly string[] {
-  const former = before === undefined ? new Map<string, string>() : factsOf(before);
+  const previous = before === undefined ? new Map<string, string>() : factsOf(before);
   const facts = factsOf(now);
-  const gone = [...former.keys()].filter((subject) => !facts.has(subject));
+  const removed = [...previous.keys()].filter((subject) => !facts.has(subject));
   return [
-    ...[...facts].flatMap(([subject, said]) => (former.get(subject) === said ? [] : [`${subject} ${said}`])),
-    ...gone.map((subject) => `${subject} gone`),
+    ...[...facts].flatMap(([subject, value]) => (previous.get(subject) === value ? [] : [`${subject} ${value}`])),
+    ...removed.map((subject) => `${subject} gone`),
   ];
 }
 
@@ -144,44 +144,44 @@ function factsOf({ clusterStatus, overview }: Look): Facts {
   const { coordinator, configuration, etcd, nodes, quorum, term } = clusterStatus;
   return new Map([
     ['coordinator', `${coordinator ?? 'none'} in term ${term}, ${quorum ? 'quorum' : 'NO QUORUM'}`],
-    ['voters', votersWords(configuration)],
-    ...(etcd === undefined ? [] : [['etcd', etcdWords(etcd)] as const]),
+    ['voters', votersText(configuration)],
+    ...(etcd === undefined ? [] : [['etcd', etcdText(etcd)] as const]),
     ['paused', overview?.paused ?? 'no'],
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
-    ['tasks', taskWords(overview)],
-    ...nodes.map((node) => [node.id, nodeWords(node)] as const),
+    ['tasks', taskText(overview)],
+    ...nodes.map((node) => [node.id, nodeText(node)] as const),
   ]);
 }
 
-function votersWords(configuration: Configuration): string {
+function votersText(configuration: Configuration): string {
   const { voters, votersOutgoing } = configuration;
   const from = isJoint(configuration) ? `, from ${votersOutgoing.join(' ')}` : '';
   return `${voters.join(' ')}${from}`;
 }
 
-function nodeWords({ role, member, progress, quarantined }: NodeJson): string {
+function nodeText({ role, member, progress, quarantined }: NodeJson): string {
   if (quarantined !== null) return `${role}, quarantined: ${quarantined}`;
   if (!member) return `${role}, no member`;
   return progress === null || progress.mode === 'replicate' ? role : `${role}, ${progress.mode}`;
 }
 
-/** Notes that `status` shows: the latest ones. */
-const NOTES_SHOWN = 5;
+/** The number of most recent notes that `status` shows. */
+const MAX_SHOWN_NOTES = 5;
 
 /** The output of `crdt blackboard`. */
 export function blackboardLines(board: BlackboardJson): readonly string[] {
-  const there = board.presence.map(({ ageMs, id, role, working }) => {
+  const presence = board.presence.map(({ ageMs, id, role, working }) => {
     const busy = working.length === 0 ? '' : `, working on ${working.join(', ')}`;
     return `  ${id} ${role}, last seen ${(ageMs / 1000).toFixed(1)} s ago${busy}`;
   });
-  return [`as seen by ${board.from}:`, ...there, ...progressLines(board), ...noteLines(board)].map(plain);
+  return [`as seen by ${board.from}:`, ...presence, ...progressLines(board), ...noteLines(board)].map(plain);
 }
 
 /** Notes and progress on the blackboard, shown below the status; no lines while it is empty. */
 export function wordLines(board: BlackboardJson | undefined): readonly string[] {
   if (board === undefined) return [];
-  const lines = [...progressLines(board), ...noteLines(board).slice(-NOTES_SHOWN)].map(plain);
+  const lines = [...progressLines(board), ...noteLines(board).slice(-MAX_SHOWN_NOTES)].map(plain);
   return lines.length === 0 ? [] : ['', `blackboard, as seen by ${board.from}`, ...lines];
 }
 
@@ -193,7 +193,7 @@ function noteLines({ notes }: BlackboardJson): readonly string[] {
   return notes.map(({ at, by, text }) => `  ${new Date(at).toISOString()} ${by}: ${text}`);
 }
 
-/** `queued: exit code 1; next attempt in 40 s`. `now`: the time of day, in milliseconds. */
+/** Formats a task's state: `queued: exit code 1; next attempt in 40 s`. `now` is the wall-clock time in ms. */
 export function stateWords(
   { notBefore, reason, state }: Pick<TaskJson, 'notBefore' | 'reason' | 'state'>,
   now: number,
@@ -204,13 +204,13 @@ export function stateWords(
   return why === '' ? state : `${state}: ${why}`;
 }
 
-/** `3 turns, 12034 tokens, $0.1200`; an unknown cost is named. */
+/** Formats usage: `3 turns, 12034 tokens, $0.1200`. An unknown cost is reported as such. */
 export function usageWords(usage: Usage): string {
   const turns = usage.turns === 1 ? '1 turn' : `${usage.turns} turns`;
   return `${turns}, ${tokensOf(usage)} tokens, ${costText(usage)}`;
 }
 
-/** `3 tasks: 2 completed, 1 ready` */
+/** Formats the task counts with their total: `3 tasks: 2 completed, 1 ready`. */
 export function taskCounts(counts: Readonly<Record<string, number>>): string {
   const total = Object.values(counts).reduce((sum, count) => sum + count, 0);
   return total === 0 ? 'no tasks' : `${total} tasks: ${countsText(counts)}`;

@@ -7,19 +7,19 @@ export interface Column<Row> {
   readonly value: (row: Row) => string;
   readonly align?: 'left' | 'right';
   readonly style?: (row: Row) => Style | undefined;
-  /** Columns that it may be cut down to when the table is too wide; without it, it is never cut. */
+  /** The minimum width to which the column is truncated if the table is too wide. If absent, it is never truncated. */
   readonly least?: number;
 }
 
 export interface TableOptions {
-  /** Columns of the terminal; without it nothing is cut. */
+  /** The width of the terminal. If absent, nothing is truncated. */
   readonly columns?: number;
   readonly paint?: Paint;
 }
 
 const GAP = '  ';
 
-/** A heading and one line a row. What the cells hold cannot drive the terminal. */
+/** Renders a header line and one line per row. Control sequences are removed from the cells. */
 export function table<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
@@ -28,8 +28,8 @@ export function table<Row>(
   const cells = rows.map((row) => columns.map(({ value }) => plain(value(row))));
   const widths = fitWidths(
     columns.map(({ title, least }, index) => {
-      const wanted = Math.max(width(title), ...cells.map((texts) => width(texts[index] ?? '')));
-      return { wanted, least: Math.min(wanted, least ?? wanted) };
+      const preferred = Math.max(width(title), ...cells.map((texts) => width(texts[index] ?? '')));
+      return { preferred, least: Math.min(preferred, least ?? preferred) };
     }),
     available,
   );
@@ -52,18 +52,18 @@ export function table<Row>(
   ];
 }
 
-/** Takes from the widest column that can still give, until the table fits or no column can. */
+/** Shrinks the widest column that is above its minimum, until the table fits or no column can shrink. */
 function fitWidths(
-  wishes: readonly { readonly wanted: number; readonly least: number }[],
+  ranges: readonly { readonly preferred: number; readonly least: number }[],
   available: number,
 ): readonly number[] {
-  const widths = wishes.map(({ wanted }) => wanted);
-  const spare = (index: number): number => (widths[index] ?? 0) - (wishes[index]?.least ?? 0);
-  const all = widths.reduce((total, one) => total + one, 0);
-  let excess = all + GAP.length * Math.max(0, widths.length - 1) - available;
+  const widths = ranges.map(({ preferred }) => preferred);
+  const spare = (index: number): number => (widths[index] ?? 0) - (ranges[index]?.least ?? 0);
+  const totalWidth = widths.reduce((total, one) => total + one, 0);
+  let excess = totalWidth + GAP.length * Math.max(0, widths.length - 1) - available;
   while (excess > 0) {
-    const givers = widths.flatMap((_, index) => (spare(index) > 0 ? [index] : []));
-    const widest = givers.sort((a, b) => (widths[b] ?? 0) - (widths[a] ?? 0))[0];
+    const shrinkable = widths.flatMap((_, index) => (spare(index) > 0 ? [index] : []));
+    const widest = shrinkable.sort((a, b) => (widths[b] ?? 0) - (widths[a] ?? 0))[0];
     if (widest === undefined) break;
     widths[widest] = (widths[widest] ?? 0) - 1;
     excess -= 1;
@@ -71,10 +71,10 @@ function fitWidths(
   return widths;
 }
 
-/** At most `most` lines from the end, after a line with the number omitted and the command or file that has more. */
-export function lastLines(lines: readonly string[], most: number, all: string): readonly string[] {
-  const missing = lines.length - most;
-  return missing > 0 ? [`… ${missing} earlier lines omitted; see ${all}`, ...lines.slice(-most)] : lines;
+/** The last `limit` lines. If any are omitted, a first line gives their number and refers to `source` for the rest. */
+export function lastLines(lines: readonly string[], limit: number, source: string): readonly string[] {
+  const missing = lines.length - limit;
+  return missing > 0 ? [`… ${missing} earlier lines omitted; see ${source}`, ...lines.slice(-limit)] : lines;
 }
 
 /** The number of terminal columns that `text` occupies; it must be `plain`. */
@@ -84,7 +84,7 @@ export function width(text: string): number {
 
 const GRAPHEMES = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
-/** `text` cut down to `columns`, with `…` for what is gone. */
+/** Truncates `text` to `columns`, with a trailing `…` if it is too long. */
 export function cut(text: string, columns: number): string {
   if (width(text) <= columns) return text;
   if (columns < 1) return '';
@@ -98,59 +98,59 @@ export function cut(text: string, columns: number): string {
   return `${kept}…`;
 }
 
-/** As `cut`, but names and paths lose their middle, because they often differ at the end. */
+/** Like `cut`, but truncates names and paths in the middle, because they often differ at the end. */
 function shorten(text: string, columns: number): string {
   if (columns < 6 || text.length <= columns || /[^!-~]/.test(text)) return cut(text, columns);
   const end = Math.floor(columns / 2);
   return `${text.slice(0, columns - end - 1)}…${text.slice(-end)}`;
 }
 
-/** `text` in exactly `columns`: cut or filled up with blanks. */
+/** Truncates `text` or pads it with spaces to exactly `columns`. */
 export function pad(text: string, columns: number, align: 'left' | 'right' = 'left'): string {
   const shown = shorten(text, columns);
-  const blanks = ' '.repeat(Math.max(0, columns - width(shown)));
-  return align === 'left' ? shown + blanks : blanks + shown;
+  const padding = ' '.repeat(Math.max(0, columns - width(shown)));
+  return align === 'left' ? shown + padding : padding + shown;
 }
 
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan';
 
-/** Gives text a style, or leaves it as it is where there is no colour. */
+/** Applies a style to text, or returns the text unchanged if colours are disabled. */
 export type Paint = (style: Style, text: string) => string;
 
-/** Writes escape sequences, whatever the stream is: who asks for it has looked. */
+/** Always emits escape sequences. The caller must have checked that the stream supports them. */
 export const colours: Paint = (style, text) => (text === '' ? '' : styleText(style, text, { validateStream: false }));
 
 export const noColours: Paint = (_style, text) => text;
 
-/** Text with a style of its own; a string has none. */
+/** A piece of styled text. A plain string is unstyled. */
 export type Span = string | { readonly text: string; readonly style: Style };
 
-/** `spans` side by side in at most `columns`; the texts must be `plain`. */
+/** Concatenates `spans` and truncates the line to `columns`. The texts must be `plain`. */
 export function paintLine(spans: readonly Span[], columns: number, paint: Paint): string {
-  let left = columns;
+  let remaining = columns;
   let line = '';
   for (const span of spans) {
     const { text, style } = typeof span === 'string' ? { text: span, style: undefined } : span;
-    const shown = cut(text, left);
-    left -= width(shown);
+    const shown = cut(text, remaining);
+    remaining -= width(shown);
     line += style === undefined ? shown : paint(style, shown);
     if (shown !== text) break;
   }
   return line;
 }
 
-interface Surroundings {
+interface Terminal {
   readonly isTTY: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** How a run shows itself: drawn over again and again, or told line by line. */
-export function displayMode({ isTTY, env }: Surroundings): 'live' | 'lines' {
+/** How the progress of a run is displayed: redrawn in place (`live`) or printed line by line (`lines`). */
+export function displayMode({ isTTY, env }: Terminal): 'live' | 'lines' {
   return isTTY && !isSet(env.CI) && paintFor({ isTTY, env }) === colours ? 'live' : 'lines';
 }
 
-/** Colours for a terminal whose owner has not refused them (no-color.org). */
-export function paintFor({ isTTY, env }: Surroundings): Paint {
+/** Enables colours on a terminal, unless it is dumb or `NO_COLOR` is set (no-color.org). */
+export function paintFor({ isTTY, env }: Terminal): Paint {
   return isTTY && !isSet(env.NO_COLOR) && env.TERM !== 'dumb' ? colours : noColours;
 }
 
