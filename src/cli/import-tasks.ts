@@ -1,4 +1,4 @@
-import { type Followed, followAndWrite } from '../integrations/import/follow.ts';
+import { type FollowResult, followAndWrite } from '../integrations/import/follow.ts';
 import type { Selection } from '../integrations/import/github.ts';
 import { importToFile, importToSwarm } from '../integrations/import/import-work.ts';
 import { beadsSource, githubSource, markdownSource, type Source } from '../integrations/import/sources.ts';
@@ -77,7 +77,7 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
   const { dir, dryRun = false, json, prune = false, timeout: timeoutMs, writeBack: willFollow = false } = options;
   const client = { name: OPERATOR, version: packageVersion(), timeoutMs };
   const result = await importToSwarm(source, { where: { cwd: process.cwd(), dir }, client, dryRun, prune, willFollow });
-  const { folder, plan, reading } = result;
+  const { folder, plan, parsed } = result;
   warn(result.warnings);
   if (folder === undefined || !willFollow) {
     const lines = () => [...(dryRun ? planLines(plan, tableOptions()) : []), ...summaryLines(result)];
@@ -87,7 +87,7 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
   if (!json) for (const line of summaryLines({ ...result, plan: { ...plan, completed: [] } })) printLine(line);
   const onWritten = json ? () => undefined : printLine;
   const followed = await untilInterrupted((signal) =>
-    followAndWrite({ client: { ...client, folder }, reading, writeBack: source.writeBack, signal, onWritten }),
+    followAndWrite({ client: { ...client, folder }, parsed, writeBack: source.writeBack, signal, onWritten }),
   );
   warn(followWarnings(followed));
   if (followed.unwritten.length + followed.unfinished.length > 0) process.exitCode = EXIT.failed;
@@ -95,7 +95,7 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
 }
 
 /** Runs `work` with a signal that Ctrl-C aborts. */
-async function untilInterrupted(work: (signal: AbortSignal) => Promise<Followed>): Promise<Followed> {
+async function untilInterrupted(work: (signal: AbortSignal) => Promise<FollowResult>): Promise<FollowResult> {
   const interrupts = new Interrupts();
   const controller = new AbortController();
   void interrupts.first.then(() => controller.abort());

@@ -1,27 +1,27 @@
-import type { Ended } from '../../integrations/import/apply.ts';
-import type { Followed } from '../../integrations/import/follow.ts';
+import type { PruneResult } from '../../integrations/import/apply.ts';
+import type { FollowResult } from '../../integrations/import/follow.ts';
 import type { ImportResult } from '../../integrations/import/import-work.ts';
 import type { ImportPlan } from '../../integrations/import/plan.ts';
-import { type Reading, sourceOf } from '../../integrations/import/source.ts';
+import { type ParsedSource, sourceOf } from '../../integrations/import/source.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
-const NOTHING_ENDED: Ended = { completed: [], cancelled: [], kept: [] };
+const NOTHING_ENDED: PruneResult = { completed: [], cancelled: [], kept: [] };
 
 /** The result of an import as text. */
-export function summaryLines({ ended, plan, reading, target }: ImportResult): readonly string[] {
+export function summaryLines({ ended, plan, parsed, target }: ImportResult): readonly string[] {
   const { added, changed, completed, gone, reordered } = plan;
   const counts = {
     added: added.length,
     changed: changed.length,
     unchanged: unchangedIn(plan).length,
-    'already done': reading.done.size,
+    'already done': parsed.done.size,
   };
   const some = Object.entries(counts).filter(([, count]) => count > 0);
   const { cancelled, kept, ...rest } = ended ?? NOTHING_ENDED;
   const endedIds = new Set([...cancelled, ...kept, ...rest.completed]);
   return [
-    `${reading.origin}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
-    ...reading.warnings,
+    `${parsed.origin}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
+    ...parsed.warnings,
     ...idsLine(
       target === 'file' ? [] : reordered,
       'should now depend on new tasks, but the dependencies of a submitted task cannot be changed',
@@ -39,7 +39,7 @@ export function summaryLines({ ended, plan, reading, target }: ImportResult): re
       kept,
       'not pruned: still running or blocked, and other tasks depend on it; import again later, or cancel it',
     ),
-    ...leftOutLines(plan, reading),
+    ...leftOutLines(plan, parsed),
   ];
 }
 
@@ -57,7 +57,7 @@ function idsLine(ids: readonly string[], what: string): readonly string[] {
   return [`${ids.slice(0, MAX_LISTED).join(', ')}${more}: ${what}`];
 }
 
-function leftOutLines({ leftOut }: ImportPlan, { origin }: Reading): readonly string[] {
+function leftOutLines({ leftOut }: ImportPlan, { origin }: ParsedSource): readonly string[] {
   const lines = leftOut.slice(0, MAX_LISTED).map(({ key, why }) => `skipped: ${sourceOf(origin, key)} ${why}`);
   if (leftOut.length > MAX_LISTED) lines.push(`skipped: ${leftOut.length - MAX_LISTED} more; use --json to list them`);
   const remedies = new Set(leftOut.flatMap(({ remedy }) => remedy ?? []));
@@ -89,18 +89,18 @@ export function planLines(plan: ImportPlan, options: TableOptions): readonly str
 }
 
 /** The output of `task import --json`. */
-export function importJson({ ended, plan, reading }: ImportResult, followed?: Followed): unknown {
+export function importJson({ ended, plan, parsed }: ImportResult, followed?: FollowResult): unknown {
   const idsOf = (tasks: readonly { readonly id: string }[]): readonly string[] => tasks.map(({ id }) => id);
   return {
-    source: reading.origin,
+    source: parsed.origin,
     added: idsOf(plan.added),
     changed: idsOf(plan.changed),
     unchanged: unchangedIn(plan),
     completed: plan.completed,
-    done: [...reading.done],
+    done: [...parsed.done],
     gone: plan.gone,
-    leftOut: plan.leftOut.map((one) => ({ ...one, source: sourceOf(reading.origin, one.key) })),
-    warnings: reading.warnings,
+    leftOut: plan.leftOut.map((one) => ({ ...one, source: sourceOf(parsed.origin, one.key) })),
+    warnings: parsed.warnings,
     ...(ended === undefined ? {} : { ended }),
     ...(followed === undefined
       ? {}
@@ -109,7 +109,7 @@ export function importJson({ ended, plan, reading }: ImportResult, followed?: Fo
 }
 
 /** The items that write-back could not mark, and the tasks that did not complete. */
-export function followWarnings({ isInterrupted, unfinished, unwritten }: Followed): readonly string[] {
+export function followWarnings({ isInterrupted, unfinished, unwritten }: FollowResult): readonly string[] {
   return [
     ...unwritten.map(({ id, why }) => `${id} completed, but could not be marked as done at the source: ${why}`),
     ...(isInterrupted

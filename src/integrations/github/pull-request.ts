@@ -3,7 +3,7 @@ import { orElse, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
-import { findRepository, type Repository, refusalOf } from '../import/github.ts';
+import { findRepository, ghErrorOf, type Repository } from '../import/github.ts';
 import { keyIn } from '../import/source.ts';
 import type { Tool } from '../import/tool.ts';
 
@@ -24,15 +24,15 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
       '--pr requires a GitHub remote; run "gh repo create" or "git remote add origin URL"',
     );
   }
-  const { path } = await findOn(gh);
+  const { path } = await findGithubRepository(gh);
   if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
   const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
-  if ((await gitAt({ repository }, args, { exitCodes: [2], environment: login() })).exitCode === 0)
+  if ((await gitAt({ repository }, args, { exitCodes: [2], environment: credentialEnv() })).exitCode === 0)
     return { remote, base: into };
   throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
 }
 
-async function findOn(gh: Tool): Promise<Repository> {
+async function findGithubRepository(gh: Tool): Promise<Repository> {
   try {
     return await findRepository(gh);
   } catch (error) {
@@ -49,7 +49,7 @@ async function defaultBranch(gh: Tool, path: string): Promise<string> {
 }
 
 /** Git gets its credentials from `gh`, which may read them from these variables. */
-function login(): Readonly<Record<string, string>> {
+function credentialEnv(): Readonly<Record<string, string>> {
   const names = ['GH_TOKEN', 'GITHUB_TOKEN', 'GH_ENTERPRISE_TOKEN', 'GH_HOST', 'GH_CONFIG_DIR'];
   return Object.fromEntries(
     names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
@@ -57,9 +57,9 @@ function login(): Readonly<Record<string, string>> {
 }
 
 async function run(gh: Tool, args: readonly string[], input?: string): Promise<string> {
-  const end = await gh(args, input);
-  if (end.exitCode !== 0) throw refusalOf(end);
-  return end.stdout.trim();
+  const result = await gh(args, input);
+  if (result.exitCode !== 0) throw ghErrorOf(result);
+  return result.stdout.trim();
 }
 
 const openSchema = z.array(
@@ -72,14 +72,14 @@ export interface PullRequest {
 }
 
 /**
- * Pushes the result and opens a pull request. If an open one has work that is part of this result, for example of the same
- * run before it was resumed, that one is updated.
+ * Pushes the result branch and opens a pull request. If the result contains the work of an open pull request, for
+ * example from the same run before it was resumed, that pull request is updated instead.
  *
  * @throws SwarmError if git or `gh` fails.
  */
 export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: PullRequestWork): Promise<PullRequest> {
   const { base, remote } = plan;
-  const repository = await findOn(gh);
+  const repository = await findGithubRepository(gh);
   const { path } = repository;
   const branch = resultBranch(place.run);
   const fields = '--json=number,url,body,headRefName,headRefOid';
@@ -96,10 +96,14 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   for (const one of found) if (open === undefined && (await isContinued(place, one))) open = one;
   const head = open?.headRefName ?? branch;
   const push = ['push', '--quiet', '--no-verify', remote, `refs/heads/${branch}:refs/heads/${head}`];
-  await gitAt(place, push, { environment: login() });
+  await gitAt(place, push, { environment: credentialEnv() });
   const body = bodyOf({ tasks, verify }, path);
   if (open !== undefined) {
-    await run(gh, ['pr', 'edit', String(open.number), `--repo=${path}`, '--body-file=-'], updated(open.body, body));
+    await run(
+      gh,
+      ['pr', 'edit', String(open.number), `--repo=${path}`, '--body-file=-'],
+      replaceGeneratedPart(open.body, body),
+    );
     return { url: open.url, change: 'updated' };
   }
   const target = [`--repo=${path}`, `--base=${base}`, `--head=${await headOf(place, { branch, remote, repository })}`];
@@ -120,7 +124,7 @@ async function isContinued(
   return isMergedInto(place, headRefOid, `refs/heads/${result}`);
 }
 
-/** Includes the owner if the remote is a fork. */
+/** The value of `--head`: the branch, prefixed with the owner if the remote is a fork. */
 async function headOf(
   place: RunPlace,
   { branch, remote, repository }: { readonly branch: string; readonly remote: string; readonly repository: Repository },
@@ -147,48 +151,48 @@ export function titleOf(tasks: readonly TaskJson[]): string {
   const [first, ...others] = tasks.filter(({ merged }) => merged);
   const rest = others.length === 0 ? '' : `, and ${others.length} more ${others.length === 1 ? 'task' : 'tasks'}`;
   const title = (first?.title ?? 'Work').replace(/\s+/g, ' ');
-  const room = MAX_TITLE_CHARS - rest.length;
-  return `${title.length > room ? `${title.slice(0, room - 1)}…` : title}${rest}`;
+  const maxLength = MAX_TITLE_CHARS - rest.length;
+  return `${title.length > maxLength ? `${title.slice(0, maxLength - 1)}…` : title}${rest}`;
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
-const MARK = '<!-- raft-manager -->';
+const MARKER = '<!-- raft-manager -->';
 
-/** `path`: the repository, whose issues are closed by the merge. */
+/** The description of the pull request. Issues imported from the repository `path` are closed when it is merged. */
 export function bodyOf({ tasks, verify }: Work, path: string): string {
   const lineOf = ({ id, source, title }: TaskJson): string => {
     const issue = keyIn(path, source);
     const closes = issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
-    return `- ${asText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes}`;
+    return `- ${escapeText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes}`;
   };
   const merged = tasks.filter((task) => task.merged);
   const open = tasks.filter((task) => !task.merged && task.state !== 'completed');
-  const left = open.map(
-    ({ id, reason, state }) => `- \`${id}\`: ${state}${reason === '' ? '' : `, ${asText(reason)}`}`,
+  const excluded = open.map(
+    ({ id, reason, state }) => `- \`${id}\`: ${state}${reason === '' ? '' : `, ${escapeText(reason)}`}`,
   );
-  const proof = verify.map((command) => `\`${command.replace(/[`\s]+/g, ' ')}\``).join(', ');
+  const checks = verify.map((command) => `\`${command.replace(/[`\s]+/g, ' ')}\``).join(', ');
   return [
-    MARK,
+    MARKER,
     '### Tasks',
     ...merged.map(lineOf),
     '',
-    proof === ''
+    checks === ''
       ? 'These changes were not verified: no `verify` command was set.'
-      : `Passed for each task and after each merge: ${proof}`,
-    ...(left.length === 0 ? [] : ['', '### Not included', ...left]),
-    MARK,
+      : `Passed for each task and after each merge: ${checks}`,
+    ...(excluded.length === 0 ? [] : ['', '### Not included', ...excluded]),
+    MARKER,
   ].join('\n');
 }
 
 /** Escapes text so that it cannot add formatting, mention users or close issues. */
-function asText(text: string): string {
+function escapeText(text: string): string {
   return text
     .replace(/\s+/g, ' ')
     .replace(/[\\`*_[\]<>|~]/g, '\\$&')
     .replace(/[@#](?=\w)|(?<=:)\/\//g, '$&\u200B');
 }
 
-function updated(before: string, part: string): string {
-  const [head, , ...tail] = before.split(MARK);
-  return tail.length === 0 ? part : `${head}${part}${tail.join(MARK)}`;
+function replaceGeneratedPart(before: string, part: string): string {
+  const [head, , ...tail] = before.split(MARKER);
+  return tail.length === 0 ? part : `${head}${part}${tail.join(MARKER)}`;
 }

@@ -4,12 +4,12 @@ import { MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION, MAX_WORK_CHARS } from '../../
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
 import { clip } from '../../tasks/text.ts';
-import { PARTS } from './checklist-items.ts';
-import { type Item, idFrom, type LeftOut, nothing, type Reading } from './source.ts';
+import { SUBTASKS_NOTE } from './checklist-items.ts';
+import { emptySource, type Item, idFrom, type ParsedSource, type SkippedItem } from './source.ts';
 
 /**
- * An issue in an export of beads, as far as tasks need it. `internal/types/types.go` of github.com/steveyegge/beads
- * has all fields.
+ * The fields of an exported beads issue that tasks need. For all fields, see `internal/types/types.go` in
+ * github.com/steveyegge/beads.
  */
 const issueSchema = z.object({
   id: z.string().min(1),
@@ -35,8 +35,8 @@ type Issue = z.infer<typeof issueSchema>;
 
 const PRIORITIES: readonly Priority[] = ['critical', 'high', 'medium', 'low', 'low'];
 
-/** Types that are no work, and which `bd ready` does not show either. */
-const NO_WORK: ReadonlySet<string> = new Set([
+/** Issue types that are not work items. `bd ready` excludes them too. */
+const NON_WORK_TYPES: ReadonlySet<string> = new Set([
   'message',
   'event',
   'gate',
@@ -51,29 +51,29 @@ const NO_WORK: ReadonlySet<string> = new Set([
 
 const BEADS = 'beads';
 
-/** Reads what `bd export` writes: a JSON object a line. `now`: wall clock in ms. */
-export function itemsOfBeads(text: string, now: number): Reading & { readonly problems: readonly Problem[] } {
+/** Parses the output of `bd export`, one JSON object per line. `now` is the wall-clock time in ms. */
+export function itemsOfBeads(text: string, now: number): ParsedSource & { readonly problems: readonly Problem[] } {
   const problems: Problem[] = [];
   const issues = new Map([...readLines(text, problems)].map((issue) => [issue.id, issue]));
   if (issues.size === 0 && problems.length === 0) {
     problems.push({ at: 0, message: 'no issues found; create the file with `bd export -o FILE`' });
   }
   const isDone = ({ status, pinned }: Issue): boolean => ['closed', 'pinned'].includes(status) || pinned;
-  const open = [...issues.values()].filter((issue) => !isDone(issue) && !isNoWork(issue));
+  const open = [...issues.values()].filter((issue) => !isDone(issue) && !isNonWork(issue));
   if (open.length > MAX_TASKS_PER_SUBMISSION) {
     const message = `${open.length} open issues exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; export fewer issues`;
-    return { ...nothing(BEADS), problems: [{ at: 0, message }] };
+    return { ...emptySource(BEADS), problems: [{ at: 0, message }] };
   }
-  const graph = new Graph(issues);
-  const leftOut = open.flatMap((issue): LeftOut[] => {
-    const why = whyNotNow(issue, now) ?? graph.obstacleOf(issue);
+  const graph = new DependencyGraph(issues);
+  const leftOut = open.flatMap((issue): SkippedItem[] => {
+    const why = notReadyReason(issue, now) ?? graph.unsupportedDependencyOf(issue);
     return why === undefined ? [] : [{ key: issue.id, ...why }];
   });
-  const kept = new Set(leftOut.map(({ key }) => key));
-  // Tasks of one priority are done in the order of their submission, which keeps 3 before 4.
-  const items = open.filter(({ id }) => !kept.has(id)).sort((a, b) => a.priority - b.priority);
+  const skippedKeys = new Set(leftOut.map(({ key }) => key));
+  // Priorities 3 and 4 both map to `low`. Tasks of equal priority run in submission order, so 3 still precedes 4.
+  const items = open.filter(({ id }) => !skippedKeys.has(id)).sort((a, b) => a.priority - b.priority);
   return {
-    ...nothing(BEADS),
+    ...emptySource(BEADS),
     items: items.map((issue) => itemOf(issue, graph)),
     leftOut,
     done: new Set([...issues.values()].filter(isDone).map(({ id }) => id)),
@@ -85,7 +85,7 @@ function* readLines(text: string, problems: Problem[]): Generator<Issue> {
   const lines = new Map<string, number>();
   let number = 0;
   if (text.trimStart().startsWith('[')) {
-    problems.push({ at: 0, message: `expected one JSON object per line, got a JSON array; ${AGAIN}` });
+    problems.push({ at: 0, message: `expected one JSON object per line, got a JSON array; ${REGENERATE_HINT}` });
     return;
   }
   for (const { 0: line, index: at } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
@@ -104,7 +104,7 @@ function* readLines(text: string, problems: Problem[]): Generator<Issue> {
   }
 }
 
-const AGAIN = 'regenerate the file with `bd export -o FILE`';
+const REGENERATE_HINT = 'regenerate the file with `bd export -o FILE`';
 
 function readLine(line: string, at: number, problems: Problem[]): Issue | undefined {
   const value = orElse(
@@ -113,16 +113,16 @@ function readLine(line: string, at: number, problems: Problem[]): Issue | undefi
   );
   if (value === undefined) {
     const what = /^(<{7}|={7}|>{7})/.test(line) ? 'unresolved merge conflict' : 'invalid JSON';
-    problems.push({ at, message: `${what}; ${AGAIN}` });
+    problems.push({ at, message: `${what}; ${REGENERATE_HINT}` });
     return undefined;
   }
   const { _type: type = 'issue', status } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  // Memories, and what releases before 0.50 kept of deleted issues.
+  // Skips memories, and the tombstones that releases before 0.50 kept for deleted issues.
   if (type !== 'issue' || status === 'tombstone') return undefined;
   const parsed = issueSchema.safeParse(value);
   if (parsed.success) {
-    const long = [parsed.data.description, parsed.data.design, parsed.data.acceptance_criteria, parsed.data.notes];
-    if (long.join('').length < MAX_WORK_CHARS - 2 * MAX_LINE_CHARS) return parsed.data;
+    const texts = [parsed.data.description, parsed.data.design, parsed.data.acceptance_criteria, parsed.data.notes];
+    if (texts.join('').length < MAX_WORK_CHARS - 2 * MAX_LINE_CHARS) return parsed.data;
     problems.push({
       at,
       message: `${quoted(parsed.data.id)} exceeds the limit of ${MAX_WORK_CHARS} characters; shorten it`,
@@ -130,59 +130,61 @@ function readLine(line: string, at: number, problems: Problem[]): Issue | undefi
     return undefined;
   }
   const [issue] = parsed.error.issues;
-  problems.push({ at, message: `invalid issue: ${issue?.path.join('.')}: ${issue?.message}; ${AGAIN}` });
+  problems.push({ at, message: `invalid issue: ${issue?.path.join('.')}: ${issue?.message}; ${REGENERATE_HINT}` });
   return undefined;
 }
 
-function isNoWork({ ephemeral, is_template: isTemplate, issue_type: type }: Issue): boolean {
-  return ephemeral || isTemplate || NO_WORK.has(type);
+function isNonWork({ ephemeral, is_template: isTemplate, issue_type: type }: Issue): boolean {
+  return ephemeral || isTemplate || NON_WORK_TYPES.has(type);
 }
 
-/** Why an issue is no work for now, as `bd ready` sees it. */
-function whyNotNow({ defer_until: until, id, status }: Issue, now: number): Omit<LeftOut, 'key'> | undefined {
+/** The reason why `bd ready` would exclude an issue because of its status or deferral; undefined if there is none. */
+function notReadyReason({ defer_until: until, id, status }: Issue, now: number): Omit<SkippedItem, 'key'> | undefined {
   const remedy = `bd update ${id} --status open`;
   if (status === 'in_progress' || status === 'hooked') return { why: 'is in progress', remedy };
   if (status !== 'open') return { why: `has status ${status}`, remedy };
   return Date.parse(until ?? '') > now ? { why: `is deferred until ${until}` } : undefined;
 }
 
-/** What an issue waits for, and what is a part of it. */
-class Graph {
+/** The blocking and parent-child relations between issues. */
+class DependencyGraph {
   readonly #issues: ReadonlyMap<string, Issue>;
-  readonly #parts = new Map<string, string[]>();
+  readonly #children = new Map<string, string[]>();
 
   constructor(issues: ReadonlyMap<string, Issue>) {
     this.#issues = issues;
     for (const issue of issues.values()) {
       const { id } = issue;
-      for (const parent of isNoWork(issue) ? [] : this.#targets(id, 'parent-child')) {
-        const parts = this.#parts.get(parent);
-        if (parts === undefined) this.#parts.set(parent, [id]);
-        else parts.push(id);
+      for (const parent of isNonWork(issue) ? [] : this.#targets(id, 'parent-child')) {
+        const children = this.#children.get(parent);
+        if (children === undefined) this.#children.set(parent, [id]);
+        else children.push(id);
       }
     }
   }
 
-  partsOf(id: string): readonly string[] {
-    return this.#parts.get(id) ?? [];
+  childrenOf(id: string): readonly string[] {
+    return this.#children.get(id) ?? [];
   }
 
   /**
-   * Ids of the issues that must be closed first. A part also waits for what the issue around it waits for, as in beads. An
-   * issue with parts waits for them, since beads closes it last.
+   * Ids of the issues that must be closed first. As in beads, a child inherits the blockers of its ancestors. A parent
+   * depends on its children, because beads closes it last.
    */
   blockersOf(id: string): ReadonlySet<string> {
-    const own = this.#statedFor(id);
-    const around = new Set([id]);
-    // Grows during the loop.
-    for (const inner of around) for (const parent of this.#targets(inner, 'parent-child')) around.add(parent);
-    const inherited = [...around].slice(1).flatMap((parent) => this.#statedFor(parent));
-    const parts = this.partsOf(id).filter((part) => !this.#statedFor(part).includes(id));
-    return new Set([...own, ...inherited, ...parts].filter((blocker) => !around.has(blocker) || own.includes(blocker)));
+    const own = this.#explicitBlockersOf(id);
+    const lineage = new Set([id]);
+    // The iteration also visits the parents that it adds.
+    for (const member of lineage) for (const parent of this.#targets(member, 'parent-child')) lineage.add(parent);
+    const inherited = [...lineage].slice(1).flatMap((parent) => this.#explicitBlockersOf(parent));
+    const children = this.childrenOf(id).filter((child) => !this.#explicitBlockersOf(child).includes(id));
+    return new Set(
+      [...own, ...inherited, ...children].filter((blocker) => !lineage.has(blocker) || own.includes(blocker)),
+    );
   }
 
-  /** A dependency that no task can express. */
-  obstacleOf({ id }: Issue): Omit<LeftOut, 'key'> | undefined {
+  /** The reason to skip an issue that has a dependency which tasks cannot express; undefined if it has none. */
+  unsupportedDependencyOf({ id }: Issue): Omit<SkippedItem, 'key'> | undefined {
     const [failing] = this.#targets(id, 'conditional-blocks');
     if (failing !== undefined) return { why: `applies only if ${failing} fails` };
     const missing = [...this.blockersOf(id)].find((blocker) => !this.#issues.has(blocker));
@@ -190,8 +192,8 @@ class Graph {
     return { why: `depends on ${missing}, which is not in this export`, remedy: 'bd export --all -o FILE' };
   }
 
-  #statedFor(id: string): readonly string[] {
-    return [...this.#targets(id, 'blocks'), ...this.#targets(id, 'waits-for').flatMap((one) => this.partsOf(one))];
+  #explicitBlockersOf(id: string): readonly string[] {
+    return [...this.#targets(id, 'blocks'), ...this.#targets(id, 'waits-for').flatMap((one) => this.childrenOf(one))];
   }
 
   #targets(id: string, type: string): readonly string[] {
@@ -200,23 +202,23 @@ class Graph {
   }
 }
 
-function itemOf(issue: Issue, graph: Graph): Item {
+function itemOf(issue: Issue, graph: DependencyGraph): Item {
   const { acceptance_criteria: criteria, description, design, id, notes, priority, title } = issue;
   const sections = Object.entries({ Design: design, 'Acceptance criteria': criteria, Notes: notes })
     .filter(([, text]) => text.trim() !== '')
     .map(([name, text]) => `${name}:\n${text.trim()}`);
   const origin = [
     `This is beads issue ${id}.`,
-    ...(graph.partsOf(id).length > 0 ? [PARTS] : []),
+    ...(graph.childrenOf(id).length > 0 ? [SUBTASKS_NOTE] : []),
     'Work only on this issue, and do not update it in beads.',
   ];
   return {
     key: id,
     taskId: idFrom(id),
     title: clip(title.replace(/\s+/g, ' '), MAX_LINE_CHARS),
-    // No program can be given a NUL.
+    // Process arguments and environment variables cannot contain NUL.
     prompt: [title, description.trim(), ...sections, origin.join(' ')]
-      .filter((part) => part !== '')
+      .filter((child) => child !== '')
       .join('\n\n')
       .replaceAll('\0', ''),
     priority: PRIORITIES[priority] ?? 'low',

@@ -6,9 +6,9 @@ import { clip } from '../../tasks/text.ts';
 import { type Box, readChecklist } from './checklist.ts';
 import { labelledOf, orderOf, statedDependencies } from './checklist-order.ts';
 import type { outlineOf } from './markdown-blocks.ts';
-import { hashOf, type Item, idFrom, nothing, type Reading, slugOf } from './source.ts';
+import { emptySource, hashOf, type Item, idFrom, type ParsedSource, slugOf } from './source.ts';
 
-/** The items of a Markdown text by their keys, in its order. */
+/** The items of a Markdown text by key, in document order. */
 interface KeyedList {
   readonly boxes: ReadonlyMap<string, Box>;
   readonly roots: readonly Box[];
@@ -24,14 +24,14 @@ export function readKeyed(text: string, outline?: typeof outlineOf): KeyedList {
 export interface ListOptions {
   /** The path of the file in its repository. */
   readonly origin: string;
-  /** The user stories of spec-kit do not wait for each other. */
+  /** Whether spec-kit user stories are independent of each other. */
   readonly areStoriesParallel?: boolean;
 }
 
 export function itemsOfChecklist(
   text: string,
   { areStoriesParallel = false, origin }: ListOptions,
-): Reading & { readonly problems: readonly Problem[] } {
+): ParsedSource & { readonly problems: readonly Problem[] } {
   const { boxes, roots, problems: found } = readKeyed(text);
   const problems = [...found];
   if (boxes.size === 0 && found.length === 0) {
@@ -43,19 +43,19 @@ export function itemsOfChecklist(
   const open = [...boxes].filter(([, { state }]) => state === 'open');
   if (open.length > MAX_TASKS_PER_SUBMISSION) {
     const message = `${open.length} open items exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; split the file`;
-    return { ...nothing(origin), problems: [{ at: 0, message }] };
+    return { ...emptySource(origin), problems: [{ at: 0, message }] };
   }
   const labelled = labelledOf([...boxes.values()]);
   const items = open.map(([key, box]): Item => {
     const after = [...(order.get(box) ?? []), ...statedDependencies(box, labelled, problems)];
-    const waitsFor = [...new Set(after.map((other) => keys.get(other) ?? ''))].filter((other) => other !== key);
-    if (waitsFor.length > MAX_DEPENDENCIES) {
-      const message = `has ${waitsFor.length} dependencies, more than the limit of ${MAX_DEPENDENCIES}; add an intermediate item`;
+    const dependencies = [...new Set(after.map((other) => keys.get(other) ?? ''))].filter((other) => other !== key);
+    if (dependencies.length > MAX_DEPENDENCIES) {
+      const message = `has ${dependencies.length} dependencies, more than the limit of ${MAX_DEPENDENCIES}; add an intermediate item`;
       problems.push({ at: box.at, message: `${quoted(key)} ${message}` });
     }
     const title = clip(box.text === '' ? key : box.text, MAX_LINE_CHARS);
     const prompt = promptOf(box, { origin, isOrdered });
-    return { key, taskId: idFrom(key), title, prompt, priority: 'normal', after: waitsFor };
+    return { key, taskId: idFrom(key), title, prompt, priority: 'normal', after: dependencies };
   });
   const inState = (wanted: Box['state']) => [...boxes].flatMap(([key, { state }]) => (state === wanted ? [key] : []));
   return {
@@ -70,7 +70,7 @@ export function itemsOfChecklist(
   };
 }
 
-/** `T012` and `1.1`, not a name from a comment. */
+/** True for labels such as `T012` and `1.1`, as opposed to names from id comments. */
 function isNumber(label: string | undefined): boolean {
   return label !== undefined && /^T?\d/.test(label);
 }
@@ -79,27 +79,27 @@ function promptOf(
   { children, context, details, label, text }: Box,
   list: { origin: string; isOrdered: boolean },
 ): string {
-  const place = context.length === 0 ? '' : `, under "${context.join(' / ')}"`;
+  const location = context.length === 0 ? '' : `, under "${context.join(' / ')}"`;
   const sentences = [
-    `This is ${label === undefined ? 'an item' : `item ${label}`} of ${list.origin}${place}.`,
+    `This is ${label === undefined ? 'an item' : `item ${label}`} of ${list.origin}${location}.`,
     ...(list.isOrdered ? ['Other files in the same directory may provide more context.'] : []),
-    ...(children.length > 0 ? [PARTS] : []),
+    ...(children.length > 0 ? [SUBTASKS_NOTE] : []),
     'Work only on this item, and do not edit the checklist.',
   ];
   return `${`${text}\n${details}`.trim()}\n\n${sentences.join(' ')}`;
 }
 
-/** For an item whose parts are items, too. */
-export const PARTS =
+/** Added to the prompt of an item that has subitems. */
+export const SUBTASKS_NOTE =
   'Its subtasks were completed as separate tasks: verify that they work together, and finish anything that is missing.';
 
 /**
- * Gives each item a key that stays when lines move: its label, or one made of its text and the key of the item around it.
- * The same text in several sections has the section in its key.
+ * Assigns each item a key that is stable when lines move: its label, or a name derived from its text and its parent's
+ * key. If the same text occurs in several sections, the key includes a hash of the section.
  */
 function keysOf(
   roots: readonly Box[],
-  placeOf: ReturnType<typeof placesIn>,
+  positionOf: ReturnType<typeof placesIn>,
   problems: Problem[],
 ): ReadonlyMap<string, Box> {
   const keys = new Map<string, Box>();
@@ -109,29 +109,29 @@ function keysOf(
     else {
       const remedy =
         box.label === undefined ? 'reword it, or add an id: `<!-- id: NAME -->`' : 'give each item a unique id';
-      const message = `duplicate item ${quoted(box.label ?? box.text)}, also on line ${placeOf(earlier.at).line}; ${remedy}`;
+      const message = `duplicate item ${quoted(box.label ?? box.text)}, also on line ${positionOf(earlier.at).line}; ${remedy}`;
       problems.push({ at: box.at, message });
     }
   };
-  const walk = (boxes: readonly Box[], around: string): void => {
+  const walk = (boxes: readonly Box[], prefix: string): void => {
     const names = namesOf(boxes);
-    // An item that is done again, such as "update the packages", is another one than those that were ticked.
-    const ticked = new Map<string, number>();
+    // A recurring item, such as "update the packages", gets a different key from its checked occurrences.
+    const doneCounts = new Map<string, number>();
     const inOrder = [...boxes].sort((a, b) => Number(a.state !== 'done') - Number(b.state !== 'done') || a.at - b.at);
     for (const box of inOrder) {
       const name = names.get(box) ?? '';
-      const count = (ticked.get(name) ?? 0) + 1;
-      if (box.state === 'done') ticked.set(name, count);
-      const key = box.label ?? `${around}${name}${count > 1 ? `-${count}` : ''}`;
+      const count = (doneCounts.get(name) ?? 0) + 1;
+      if (box.state === 'done') doneCounts.set(name, count);
+      const key = box.label ?? `${prefix}${name}${count > 1 ? `-${count}` : ''}`;
       add(box, key);
-      walk(box.children, `${key.length > MAX_AROUND_CHARS ? hashOf(key) : key}.`);
+      walk(box.children, `${key.length > MAX_PARENT_KEY_CHARS ? hashOf(key) : key}.`);
     }
   };
   walk(roots, '');
   return new Map([...keys].sort(([, a], [, b]) => a.at - b.at));
 }
 
-/** The names of sibling items. The same text in several sections has the section in its name. */
+/** The names of sibling items. If the same text occurs in several sections, its name includes a hash of the section. */
 function namesOf(boxes: readonly Box[]): ReadonlyMap<Box, string> {
   const sections = new Map<string, Set<string>>();
   const sectionOf = ({ context }: Box): string => context.join('\n');
@@ -148,13 +148,13 @@ function namesOf(boxes: readonly Box[]): ReadonlyMap<Box, string> {
 }
 
 const MAX_NAME_CHARS = 40;
-const MAX_AROUND_CHARS = 18;
+const MAX_PARENT_KEY_CHARS = 18;
 
 /** A short name for a text, with a hash if the name loses part of the text. */
 function nameOf(text: string): string {
   const slug = slugOf(text);
-  const hasAll = !/[^\P{L}A-Za-z]/u.test(text.normalize('NFKD'));
-  if (hasAll && slug !== '' && slug.length <= MAX_NAME_CHARS) return slug;
+  const isLatinOnly = !/[^\P{L}A-Za-z]/u.test(text.normalize('NFKD'));
+  if (isLatinOnly && slug !== '' && slug.length <= MAX_NAME_CHARS) return slug;
   const short = slug.length <= MAX_NAME_CHARS ? slug : slug.slice(0, slug.lastIndexOf('-', MAX_NAME_CHARS));
   return `${short || 'item'}-${hashOf(text.replace(/\s+/g, ' '), 4)}`;
 }

@@ -4,8 +4,9 @@ import type { Box } from './checklist.ts';
 /**
  * The dependencies that each item has because of its position.
  *
- * In an ordered list, each item depends on the previous one and each section on the previous section, but adjacent items
- * marked `[P]` run concurrently. In an unordered list all items run concurrently. An item always depends on its subitems.
+ * In an ordered list, each item depends on the previous one and each section on the previous section, but adjacent
+ * items marked `[P]` run concurrently. In an unordered list all items run concurrently. An item always depends on its
+ * subitems.
  */
 export function orderOf(
   roots: readonly Box[],
@@ -14,13 +15,13 @@ export function orderOf(
   const order = new Map<Box, readonly Box[]>();
   const areConcurrent = (box: Box, last: Box | undefined): boolean =>
     box.isParallel && last?.isParallel === true && box.section === last.section;
-  const beginsStep = (box: Box, last: Box | undefined): boolean =>
+  const startsStep = (box: Box, last: Box | undefined): boolean =>
     isOrdered && (!areConcurrent(box, last) || (areStoriesParallel && box.story !== last?.story));
   /** Returns the dependencies of an item that follows `boxes`. */
   const walk = (boxes: readonly Box[], start: readonly Box[]): readonly Box[] => {
     const steps = new Steps(start);
     for (const [at, box] of boxes.entries()) {
-      if (beginsStep(box, boxes[at - 1])) steps.nextStep();
+      if (startsStep(box, boxes[at - 1])) steps.nextStep();
       if (areStoriesParallel) steps.enterStory(box.story);
       const parts = walk(box.children, steps.before);
       order.set(box, parts);
@@ -87,11 +88,11 @@ export function labelledOf(all: readonly Box[]): Labelled {
 
 /** The unfinished items that the text of `box` lists, as in `(depends on T010, T012-T014)`. */
 export function statedDependencies(box: Box, { boxes, positions }: Labelled, problems: Problem[]): readonly Box[] {
-  const place = (id: string): number => positions.get(id.toLowerCase()) ?? -1;
+  const positionOf = (id: string): number => positions.get(id.toLowerCase()) ?? -1;
   const found: Box[] = [];
   for (const [, list = ''] of box.text.matchAll(STATED)) {
     for (const [, first = '', last = first] of list.matchAll(STATED_IDS)) {
-      const [from, to] = [place(first), place(last)];
+      const [from, to] = [positionOf(first), positionOf(last)];
       const unknown = from === -1 ? first : last;
       if (from !== -1 && to !== -1) found.push(...boxes.slice(from, to + 1));
       // "requires 3.11" may refer to a version.

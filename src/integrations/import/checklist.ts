@@ -13,7 +13,7 @@ export interface Box {
   readonly isParallel: boolean;
   /** `US1`: the user story that it belongs to. */
   readonly story: string | undefined;
-  /** Without the label, `[P]`, `[US1]` and comments. */
+  /** The text without the label, `[P]`, `[US1]` and comments. */
   readonly text: string;
   /** The indented text below it, after an empty line if there is one. */
   readonly details: string;
@@ -30,12 +30,12 @@ export interface Checklist {
   readonly problems: readonly Problem[];
 }
 
-/** Text from web pages has no-break spaces where others have blanks, so `\s` is any of them. */
+/** Uses `\s` because text copied from web pages may have no-break spaces in place of spaces. */
 const BOX = /^(\s*(?:[-*+]|\d{1,9}[.)])\s*\[)([^\]\w]?|[xX])\](?=\s|$)/u;
 const BULLET = /^\s*(?:[-*+]|\d{1,9}[.)])(?=[\s[]|$)/;
 const ID_COMMENT = /<!--[ \t]*id:[ \t]*([A-Za-z0-9._-]{1,64})[ \t]*-->/;
 
-/** `[-]` is an item that was dropped. */
+/** `[-]` marks a dropped item, which counts as done. */
 const DONE = /^[-xX✓✔☑✅]$/u;
 
 /**
@@ -53,10 +53,10 @@ export function readChecklist(text: string, outline = outlineOf): Checklist {
     const message = `unclosed ${unclosed.kind === 'code' ? 'code block' : 'comment'} hides the items below it; close it`;
     problems.push({ at: offsets[unclosed.start] ?? 0, message });
   }
-  const raws = [...flat(roots)].map(({ raw }) => raw);
+  const raws = [...flatten(roots)].map(({ raw }) => raw);
   // "2.0 is out" starts with a version. Numbers are labels only if most items start with one.
   const areNumbered = 2 * raws.filter((raw) => NUMBER.test(raw)).length > raws.length;
-  return { roots: roots.map((draft) => finished(draft, areNumbered)), problems };
+  return { roots: roots.map((draft) => toBox(draft, areNumbered)), problems };
 }
 
 /** The lines without their endings, the offset of each, and the first limit that the text exceeds. */
@@ -94,7 +94,7 @@ interface Draft {
 /** The name of a group is repeated in the prompt of each of its items. */
 const MAX_GROUP_CHARS = 2_000;
 
-/** A list item around the current line. */
+/** A list item that encloses the current line. */
 interface OpenItem {
   readonly indent: number;
   /** The item itself if it has a checkbox, otherwise the nearest enclosing item that has one. */
@@ -167,30 +167,30 @@ class ChecklistBuilder {
   }
 }
 
-function* flat(drafts: readonly Draft[]): Generator<Draft> {
+function* flatten(drafts: readonly Draft[]): Generator<Draft> {
   for (const draft of drafts) {
     yield draft;
-    yield* flat(draft.children);
+    yield* flatten(draft.children);
   }
 }
 
-/** As spec-kit numbers tasks, also in bold and with a colon. */
+/** A spec-kit task id such as `T012`, optionally emphasized or followed by a colon. */
 const LABEL = /^(\*\*|__|`)?(T\d{2,6}[a-z]?(?:\.\d+)*)[.:]?\1[.:]?(?=\s|$)\s*/;
-/** As OpenSpec numbers them. */
+/** An OpenSpec task number such as `1.1`. */
 const NUMBER = /^(\*\*|__|`)?(\d{1,6}(?:\.\d{1,6}){1,5}[a-z]?)[.:)]?\1[.:]?(?=\s|$)\s*/;
 const MARK = /^\[(P|US\d+)\]\s*/i;
 
-function finished(draft: Draft, areNumbered: boolean): Box {
+function toBox(draft: Draft, areNumbered: boolean): Box {
   const { at, mark, raw, lines, context, section, children } = draft;
   const state = mark.trim() === '' ? 'open' : DONE.test(mark) ? 'done' : 'other';
-  const { label, ...words } = wordsOf(withoutComments(raw).trim(), areNumbered);
-  const parts = children.map((child) => finished(child, areNumbered));
+  const { label, ...fields } = parseItemText(withoutComments(raw).trim(), areNumbered);
+  const parts = children.map((child) => toBox(child, areNumbered));
   const named = { label: ID_COMMENT.exec(raw)?.[1] ?? label, details: unindented(lines), children: parts };
-  return { at, state, ...words, ...named, context, section };
+  return { at, state, ...fields, ...named, context, section };
 }
 
-/** Takes the label and the marks off the text of an item, in any order. */
-function wordsOf(whole: string, areNumbered: boolean): Pick<Box, 'isParallel' | 'label' | 'story' | 'text'> {
+/** Extracts the label and the markers, in any order, from the start of an item's text. */
+function parseItemText(whole: string, areNumbered: boolean): Pick<Box, 'isParallel' | 'label' | 'story' | 'text'> {
   let text = withoutBold(whole);
   let label: string | undefined;
   const marks: string[] = [];
@@ -206,7 +206,7 @@ function wordsOf(whole: string, areNumbered: boolean): Pick<Box, 'isParallel' | 
   }
 }
 
-/** `**T012 Add a model**` is `T012 Add a model`. */
+/** Converts `**T012 Add a model**` to `T012 Add a model`. */
 function withoutBold(text: string): string {
   return text.startsWith('**') && text.indexOf('**', 2) === text.length - 2 ? text.slice(2, -2) : text;
 }
@@ -231,7 +231,7 @@ function unindented(lines: readonly string[]): string {
   return text.replace(/^\n+/, '\n').trimEnd();
 }
 
-/** A heading or an item as a name: without emphasis and comments. */
+/** The text of a heading or item without emphasis and comments. */
 function plain(text: string): string {
   return withoutComments(text)
     .replace(/\*\*|__|`/g, '')

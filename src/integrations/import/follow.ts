@@ -2,13 +2,13 @@ import { messageOf } from '../../protocol/errors.ts';
 import { type ClientOptions, ClusterClient, expectRunning } from '../../swarm/client/client.ts';
 import type { Notice } from '../../swarm/port.ts';
 import { isSettled, type TaskJson } from '../../tasks/task.ts';
-import { keyIn, openKeys, type Reading } from './source.ts';
+import { keyIn, openKeys, type ParsedSource } from './source.ts';
 import type { WriteBack } from './write-back.ts';
 
 interface FollowOptions {
   readonly client: Required<Pick<ClientOptions, 'folder' | 'name' | 'timeoutMs' | 'version'>>;
   /** The tasks of its open items are followed. */
-  readonly reading: Reading;
+  readonly parsed: ParsedSource;
   readonly writeBack: WriteBack;
   /** Stops waiting. The result then has `isInterrupted`. */
   readonly signal: AbortSignal;
@@ -16,7 +16,7 @@ interface FollowOptions {
   onWritten(message: string): void;
 }
 
-export interface Followed {
+export interface FollowResult {
   readonly isInterrupted: boolean;
   /** Ids of tasks whose items were marked. */
   readonly written: readonly string[];
@@ -32,15 +32,15 @@ const LIVENESS_CHECK_MS = 5_000;
  *
  * @throws SwarmError NOT_RUNNING when the swarm stops before that.
  */
-export async function followAndWrite(options: FollowOptions): Promise<Followed> {
-  const { client: identity, reading, signal } = options;
-  const { origin } = reading;
-  const open = openKeys(reading);
+export async function followAndWrite(options: FollowOptions): Promise<FollowResult> {
+  const { client: identity, parsed, signal } = options;
+  const { origin } = parsed;
+  const open = openKeys(parsed);
   const tasks = new FollowedTasks(({ source }) => open.has(keyIn(origin, source) ?? ''));
   const client = new ClusterClient({
     ...identity,
-    onNotice: (notice) => tasks.take(notice),
-    onRelinked: () => tasks.onMissed(),
+    onNotice: (notice) => tasks.handleNotice(notice),
+    onRelinked: () => tasks.markStale(),
   });
   const wake = (): void => tasks.wake();
   signal.addEventListener('abort', wake);
@@ -57,10 +57,10 @@ export async function followAndWrite(options: FollowOptions): Promise<Followed> 
       failures.set(task.id, messageOf(error));
     }
   };
-  let lost: unknown;
+  let livenessError: unknown;
   const liveness = setInterval(() => {
     expectRunning(identity).catch((error: unknown) => {
-      lost = error;
+      livenessError = error;
       tasks.wake();
     });
   }, LIVENESS_CHECK_MS);
@@ -70,7 +70,7 @@ export async function followAndWrite(options: FollowOptions): Promise<Followed> 
       const changed = tasks.nextChange();
       await tasks.catchUp(client);
       for (const task of tasks.takeCompleted()) await write(task);
-      if (signal.aborted || lost !== undefined || tasks.areSettled) break;
+      if (signal.aborted || livenessError !== undefined || tasks.areSettled) break;
       await changed;
     }
     for (const task of tasks.all.filter(({ id }) => failures.has(id))) await write(task);
@@ -79,7 +79,7 @@ export async function followAndWrite(options: FollowOptions): Promise<Followed> 
     signal.removeEventListener('abort', wake);
     await client.close();
   }
-  if (lost !== undefined && !tasks.areSettled) throw lost;
+  if (livenessError !== undefined && !tasks.areSettled) throw livenessError;
   return {
     isInterrupted: signal.aborted,
     written,
@@ -88,18 +88,18 @@ export async function followAndWrite(options: FollowOptions): Promise<Followed> 
   };
 }
 
-/** The latest known state of some tasks. */
+/** The latest known state of the followed tasks. */
 class FollowedTasks {
-  readonly #isOurs: (task: TaskJson) => boolean;
+  readonly #isFollowed: (task: TaskJson) => boolean;
   readonly #latest = new Map<string, TaskJson>();
   readonly #taken = new Set<string>();
   /** Updates received while the list was being queried, which are newer than the list. */
   #received: TaskJson[] = [];
-  #hasMissed = true;
+  #isStale = true;
   #wake: () => void = () => undefined;
 
-  constructor(isOurs: (task: TaskJson) => boolean) {
-    this.#isOurs = isOurs;
+  constructor(isFollowed: (task: TaskJson) => boolean) {
+    this.#isFollowed = isFollowed;
   }
 
   get all(): readonly TaskJson[] {
@@ -120,34 +120,34 @@ class FollowedTasks {
     });
   }
 
-  take(notice: Notice): void {
+  handleNotice(notice: Notice): void {
     if (notice.type !== 'applied') return;
     this.#received.push(...notice.tasks);
-    if (this.#note(notice.tasks)) this.#wake();
+    if (this.#record(notice.tasks)) this.#wake();
   }
 
-  onMissed(): void {
-    this.#hasMissed = true;
+  markStale(): void {
+    this.#isStale = true;
     this.#wake();
   }
 
   async catchUp(client: ClusterClient): Promise<void> {
-    if (!this.#hasMissed) return;
-    this.#hasMissed = false;
+    if (!this.#isStale) return;
+    this.#isStale = false;
     this.#received = [];
-    this.#note([...(await client.query({ kind: 'tasks' })), ...this.#received]);
+    this.#record([...(await client.query({ kind: 'tasks' })), ...this.#received]);
   }
 
-  /** Each completed task once. */
+  /** Returns the tasks that have completed since the previous call. */
   takeCompleted(): readonly TaskJson[] {
     const fresh = this.all.filter(({ id, state }) => state === 'completed' && !this.#taken.has(id));
     for (const { id } of fresh) this.#taken.add(id);
     return fresh;
   }
 
-  #note(tasks: readonly TaskJson[]): boolean {
-    const ours = tasks.filter(this.#isOurs);
-    for (const task of ours) this.#latest.set(task.id, task);
-    return ours.length > 0;
+  #record(tasks: readonly TaskJson[]): boolean {
+    const followed = tasks.filter(this.#isFollowed);
+    for (const task of followed) this.#latest.set(task.id, task);
+    return followed.length > 0;
   }
 }

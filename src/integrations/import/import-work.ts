@@ -9,9 +9,9 @@ import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { openProject, type Where } from '../../swarm/data-dir/state-folder.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
 import { isFinished, PROMPT_WORK } from '../../tasks/task.ts';
-import { applyImport, type Ended, endGone, planAgainst } from './apply.ts';
+import { applyImport, type PruneResult, planForSwarm, pruneTasks } from './apply.ts';
 import { type ImportPlan, ownTasks, planImport } from './plan.ts';
-import { type Reading, readSource } from './source.ts';
+import { type ParsedSource, readSource } from './source.ts';
 import type { Source } from './sources.ts';
 import { intoTaskFile } from './task-file.ts';
 
@@ -19,10 +19,10 @@ import { intoTaskFile } from './task-file.ts';
 export interface ImportResult {
   readonly target: 'file' | 'swarm';
   readonly plan: ImportPlan;
-  readonly reading: Reading;
-  /** The tasks that pruning ended. A task file has none: such tasks are removed from it. */
-  readonly ended?: Ended;
-  /** About the tasks. Warnings about the source are in `reading`. */
+  readonly parsed: ParsedSource;
+  /** The result of pruning. Absent for a task file, from which such tasks are removed instead. */
+  readonly ended?: PruneResult;
+  /** Warnings about the tasks. Warnings about the source are in `parsed`. */
   readonly warnings: readonly string[];
 }
 
@@ -44,13 +44,13 @@ export async function importToFile(
   source: Source,
   { cwd, mode, path }: FileImport,
 ): Promise<ImportResult & { readonly text: string; readonly exists: boolean }> {
-  const reading = await source.read(() => []);
+  const parsed = await source.read(() => []);
   const absolute = resolve(cwd, path);
   const before = mode !== 'preview' && existsSync(absolute) ? readSource(path, cwd).text : undefined;
-  const { plan, text } = intoTaskFile(reading, { before, name: path, inWorktrees: hasCommits(cwd) });
+  const { plan, text } = intoTaskFile(parsed, { before, name: path, inWorktrees: hasCommits(cwd) });
   const exists = before !== undefined || (mode === 'write' && plan.added.length > 0);
   if (mode === 'write' && exists && text !== before) writeWhole(absolute, text, 0o644);
-  return { target: 'file', plan, reading, text, exists, warnings: [secretWarning(plan.added) ?? []].flat() };
+  return { target: 'file', plan, parsed, text, exists, warnings: [secretWarning(plan.added) ?? []].flat() };
 }
 
 /** A worktree needs a commit to start from. */
@@ -64,14 +64,14 @@ interface SwarmImport {
   readonly client: Pick<ClientOptions, 'name' | 'timeoutMs' | 'version'>;
   /** Changes nothing, and needs no running swarm. */
   readonly dryRun?: boolean;
-  /** Ends the tasks of items that are done or were removed at the source. */
+  /** Cancels or completes the tasks of items that are done or were removed at the source. */
   readonly prune?: boolean;
-  /** The caller goes on to `followAndWrite`. The swarm of a run is then accepted, and left unchanged. */
+  /** Whether the caller will call `followAndWrite`. The swarm of a run is then accepted, and left unchanged. */
   readonly willFollow?: boolean;
 }
 
 /**
- * Submits and revises the tasks of a source. `folder` is that of the swarm; it is absent after a dry run.
+ * Submits and revises the tasks of a source. `folder` is the swarm's data directory; it is absent after a dry run.
  *
  * @throws SwarmError NOT_RUNNING without a swarm; BAD_INPUT for the swarm of a run; and as `source.read` does.
  */
@@ -83,8 +83,8 @@ export async function importToSwarm(
   const base = { target: 'swarm', warnings: [] } as const;
   const swarm = await findRunningSwarm(options);
   if (swarm === undefined) {
-    const reading = await source.read(() => []);
-    return { ...base, reading, plan: planImport(reading, [], new Map()) };
+    const parsed = await source.read(() => []);
+    return { ...base, parsed, plan: planImport(parsed, [], new Map()) };
   }
   const { folder, isRun } = swarm;
   if (isRun && !willFollow && !dryRun) {
@@ -93,16 +93,16 @@ export async function importToSwarm(
   }
   return withClient({ ...options.client, folder }, async (client) => {
     const tasks = await client.query({ kind: 'tasks' });
-    const reading = await source.read((origin) =>
+    const parsed = await source.read((origin) =>
       [...ownTasks(origin, tasks)].flatMap(([key, { state }]) => (isFinished(state) ? [] : key)),
     );
-    if (dryRun) return { ...base, reading, plan: await planAgainst(client, reading) };
+    if (dryRun) return { ...base, parsed, plan: await planForSwarm(client, parsed) };
     // The task file alone defines the tasks of a run.
     if (isRun)
-      return { ...base, folder, reading, plan: { ...(await planAgainst(client, reading)), added: [], changed: [] } };
-    const plan = await applyImport(client, reading);
+      return { ...base, folder, parsed, plan: { ...(await planForSwarm(client, parsed)), added: [], changed: [] } };
+    const plan = await applyImport(client, parsed);
     const warnings = await warningsAbout(client, plan);
-    return { ...base, folder, reading, plan, warnings, ...(prune ? { ended: await endGone(client, plan) } : {}) };
+    return { ...base, folder, parsed, plan, warnings, ...(prune ? { ended: await pruneTasks(client, plan) } : {}) };
   });
 }
 

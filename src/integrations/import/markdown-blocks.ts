@@ -70,10 +70,10 @@ const PARSER = { extensions: [{ disable: { null: DISABLED } }] };
 /** The start of a line determines its block; the rest only costs time. */
 const MAX_PARSED_CHARS = 1_000;
 
-/** Also `-[ ]`, and a marker before a no-break space, which text from web pages has. `- - -` is a rule. */
+/** Also matches `-[ ]`, and a marker before a no-break space, as in text from web pages. `- - -` is a rule. */
 const LIST_MARKER = /^(?!([-*])(?:[ \t]*\1){2,}[ \t]*$)(?:[-*+]|\d{1,9}[.)])(?=\s|$|\[(?:[^\]\w]|[xX])?\](?:\s|$))/u;
 
-/** Rewrites a line as people type it to the CommonMark that has the block structure which they mean. */
+/** Rewrites a loosely formatted line as CommonMark with the intended block structure. */
 function toCommonMark(line: string): string {
   const whole = line.trim();
   if (whole === '') return '';
@@ -88,7 +88,7 @@ function toCommonMark(line: string): string {
   return `${indent}${isText ? `text${commentEnd}` : text.replace(/^(#+)\s/, '$1 ')}`;
 }
 
-/** The columns before the text of a line. A tab advances to the next multiple of four: CommonMark, "Tabs". */
+/** The indentation of a line in columns. A tab advances to the next multiple of four: CommonMark, "Tabs". */
 export function indentOf(line: string): number {
   let columns = 0;
   for (const character of line.slice(0, line.length - line.trimStart().length)) {
@@ -103,7 +103,7 @@ function leavesOf(node: Nodes): readonly Nodes[] {
   return node.type === 'listItem' ? [node, ...node.children.flatMap(leavesOf)] : [node];
 }
 
-/** The indexes of the lines of `node`, or of the first `limit`. `indexes`: of the lines that were parsed. */
+/** The indexes of the lines of `node`, at most `limit` of them. `indexes` lists the lines that were parsed. */
 function linesOf({ position }: Nodes, indexes: readonly number[], limit = indexes.length): readonly number[] {
   if (position === undefined) return [];
   const { start, end } = position;

@@ -4,9 +4,9 @@ import type { TaskSpec } from '../../tasks/command.ts';
 import { waitsForSubmission } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
-import { hashOf, type Item, idFrom, keyIn, type LeftOut, openKeys, type Reading, sourceOf } from './source.ts';
+import { hashOf, type Item, idFrom, keyIn, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';
 
-/** What of the tasks that there are matters for an import. */
+/** The fields of an existing task that an import needs. */
 export type KnownTask = Pick<TaskJson, 'id' | 'source' | 'state'>;
 export type KnownWork = Pick<
   TaskDetail,
@@ -17,32 +17,32 @@ export type KnownWork = Pick<
 /** What an import changes. */
 export interface ImportPlan {
   readonly added: readonly TaskSpec[];
-  /** Tasks whose items say something else than before. */
+  /** Tasks whose items have changed since the last import. */
   readonly changed: readonly TaskSpec[];
-  /** All tasks of open items that there were before and that are not completed, as their items are now. */
+  /** The existing, uncompleted tasks of open items, rebuilt from the current items. */
   readonly current: readonly TaskSpec[];
-  /** Ids of tasks that should wait for added ones. */
+  /** Ids of existing tasks that should depend on added ones. */
   readonly reordered: readonly string[];
   /** Ids of completed tasks whose items are still open. */
   readonly completed: readonly string[];
-  /** Unfinished tasks whose items are closed or gone. */
+  /** Unfinished tasks whose items were closed or removed. */
   readonly gone: readonly { readonly id: string; readonly why: string }[];
-  readonly leftOut: readonly LeftOut[];
+  readonly leftOut: readonly SkippedItem[];
 }
 
-/** `tasks`: all that there are. `works`: of those that belong to open items, by their ids. */
+/** Plans an import. `tasks` lists all existing tasks; `details` has those of open items, by task id. */
 export function planImport(
-  reading: Reading,
+  parsed: ParsedSource,
   tasks: readonly KnownTask[],
-  works: ReadonlyMap<string, KnownWork>,
+  details: ReadonlyMap<string, KnownWork>,
 ): ImportPlan {
-  const { done, items, leftOut, origin } = reading;
+  const { done, items, leftOut, origin } = parsed;
   const own = ownTasks(origin, tasks);
-  const fresh = items.filter(({ key }) => !own.has(key));
-  const waiting = waitingInVain(fresh, (key) => done.has(key) || own.has(key));
-  const added = fresh.filter(({ key }) => !waiting.has(key));
+  const newItems = items.filter(({ key }) => !own.has(key));
+  const blocked = blockedItems(newItems, (key) => done.has(key) || own.has(key));
+  const added = newItems.filter(({ key }) => !blocked.has(key));
   const addedKeys = new Set(added.map(({ key }) => key));
-  const ids = new Map([...[...own].map(([key, { id }]) => [key, id] as const), ...newIds(reading, added, tasks)]);
+  const ids = new Map([...[...own].map(([key, { id }]) => [key, id] as const), ...newIds(parsed, added, tasks)]);
   const taskOf = ({ after, key, priority, prompt, title }: Item): TaskSpec => {
     const dependsOn = after.filter((other) => !done.has(other)).flatMap((other) => ids.get(other) ?? []);
     const id = ids.get(key) ?? key;
@@ -50,17 +50,17 @@ export function planImport(
   };
   const known = items.flatMap((item) => {
     const task = own.get(item.key);
-    return task === undefined ? [] : [{ item, task, work: works.get(task.id) }];
+    return task === undefined ? [] : [{ item, task, work: details.get(task.id) }];
   });
   const current = known.filter(({ task }) => task.state !== 'completed');
   const changed = current
     .flatMap(({ item, work }) => (work === undefined || isSame(item, work) ? [] : [{ item, work }]))
-    // Revising a task opens its gate, and those that wait for it may lack their text as well.
-    .sort((a, b) => Number(isOutlined(a.work)) - Number(isOutlined(b.work)));
-  const open = openKeys(reading);
+    // Placeholders go last: revising one opens its gate, and other tasks behind the gate may still lack their text.
+    .sort((a, b) => Number(isPlaceholder(a.work)) - Number(isPlaceholder(b.work)));
+  const open = openKeys(parsed);
   return {
     added: added.map(taskOf),
-    changed: changed.map(({ item, work }) => ({ ...taskOf(item), ...keptOf(work) })),
+    changed: changed.map(({ item, work }) => ({ ...taskOf(item), ...preservedFields(work) })),
     current: current.map(({ item }) => taskOf(item)),
     reordered: current.filter(({ item }) => item.after.some((key) => addedKeys.has(key))).map(({ task }) => task.id),
     completed: known.filter(({ task }) => task.state === 'completed').map(({ task }) => task.id),
@@ -69,12 +69,12 @@ export function planImport(
       .map(([key, { id }]) => ({ id, why: done.has(key) ? 'is done at the source' : 'was removed from the source' })),
     leftOut: [
       ...leftOut.filter(({ key }) => !own.has(key)),
-      ...[...waiting].map(([key, blocker]) => ({ key, why: `depends on ${blocker}, which was not imported` })),
+      ...[...blocked].map(([key, blocker]) => ({ key, why: `depends on ${blocker}, which was not imported` })),
     ],
   };
 }
 
-/** The tasks that were made of items of a source, by the keys of these. */
+/** The tasks that were imported from `origin`, by item key. */
 export function ownTasks<T extends KnownTask>(origin: string, tasks: readonly T[]): ReadonlyMap<string, T> {
   return new Map(
     tasks.flatMap((task) => {
@@ -84,8 +84,8 @@ export function ownTasks<T extends KnownTask>(origin: string, tasks: readonly T[
   );
 }
 
-/** Items that wait for something that is neither imported nor done, directly or through others, with the first such key. */
-function waitingInVain(items: readonly Item[], isKnown: (key: string) => boolean): ReadonlyMap<string, string> {
+/** Maps each item that depends, even transitively, on one that is neither imported nor done to its first blocker. */
+function blockedItems(items: readonly Item[], isKnown: (key: string) => boolean): ReadonlyMap<string, string> {
   const dependents = new Map<string, string[]>();
   for (const { after, key } of items) {
     for (const other of after) {
@@ -97,7 +97,7 @@ function waitingInVain(items: readonly Item[], isKnown: (key: string) => boolean
   const keys = new Set(items.map(({ key }) => key));
   const found = new Map<string, string>();
   const pending = new Set([...dependents.keys()].filter((key) => !keys.has(key) && !isKnown(key)));
-  // Grows during the loop.
+  // The iteration also visits the keys that it adds.
   for (const blocker of pending) {
     for (const key of dependents.get(blocker) ?? []) {
       if (!found.has(key)) found.set(key, blocker);
@@ -107,46 +107,46 @@ function waitingInVain(items: readonly Item[], isKnown: (key: string) => boolean
   return found;
 }
 
-/** Two lists may both have an item T001. Then the tasks of the second one have its name before their ids. */
+/** Assigns task ids. If two sources both have an item T001, the ids of the second are prefixed with its short name. */
 function newIds(
-  { items, origin, shortName }: Reading,
+  { items, origin, shortName }: ParsedSource,
   added: readonly Item[],
   tasks: readonly KnownTask[],
 ): readonly (readonly [string, string])[] {
   const taken = new Set(tasks.map(({ id }) => id));
   const own = ownTasks(origin, tasks);
-  const isNamed =
+  const needsPrefix =
     added.some(({ taskId }) => taken.has(taskId)) ||
     items.some(({ key, taskId }) => own.has(key) && own.get(key)?.id !== taskId);
   return added.map(({ key, taskId }) => {
-    const id = isNamed ? idFrom(`${shortName}-${taskId}`) : taskId;
+    const id = needsPrefix ? idFrom(`${shortName}-${taskId}`) : taskId;
     return [key, taken.has(id) ? idFrom(`${id}-${hashOf(origin)}`) : id];
   });
 }
 
-/** The last paragraph says where the item is, which may change while an agent works on it. */
+/** Removes the last paragraph, which states the item's location and may change while the task is running. */
 function workOf(prompt: string): string {
   return prompt.slice(0, prompt.lastIndexOf('\n\n'));
 }
 
 function isSame(item: Item, work: KnownWork): boolean {
-  const factsOf = ({
+  const comparedFields = ({
     priority,
     prompt,
     title,
   }: Pick<KnownWork, 'priority' | 'prompt' | 'title'>): readonly string[] => {
     return [title, workOf(prompt?.trim() ?? ''), priority === 'medium' ? 'normal' : priority];
   };
-  return !isOutlined(work) && isDeepStrictEqual(factsOf(item), factsOf(work));
+  return !isPlaceholder(work) && isDeepStrictEqual(comparedFields(item), comparedFields(work));
 }
 
-/** Its submission was broken off: it waits at a gate until its text is there. */
-function isOutlined({ reason }: KnownWork): boolean {
+/** Whether the task's submission was interrupted, so that it waits at a gate for its text. */
+function isPlaceholder({ reason }: KnownWork): boolean {
   return waitsForSubmission(reason);
 }
 
-/** What a submitted task keeps when it is revised. */
-function keptOf(work: KnownWork) {
+/** The fields of a submitted task that a revision preserves. */
+function preservedFields(work: KnownWork) {
   const { dependsOn, maxCostUsd, maxTokens, maxTurns, model, requires, timeoutMs, worktree } = work;
   return present({
     dependsOn,

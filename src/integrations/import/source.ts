@@ -8,50 +8,50 @@ import { MAX_IMPORT_BYTES } from '../../protocol/limits.ts';
 import type { Problem } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
 
-/** What was read from a source. */
-export interface Reading {
-  /** With `#` and the key of an item it is the `source` of a task: `specs/001-albums/tasks.md`, `owner/repository`. */
+/** The items of a source, grouped by state. */
+export interface ParsedSource {
+  /** Identifies the source: `specs/001-albums/tasks.md`, `owner/repository`. A task's `source` is `ORIGIN#KEY`. */
   readonly origin: string;
-  /** Goes before the ids of its tasks if those of another source have them: `001-albums`. */
+  /** The prefix for task ids that collide with those of another source: `001-albums`. */
   readonly shortName: string;
   readonly items: readonly Item[];
-  readonly leftOut: readonly LeftOut[];
+  readonly leftOut: readonly SkippedItem[];
   /** Keys of items that are done. */
   readonly done: ReadonlySet<string>;
-  /** Keys of open items that were not asked for. */
+  /** Keys of open items that were not selected. */
   readonly others: ReadonlySet<string>;
   readonly warnings: readonly string[];
 }
 
-/** A piece of work at its source that is still to do. */
+/** An open work item of a source. */
 export interface Item {
-  /** Unique in its source, and the same at the next import: `T012`, `12`, `bd-a1b2`. */
+  /** Unique within the source and stable across imports: `T012`, `12`, `bd-a1b2`. */
   readonly key: string;
-  /** The id that its task gets, unless a task of another source has it. */
+  /** The id of its task, unless a task of another source already uses it. */
   readonly taskId: string;
   readonly title: string;
-  /** The work, a blank line, and a last paragraph that says where the item is from. */
+  /** The description of the work, followed by a final paragraph that states the origin of the item. */
   readonly prompt: string;
   readonly priority: Priority;
   /** Keys of the items that must be done first. */
   readonly after: readonly string[];
 }
 
-/** An open item of which no task is made. A task that it has from an earlier import stays as it is. */
-export interface LeftOut {
+/** An open item that is not imported. Its task from an earlier import, if any, is left unchanged. */
+export interface SkippedItem {
   readonly key: string;
   readonly why: string;
-  /** The command that imports it, or makes that possible. */
+  /** The command that imports the item, or makes it importable. */
   readonly remedy?: string;
 }
 
 /** A source without items. */
-export function nothing(origin: string, shortName = origin): Reading {
+export function emptySource(origin: string, shortName = origin): ParsedSource {
   return { origin, shortName, items: [], leftOut: [], done: new Set(), others: new Set(), warnings: [] };
 }
 
 /** The keys of all items that are open at the source, whether or not they are imported. */
-export function openKeys({ items, leftOut, others }: Reading): ReadonlySet<string> {
+export function openKeys({ items, leftOut, others }: ParsedSource): ReadonlySet<string> {
   return new Set([...[...items, ...leftOut].map(({ key }) => key), ...others]);
 }
 
@@ -59,7 +59,7 @@ export function sourceOf(origin: string, key: string): string {
   return `${origin}#${key}`;
 }
 
-/** The key of the item that a task was made of; undefined for tasks of other sources. */
+/** The key of the item from which a task was created; undefined for tasks of other sources. */
 export function keyIn(origin: string, source: string | null | undefined): string | undefined {
   return source?.startsWith(`${origin}#`) ? source.slice(origin.length + 1) : undefined;
 }
@@ -70,22 +70,22 @@ export function hashOf(text: string, digits = 6): string {
 
 const MAX_ID_CHARS = 64;
 
-/** `text` itself if it is a valid id. Otherwise a readable one that only this text has. */
+/** Returns `text` if it is a valid id, and otherwise its slug with a hash for uniqueness. */
 export function idFrom(text: string): string {
   if (isId(text)) return text;
   return `${slugOf(text).slice(0, MAX_ID_CHARS - 7) || 'item'}-${hashOf(text)}`;
 }
 
-/** `Add the CSV export!` is `add-the-csv-export`. Other scripts than Latin are left out. */
+/** Converts `Add the CSV export!` to `add-the-csv-export`. Non-Latin characters are dropped. */
 export function slugOf(text: string): string {
   const latin = text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
   return latin.replace(/[^a-z0-9]+/g, '-').replace(/^-|-$/g, '');
 }
 
-/** The text of a file without its byte order mark, and where its characters are in the file. */
+/** The text of a file without its byte order mark, with a mapping from character offsets to byte offsets. */
 export interface SourceText {
   readonly text: string;
-  /** Place of the byte that holds the ASCII character at this offset into `text`. */
+  /** Returns the file offset of the byte that holds the ASCII character at `offset` in `text`. */
   byteAt(offset: number): number;
 }
 
@@ -102,50 +102,50 @@ function readBytes(path: string, cwd: string): Buffer {
   try {
     return readFileSync(resolve(cwd, path));
   } catch (error) {
-    const isGone = isCode(error, 'ENOENT', 'ENOTDIR');
-    throw new SwarmError('BAD_INPUT', `${path}: ${isGone ? 'no such file' : messageOf(error)}`, { file: path });
+    const isMissing = isCode(error, 'ENOENT', 'ENOTDIR');
+    throw new SwarmError('BAD_INPUT', `${path}: ${isMissing ? 'no such file' : messageOf(error)}`, { file: path });
   }
 }
 
-/** @throws SwarmError BAD_INPUT */
+/** Decodes UTF-8, or UTF-16 with a byte order mark. @throws SwarmError BAD_INPUT if too large or not text. */
 export function decode(path: string, bytes: Buffer): SourceText {
-  const refuse = (reason: string): SwarmError => new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
-  if (bytes.length > MAX_IMPORT_BYTES) throw refuse(`file exceeds the limit of ${MAX_IMPORT_BYTES} bytes`);
-  const { encoding, mark } = encodingOf(bytes);
+  const invalid = (reason: string): SwarmError => new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
+  if (bytes.length > MAX_IMPORT_BYTES) throw invalid(`file exceeds the limit of ${MAX_IMPORT_BYTES} bytes`);
+  const { encoding, bomBytes } = encodingOf(bytes);
   let text: string;
   try {
-    text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(mark));
+    text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(bomBytes));
   } catch {
-    throw refuse('invalid UTF-8; save the file as UTF-8');
+    throw invalid('invalid UTF-8; save the file as UTF-8');
   }
   if (text.includes('\0'))
-    throw refuse(
+    throw invalid(
       'contains NUL characters (a binary file, or UTF-16 without a byte order mark); save the file as UTF-8',
     );
   const byteAt = (offset: number): number => {
-    if (encoding === 'utf-8') return mark + Buffer.byteLength(text.slice(0, offset));
-    return mark + 2 * offset + (encoding === 'utf-16be' ? 1 : 0);
+    if (encoding === 'utf-8') return bomBytes + Buffer.byteLength(text.slice(0, offset));
+    return bomBytes + 2 * offset + (encoding === 'utf-16be' ? 1 : 0);
   };
   return { text, byteAt };
 }
 
-function encodingOf([first, second, third]: Buffer): { readonly encoding: string; readonly mark: number } {
-  if (first === 0xff && second === 0xfe) return { encoding: 'utf-16le', mark: 2 };
-  if (first === 0xfe && second === 0xff) return { encoding: 'utf-16be', mark: 2 };
-  return { encoding: 'utf-8', mark: first === 0xef && second === 0xbb && third === 0xbf ? 3 : 0 };
+function encodingOf([first, second, third]: Buffer): { readonly encoding: string; readonly bomBytes: number } {
+  if (first === 0xff && second === 0xfe) return { encoding: 'utf-16le', bomBytes: 2 };
+  if (first === 0xfe && second === 0xff) return { encoding: 'utf-16be', bomBytes: 2 };
+  return { encoding: 'utf-8', bomBytes: first === 0xef && second === 0xbb && third === 0xbf ? 3 : 0 };
 }
 
-/** In one message. */
+/** The maximum number of problems listed in one error message. */
 const MAX_PROBLEMS = 20;
 
-/** @throws SwarmError BAD_INPUT with a line `file:line:column: problem; remedy` for each, if there are any */
-export function refuseProblems(path: string, text: string, problems: readonly Problem[]): void {
+/** @throws SwarmError BAD_INPUT with one line `file:line:column: problem; remedy` per problem, if there are any. */
+export function throwIfProblems(path: string, text: string, problems: readonly Problem[]): void {
   if (problems.length === 0) return;
-  const placeOf = placesIn(text);
-  const placed = [...problems].sort((a, b) => a.at - b.at).map(({ at, message }) => ({ ...placeOf(at), message }));
-  const lines = placed
+  const positionOf = placesIn(text);
+  const located = [...problems].sort((a, b) => a.at - b.at).map(({ at, message }) => ({ ...positionOf(at), message }));
+  const lines = located
     .slice(0, MAX_PROBLEMS)
     .map(({ line, column, message }) => `${path}:${line}:${column}: ${message}`);
-  if (placed.length > MAX_PROBLEMS) lines.push(`${path}: and ${placed.length - MAX_PROBLEMS} more errors`);
-  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: path, problems: placed });
+  if (located.length > MAX_PROBLEMS) lines.push(`${path}: and ${located.length - MAX_PROBLEMS} more errors`);
+  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: path, problems: located });
 }

@@ -3,13 +3,13 @@ import { relative, resolve, sep } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { topOf } from '../init/repository.ts';
+import { repositoryRoot } from '../init/repository.ts';
 import { itemsOfBeads } from './beads.ts';
 import { itemsOfChecklist } from './checklist-items.ts';
 import { readGithub, type Selection } from './github.ts';
-import { decode, type Reading, readSource, refuseProblems } from './source.ts';
+import { decode, type ParsedSource, readSource, throwIfProblems } from './source.ts';
 import { toolNamed } from './tool.ts';
-import { beadCloser, issueCloser, ticker, type WriteBack } from './write-back.ts';
+import { beadCloser, checkboxWriter, issueCloser, type WriteBack } from './write-back.ts';
 
 /** A list of work items, and the way to mark one of them as done. */
 export interface Source {
@@ -18,7 +18,7 @@ export interface Source {
    *
    * @throws SwarmError BAD_INPUT when the source is missing or invalid; LIMIT_EXCEEDED from GitHub.
    */
-  read(knownIn: (origin: string) => readonly string[]): Promise<Reading>;
+  read(knownIn: (origin: string) => readonly string[]): Promise<ParsedSource>;
   readonly writeBack: WriteBack;
 }
 
@@ -50,11 +50,11 @@ export function markdownSource(options: SourceFile & { readonly areStoriesParall
     async read() {
       const { text } = readSource(file, cwd);
       const origin = pathInRepository(options);
-      const { problems, ...reading } = itemsOfChecklist(text, { origin, areStoriesParallel });
-      refuseProblems(file, text, problems);
-      return reading;
+      const { problems, ...parsed } = itemsOfChecklist(text, { origin, areStoriesParallel });
+      throwIfProblems(file, text, problems);
+      return parsed;
     },
-    writeBack: ticker(file, cwd),
+    writeBack: checkboxWriter(file, cwd),
   };
 }
 
@@ -63,9 +63,9 @@ export function beadsSource({ cwd, file, input }: SourceFile & { readonly input?
   return {
     async read() {
       const { text } = input === undefined ? readSource(file, cwd) : decode(file, await buffer(input));
-      const { problems, ...reading } = itemsOfBeads(text, Date.now());
-      refuseProblems(file, text, problems);
-      return reading;
+      const { problems, ...parsed } = itemsOfBeads(text, Date.now());
+      throwIfProblems(file, text, problems);
+      return parsed;
     },
     writeBack: beadCloser(toolNamed('bd', cwd)),
   };
@@ -73,7 +73,7 @@ export function beadsSource({ cwd, file, input }: SourceFile & { readonly input?
 
 /** The path that the file has in every worktree of its repository. */
 function pathInRepository({ cwd, file }: SourceFile): string {
-  return relative(realpathSync(topOf(cwd)), realpathSync(resolve(cwd, file)))
+  return relative(realpathSync(repositoryRoot(cwd)), realpathSync(resolve(cwd, file)))
     .split(sep)
     .join('/');
 }

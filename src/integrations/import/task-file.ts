@@ -3,10 +3,10 @@ import { invariant } from '../../protocol/errors.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
-import type { Reading } from './source.ts';
+import type { ParsedSource } from './source.ts';
 
 interface TaskFileOptions {
-  /** Of the file, for messages. */
+  /** The name of the file, for messages. */
   readonly name: string;
   readonly before: string | undefined;
   /** Whether the tasks of a new file run in separate worktrees, so that agents may edit files. */
@@ -14,18 +14,18 @@ interface TaskFileOptions {
 }
 
 /**
- * Writes what was read from a source into a task file for `raft-manager run`. `before`: the existing file, whose other
- * tasks, keys and comments stay.
+ * Writes the items of a source into a task file for `raft-manager run`. `before` is the text of the existing file,
+ * whose other tasks, keys and comments are preserved.
  *
  * @throws SwarmError BAD_INPUT when `before` is not a task file, or the dependencies form a cycle
  */
 export function intoTaskFile(
-  reading: Reading,
+  parsed: ParsedSource,
   { before, inWorktrees = false, name }: TaskFileOptions,
 ): { readonly text: string; readonly plan: ImportPlan } {
   const tasks = before === undefined ? [] : parseTaskFile(name, before).tasks;
   const known = tasks.map(({ id, source = null }) => ({ id, source, state: 'queued' as const }));
-  const plan = planImport(reading, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
+  const plan = planImport(parsed, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
   const document = before === undefined ? newDocument(inWorktrees) : parseDocument(before);
   const list = document.get('tasks');
   invariant(isSeq(list), 'a valid task file has a task list');
@@ -34,14 +34,14 @@ export function intoTaskFile(
   const idOf = (task: unknown): string => (isMap(task) ? String(task.get('id')) : '');
   list.items = list.items.filter((task) => !gone.has(idOf(task)));
   for (const task of list.items) {
-    const now = current.get(idOf(task));
-    if (isMap(task) && now !== undefined) update(document, task, now);
+    const latest = current.get(idOf(task));
+    if (isMap(task) && latest !== undefined) update(document, task, latest);
   }
   for (const task of plan.added) list.add(document.createNode(entryOf(task)));
   if (before === undefined) {
     const verifyHint = ' To merge only work that passes a check, add a verify: command, such as npm test.';
     document.commentBefore = [
-      ` Imported from ${reading.origin}. To execute it, run: raft-manager run ${name} --executor claude-code`,
+      ` Imported from ${parsed.origin}. To execute it, run: raft-manager run ${name} --executor claude-code`,
       ...(inWorktrees ? [verifyHint] : []),
     ].join('\n');
   }
@@ -66,8 +66,8 @@ function entryOf({ dependsOn, id, priority, prompt, source, title }: TaskSpec) {
   };
 }
 
-function update(document: Document, task: YAMLMap, now: TaskSpec): void {
-  const { id: _same, ...entry } = { priority: undefined, dependsOn: undefined, ...entryOf(now) };
+function update(document: Document, task: YAMLMap, latest: TaskSpec): void {
+  const { id: _same, ...entry } = { priority: undefined, dependsOn: undefined, ...entryOf(latest) };
   const before = task.toJS(document) as Readonly<Record<string, unknown>>;
   for (const [key, value] of Object.entries(entry)) {
     if (value === undefined) task.delete(key);

@@ -1,34 +1,34 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { absolutePath, runProgram } from '../../shell/program.ts';
 
-export interface ToolEnd {
+export interface ToolResult {
   /** Undefined when the program is not installed. */
   readonly exitCode: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Runs a program of the user, with the user's own login. Replaced in tests. */
-export type Tool = (args: readonly string[], input?: string) => Promise<ToolEnd>;
+/** Runs an external program with the user's credentials. Replaced in tests. */
+export type Tool = (args: readonly string[], input?: string) => Promise<ToolResult>;
 
 const TIMEOUT_MS = 120_000;
 
-/** The answer is read by this program: no questions, colours, pagers or notices. */
-const QUIET = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1', NO_COLOR: '1' };
-const LOUD: ReadonlySet<string> = new Set(['GH_FORCE_TTY', 'CLICOLOR_FORCE', 'GH_DEBUG', 'DEBUG']);
+/** The output is parsed, so prompts, colours, pagers and update notices are disabled. */
+const NON_INTERACTIVE_ENV = { GH_PROMPT_DISABLED: '1', GH_NO_UPDATE_NOTIFIER: '1', NO_COLOR: '1' };
+const REMOVED_VARIABLES: ReadonlySet<string> = new Set(['GH_FORCE_TTY', 'CLICOLOR_FORCE', 'GH_DEBUG', 'DEBUG']);
 
 /** Runs `program` in the directory `cwd`. It is found on the PATH, but never in that directory. */
 export function toolNamed(program: 'bd' | 'gh', cwd: string): Tool {
   return async (args, input) => {
     const inherited = Object.entries(process.env).flatMap(([name, value = '']) =>
-      LOUD.has(name) ? [] : [[name, value]],
+      REMOVED_VARIABLES.has(name) ? [] : [[name, value]],
     );
     let stdout = '';
     const { end, stderr } = await runProgram({
       program,
       args,
       ...(input === undefined ? {} : { input }),
-      environment: { ...Object.fromEntries(inherited), ...QUIET, PATH: absolutePath(process.env.PATH) },
+      environment: { ...Object.fromEntries(inherited), ...NON_INTERACTIVE_ENV, PATH: absolutePath(process.env.PATH) },
       cwd,
       timeoutMs: TIMEOUT_MS,
       signal: new AbortController().signal,

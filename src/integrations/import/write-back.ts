@@ -7,7 +7,7 @@ import { openSync } from '../../shell/files.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { clip } from '../../tasks/text.ts';
 import { readKeyed } from './checklist-items.ts';
-import { ask, findRepository, type Repository, refusalOf } from './github.ts';
+import { findRepository, ghErrorOf, queryRepository, type Repository } from './github.ts';
 import { type Outline, outlineOf } from './markdown-blocks.ts';
 import { decode, type Item } from './source.ts';
 import type { Tool } from './tool.ts';
@@ -17,23 +17,23 @@ export type WriteBack = (key: string, task: TaskJson) => Promise<string | undefi
 
 // An item is marked only once, even after a crash, and never if a user has changed it in the meantime.
 
-/** An editor that saves by replacing the file can take a tick away with it. */
-const MAX_TICKS = 5;
+/** An editor that saves by replacing the file can discard the change, so it is written again, up to this limit. */
+const MAX_WRITES = 5;
 
-/** Ticks boxes in a Markdown file. One byte changes, in place: whatever else is written to the file meanwhile stays. */
-export function ticker(path: string, cwd = '.'): WriteBack {
+/** Checks boxes in a Markdown file. Writes one byte in place, so that concurrent edits of the file are preserved. */
+export function checkboxWriter(path: string, cwd = '.'): WriteBack {
   const outline = cachedOutline();
   return async (key, { id, title }) => {
-    for (let ticks = 0; ; ticks += 1) {
-      if (!tick({ path, cwd, outline }, { key, title }))
-        return ticks === 0 ? undefined : `${id} completed; checked off in ${path}`;
-      if (ticks === MAX_TICKS)
+    for (let writes = 0; ; writes += 1) {
+      if (!checkBox({ path, cwd, outline }, { key, title }))
+        return writes === 0 ? undefined : `${id} completed; checked off in ${path}`;
+      if (writes === MAX_WRITES)
         throw new SwarmError('BAD_INPUT', `cannot update ${path}: another program keeps overwriting it`);
     }
   };
 }
 
-/** Checking a box changes no block, so the file is parsed again only after other edits, and not twice for each task. */
+/** Checking a box changes no block, so the file is parsed again only after other edits, not twice per task. */
 function cachedOutline(): typeof outlineOf {
   let last: { readonly text: string; readonly outline: Outline } | undefined;
   return (lines) => {
@@ -49,8 +49,8 @@ interface ChecklistFile {
   readonly outline: typeof outlineOf;
 }
 
-/** Returns false when the item was ticked already. */
-function tick({ cwd, outline, path }: ChecklistFile, { key, title }: Pick<Item, 'key' | 'title'>): boolean {
+/** Checks the box of an item. Returns false if it was not open. */
+function checkBox({ cwd, outline, path }: ChecklistFile, { key, title }: Pick<Item, 'key' | 'title'>): boolean {
   const file = openSync(resolve(cwd, path), 'r+');
   try {
     const { byteAt, text } = decode(path, readFileSync(file));
@@ -90,7 +90,7 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
       comments(last: 100) { nodes { body viewerDidAuthor } }
       timelineItems(last: 1, itemTypes: [REOPENED_EVENT]) { nodes { ... on ReopenedEvent { createdAt } } }
     }`;
-    const { error, found } = await ask(gh, await repository, fields);
+    const { error, found } = await queryRepository(gh, await repository, fields);
     if (found === undefined) throw error;
     const issue = stateSchema.parse(found.i);
     if (issue.state !== 'OPEN') return undefined;
@@ -99,10 +99,12 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
       throw new SwarmError('BAD_INPUT', `${path}#${key} was reopened after its task finished; leaving it open`);
     }
     // Not rendered. It already exists if an earlier import was interrupted between commenting and closing.
-    const mark = `<!-- raft-manager: ${id} -->`;
-    const hasComment = issue.comments.nodes.some((comment) => comment?.viewerDidAuthor && comment.body.includes(mark));
+    const marker = `<!-- raft-manager: ${id} -->`;
+    const hasComment = issue.comments.nodes.some(
+      (comment) => comment?.viewerDidAuthor && comment.body.includes(marker),
+    );
     const target = [`--repo=${path}`, key];
-    const body = `Completed by raft-manager task \`${id}\`.\n\n${mark}`;
+    const body = `Completed by raft-manager task \`${id}\`.\n\n${marker}`;
     if (!hasComment) await run(gh, ['issue', 'comment', ...target, `--body=${body}`]);
     await run(gh, ['issue', 'close', ...target, '--reason=completed']);
     return `${id} completed; closed ${path}#${key}`;
@@ -110,8 +112,8 @@ export function issueCloser(gh: Tool, repo: string | undefined): WriteBack {
 }
 
 async function run(gh: Tool, args: readonly string[]): Promise<void> {
-  const end = await gh(args);
-  if (end.exitCode !== 0) throw refusalOf(end);
+  const result = await gh(args);
+  if (result.exitCode !== 0) throw ghErrorOf(result);
 }
 
 const beadSchema = z.object({ status: z.string(), updated_at: z.string().default('') });
@@ -120,8 +122,8 @@ const beadSchema = z.object({ status: z.string(), updated_at: z.string().default
 export function beadCloser(bd: Tool): WriteBack {
   return async (key, { endedAt, id }) => {
     const shown = await bd(['show', `--id=${key}`, '--json']);
-    const byHand = `close the issue with "bd close ${key}"`;
-    if (shown.exitCode === undefined) throw new SwarmError('BAD_INPUT', `bd is not installed; ${byHand}`);
+    const hint = `close the issue with "bd close ${key}"`;
+    if (shown.exitCode === undefined) throw new SwarmError('BAD_INPUT', `bd is not installed; ${hint}`);
     const value: unknown = orElse(
       (): unknown => JSON.parse(shown.stdout),
       () => undefined,
@@ -130,13 +132,13 @@ export function beadCloser(bd: Tool): WriteBack {
     const { data = value } = (value ?? {}) as { readonly data?: unknown };
     const bead = beadSchema.safeParse(Array.isArray(data) ? data[0] : data).data;
     if (shown.exitCode !== 0 || bead === undefined) {
-      throw new SwarmError('BAD_INPUT', `failed to read ${key} with bd: ${firstLine(shown.stderr)}; ${byHand}`);
+      throw new SwarmError('BAD_INPUT', `failed to read ${key} with bd: ${firstLine(shown.stderr)}; ${hint}`);
     }
     if (bead.status === 'closed') return undefined;
     if (Date.parse(bead.updated_at) > (endedAt ?? 0)) {
       throw new SwarmError(
         'BAD_INPUT',
-        `${key} was modified after its task finished, and is left open; if it is done, ${byHand}`,
+        `${key} was modified after its task finished, and is left open; if it is done, ${hint}`,
       );
     }
     const closed = await bd(['close', key, `--reason=completed by raft-manager task ${id}`]);

@@ -6,25 +6,25 @@ import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../agents/places.ts';
 import { type Entry, matcherOf } from './entries.ts';
 import { isObject, type Json, JsonDocument } from './json-document.ts';
 import { MANIFEST_PATH } from './manifest.ts';
-import type { OwnFile, Wish } from './plan.ts';
+import type { DesiredState, OwnFile } from './plan.ts';
 
-/** How Claude Code calls this program: its hooks by a shell, its server directly. */
-export interface Calls {
+/** The commands with which Claude Code starts this program: `hook` through a shell, `server` directly. */
+export interface Invocation {
   readonly hook: string;
   readonly server: string;
 }
 
-export const ON_PATH: Calls = { hook: 'raft-manager hook', server: 'raft-manager' };
-export const OWN_BIN = 'node_modules/.bin/raft-manager';
-/** Claude Code sets the variable for hooks, but not for the start of servers, which begins in the project. */
-export const IN_PROJECT: Calls = {
-  hook: `"$CLAUDE_PROJECT_DIR"/${OWN_BIN} hook`,
+export const ON_PATH: Invocation = { hook: 'raft-manager hook', server: 'raft-manager' };
+export const PROJECT_BIN = 'node_modules/.bin/raft-manager';
+/** Claude Code sets `CLAUDE_PROJECT_DIR` for hooks but not for servers, which start in the project directory. */
+export const IN_PROJECT: Invocation = {
+  hook: `"$CLAUDE_PROJECT_DIR"/${PROJECT_BIN} hook`,
   // biome-ignore lint/suspicious/noTemplateCurlyInString: Claude Code replaces it.
   server: '${CLAUDE_PROJECT_DIR:-.}/node_modules/.bin/raft-manager',
 };
 
-/** The agents' `tools` name the server: `mcp__raft-manager__*`. */
-const serverEntry = ({ server }: Calls, extent: Extent): Entry => ({
+/** The server name must match the agents' `tools` pattern, `mcp__raft-manager__*`. */
+const serverEntry = ({ server }: Invocation, extent: Extent): Entry => ({
   path: ['mcpServers', 'raft-manager'],
   as: 'property',
   value: { command: server, args: [...SERVER_ARGS[extent]] },
@@ -47,31 +47,35 @@ const hookGroup = z.strictObject({
 type Hook = { readonly [key: string]: Json };
 type HookTable = Readonly<Record<string, readonly { readonly matcher?: string; readonly hooks: readonly Hook[] }[]>>;
 
-interface WishOptions {
+interface DesiredStateOptions {
   /** The version of this package, for the manifest. */
   readonly version: string;
-  readonly calls?: Calls;
+  readonly invocation?: Invocation;
   readonly extent?: Extent;
 }
 
-/** What Claude Code needs in a repository to be a member of its swarm. */
-export function wishForClaudeCode({ calls = ON_PATH, extent = 'all', version }: WishOptions): Wish {
+/** The files and entries that Claude Code needs in a repository to join its swarm. */
+export function desiredStateForClaudeCode({
+  invocation = ON_PATH,
+  extent = 'all',
+  version,
+}: DesiredStateOptions): DesiredState {
   return {
     version,
-    files: new Map(agentFiles().filter(([path]) => extent === 'all' || path === FIRST_AGENT)),
+    files: new Map(agentFiles().filter(([path]) => extent === 'all' || path === MAIN_AGENT)),
     entries: new Map([
       [
         '.mcp.json',
         {
-          wanted: [serverEntry(calls, extent)],
-          isLike: () => false,
+          wanted: [serverEntry(invocation, extent)],
+          isSimilar: () => false,
           isWritten: (one) =>
             [ON_PATH, IN_PROJECT].some((any) =>
               (['some', 'all'] as const).some((either) => isDeepStrictEqual(one, serverEntry(any, either))),
             ),
         },
       ],
-      ['.claude/settings.json', { wanted: hookEntries(calls), isLike: isOurHook, isWritten: isWrittenHook }],
+      ['.claude/settings.json', { wanted: hookEntries(invocation), isSimilar: isOurHook, isWritten: isWrittenHook }],
     ]),
   };
 }
@@ -87,7 +91,7 @@ function agentFiles(): (readonly [string, OwnFile])[] {
   });
 }
 
-function hookEntries({ hook: command }: Calls): Entry[] {
+function hookEntries({ hook: command }: Invocation): Entry[] {
   const { hooks: table } = JSON.parse(readFileSync(HOOK_TABLE, 'utf8')) as { readonly hooks: HookTable };
   return Object.entries(table).flatMap(([event, groups]) =>
     groups.map(({ hooks, ...group }): Entry => {
@@ -102,7 +106,7 @@ function isWrittenHook({ path, as, value }: Entry): boolean {
   return as === 'item' && path.length === 2 && path[0] === 'hooks' && hookGroup.safeParse(value).success;
 }
 
-/** The user's own hook that calls the same command. */
+/** Whether `item` is a hook with the same matcher as the entry that also runs `raft-manager hook`. */
 function isOurHook(item: Json, { value }: Entry): boolean {
   return matcherOf(item) === matcherOf(value) && JSON.stringify(item).includes(ON_PATH.hook);
 }
@@ -110,19 +114,19 @@ function isOurHook(item: Json, { value }: Entry): boolean {
 /** `some`: one agent, and the tools for tasks, files and the status. `all`: every agent and tool. */
 export type Extent = 'some' | 'all';
 
-/** Arguments of the server, whose tools every model pays for in each request. */
+/** The server's arguments by extent. Every tool definition costs tokens in each model request. */
 const SERVER_ARGS: Readonly<Record<Extent, readonly string[]>> = {
   some: ['mcp', '--tools', 'work'],
   all: ['mcp'],
 };
 
-/** The agent of the extent `some`. */
-const FIRST_AGENT = '.claude/agents/raft-manager.md';
+/** The only agent that the extent `some` installs. */
+const MAIN_AGENT = '.claude/agents/raft-manager.md';
 
-/** The extent of an earlier `init`, or that the installed agents require; undefined if there is neither. */
-export function extentIn(texts: (path: string) => string | undefined): Extent | undefined {
-  if (agentFiles().some(([path]) => path !== FIRST_AGENT && texts(path) !== undefined)) return 'all';
-  if (texts(MANIFEST_PATH) === undefined) return undefined;
-  const server = new JsonDocument('.mcp.json', texts('.mcp.json') ?? '').at(['mcpServers', 'raft-manager']);
+/** The extent that the installed agents require, or else that of an earlier `init`; undefined if there is neither. */
+export function extentIn(readText: (path: string) => string | undefined): Extent | undefined {
+  if (agentFiles().some(([path]) => path !== MAIN_AGENT && readText(path) !== undefined)) return 'all';
+  if (readText(MANIFEST_PATH) === undefined) return undefined;
+  const server = new JsonDocument('.mcp.json', readText('.mcp.json') ?? '').at(['mcpServers', 'raft-manager']);
   return isObject(server) && String(server.args) === String(SERVER_ARGS.some) ? 'some' : 'all';
 }

@@ -12,7 +12,7 @@ import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import type { ReservationNotice } from '../../swarm/worker/brief.ts';
 import { askForReservations, reservationsIn } from '../../swarm/worker/reservations.ts';
 import { mayMean } from '../../tasks/glob.ts';
-import { topOf } from './repository.ts';
+import { repositoryRoot } from './repository.ts';
 
 export interface GuardRequest {
   readonly cwd: string;
@@ -50,7 +50,7 @@ export async function checkReservations(paths: readonly string[], request: Guard
     if (!responses.has(project.state)) responses.set(project.state, await foreignReservations(project, request));
     return responses.get(project.state) ?? [];
   };
-  // Also without paths, so that `checked` shows whether the guard works.
+  // Queried even if there are no paths, so that `checked` shows whether the guard works.
   await reservationsOf(request.project);
   const conflicts: Conflict[] = [];
   for (const { names, path, project } of pathsByProject(paths, request)) {
@@ -63,16 +63,16 @@ export async function checkReservations(paths: readonly string[], request: Guard
   return { checked: ![...responses.values()].includes(undefined), conflicts };
 }
 
-/** Each path once for every project that contains it, the own project first, with its names in that project. */
+/** Yields each path once per project that contains it, the current project first, with its names in that project. */
 function* pathsByProject(paths: readonly string[], { cwd, project: own }: GuardRequest) {
-  const top = topOf(cwd);
+  const root = repositoryRoot(cwd);
   const seen = new Map<string, Surroundings>();
   for (const path of paths) {
-    const given = resolve(top, path);
+    const given = resolve(root, path);
     const folder = realPathOf(dirname(given));
-    const around = seen.get(folder) ?? surroundingsOf(folder, own);
-    seen.set(folder, around);
-    for (const { project, tops } of [{ project: own, tops: around.ownTops }, ...around.others]) {
+    const surroundings = seen.get(folder) ?? surroundingsOf(folder, own);
+    seen.set(folder, surroundings);
+    for (const { project, tops } of [{ project: own, tops: surroundings.ownTops }, ...surroundings.others]) {
       yield { path, project, names: tops.map((one) => pathFrom(one, join(folder, basename(given)))) };
     }
   }

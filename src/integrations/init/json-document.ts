@@ -8,7 +8,7 @@ import {
 } from 'jsonc-parser';
 import { SwarmError } from '../../protocol/errors.ts';
 
-/** Keys from the root on, and the index of an item at the end. */
+/** The keys from the root to a value. The last element may be an array index. */
 export type JsonPath = readonly (string | number)[];
 
 const BOM = '\uFEFF';
@@ -43,13 +43,13 @@ export class JsonDocument {
   get firstExtension(): string | undefined {
     const errors: ParseError[] = [];
     parseTree(this.#body, errors, { allowTrailingComma: false, disallowComments: true });
-    return errors[0] === undefined ? undefined : this.#placeOf(errors[0].offset);
+    return errors[0] === undefined ? undefined : this.#positionOf(errors[0].offset);
   }
 
   /** The value at `path`; undefined if there is none. */
   at(path: JsonPath): Json | undefined {
     const node = this.#nodeAt(path);
-    // Its objects have no prototype, and would equal nothing.
+    // The parser's objects have no prototype, so strict deep equality would fail without the clone.
     return node === undefined ? undefined : structuredClone(getNodeValue(node) as Json);
   }
 
@@ -63,8 +63,8 @@ export class JsonDocument {
 
   /** A copy with `value` at `path`. Missing parent objects are created. */
   with(path: JsonPath, value: Json): JsonDocument {
-    const there = this.#nodeAt(path);
-    if (there !== undefined) return this.#edited(replacement(this.#body, there, value));
+    const existing = this.#nodeAt(path);
+    if (existing !== undefined) return this.#edited(replacement(this.#body, existing, value));
     const [parent, key] = [path.slice(0, -1), path.at(-1)];
     const container = this.#nodeAt(parent);
     if (typeof key !== 'string') throw new TypeError(`cannot replace item ${key}: it does not exist`);
@@ -98,7 +98,7 @@ export class JsonDocument {
     return new JsonDocument(this.#name, (this.text.startsWith(BOM) ? BOM : '') + body);
   }
 
-  /** Readers differ in which of two equal keys counts, so no key may occur twice. */
+  /** Rejects duplicate keys along the path, because parsers disagree on which one wins. */
   #nodeAt(path: JsonPath): Node | undefined {
     for (let depth = 0; depth < path.length; depth++) {
       const parent = findNodeAtLocation(this.#root, path.slice(0, depth));
@@ -113,10 +113,10 @@ export class JsonDocument {
 
   #reject(offset: number, message: string): never {
     const hint = 'Nothing was written; fix the file and try again';
-    throw new SwarmError('BAD_INPUT', `${this.#name}:${this.#placeOf(offset)}: ${message}. ${hint}`);
+    throw new SwarmError('BAD_INPUT', `${this.#name}:${this.#positionOf(offset)}: ${message}. ${hint}`);
   }
 
-  #placeOf(offset: number): string {
+  #positionOf(offset: number): string {
     const before = this.#body.slice(0, offset).split(/\r\n|\n|\r/);
     return `${before.length}:${(before.at(-1)?.length ?? 0) + 1}`;
   }
@@ -141,14 +141,13 @@ interface TextEdit {
   readonly text: string;
 }
 
-/** How a file is laid out. */
 interface Layout {
-  /** One step. */
+  /** One level of indentation. */
   readonly indentation: string;
   readonly lineEnd: string;
 }
 
-const BLANKS_AND_COMMENTS = /(?:\s|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*/y;
+const WHITESPACE_AND_COMMENTS = /(?:\s|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*/y;
 const COMMENTS_ON_LINE = /(?:[ \t]*(?:\/\/[^\r\n]*|\/\*[^\r\n]*?\*\/))*/y;
 
 function layoutOf(text: string): Layout {
@@ -181,29 +180,32 @@ function insertion(text: string, container: Node, value: Json, key?: string): Te
     return [{ offset, length: end - offset, text: `${line}${layout.lineEnd}${outer}` }];
   }
   const lastEnd = last.offset + last.length;
-  const comma = commaBehind(text, lastEnd);
-  const behind = endOf(COMMENTS_ON_LINE, text, comma === undefined ? lastEnd : comma + 1);
-  if (comma !== undefined) return [{ offset: behind, length: 0, text: `${line},` }];
-  const tail = text.slice(behind, end).trim() === '' && !text.slice(behind, end).includes('\n');
+  const comma = commaAfter(text, lastEnd);
+  const afterComments = endOf(COMMENTS_ON_LINE, text, comma === undefined ? lastEnd : comma + 1);
+  if (comma !== undefined) return [{ offset: afterComments, length: 0, text: `${line},` }];
+  const tail = text.slice(afterComments, end).trim() === '' && !text.slice(afterComments, end).includes('\n');
   return [
     { offset: lastEnd, length: 0, text: ',' },
-    { offset: behind, length: 0, text: tail ? `${line}${layout.lineEnd}${outer}` : line },
+    { offset: afterComments, length: 0, text: tail ? `${line}${layout.lineEnd}${outer}` : line },
   ];
 }
 
 /** Removes a child, its comma, and the lines that this leaves empty. */
 function removal(text: string, container: Node, child: Node): TextEdit[] {
   const end = child.offset + child.length;
-  const comma = commaBehind(text, end);
+  const comma = commaAfter(text, end);
   if (comma !== undefined) return [lineAround(text, child.offset, comma + 1, [end, comma])];
   const siblings = container.children ?? [];
   const before = siblings[siblings.indexOf(child) - 1];
   const own = lineAround(text, child.offset, end);
-  const earlier = before === undefined ? undefined : commaBehind(text, before.offset + before.length);
+  const earlier = before === undefined ? undefined : commaAfter(text, before.offset + before.length);
   return earlier === undefined ? [own] : [{ offset: earlier, length: 1, text: '' }, own];
 }
 
-/** From `start` to `end`, and the whole lines if nothing else is on them. `keep`: a range to preserve unless it is blank. */
+/**
+ * Deletes from `start` to `end`, or the whole lines if nothing else is on them. The range `keep` is preserved unless it
+ * is blank.
+ */
 function lineAround(text: string, start: number, end: number, keep?: readonly [number, number]): TextEdit {
   const lineStart = text.lastIndexOf('\n', start - 1) + 1;
   const newline = text.indexOf('\n', end);
@@ -214,13 +216,13 @@ function lineAround(text: string, start: number, end: number, keep?: readonly [n
   return { offset: from, length: to - from, text: kept };
 }
 
-/** The comma that follows, after whitespace and comments. */
-function commaBehind(text: string, offset: number): number | undefined {
-  const at = endOf(BLANKS_AND_COMMENTS, text, offset);
+/** The offset of the comma that follows `offset` after whitespace and comments; undefined if there is none. */
+function commaAfter(text: string, offset: number): number | undefined {
+  const at = endOf(WHITESPACE_AND_COMMENTS, text, offset);
   return text[at] === ',' ? at : undefined;
 }
 
-/** The end of what `pattern`, which is sticky, matches there. */
+/** The end offset of the match of the sticky `pattern` at `offset`. */
 function endOf(pattern: RegExp, text: string, offset: number): number {
   pattern.lastIndex = offset;
   return offset + (pattern.exec(text)?.[0].length ?? 0);
@@ -230,7 +232,7 @@ function printed(value: Json, margin: string, { indentation, lineEnd }: Layout):
   return JSON.stringify(value, undefined, indentation).replaceAll('\n', `${lineEnd}${margin}`);
 }
 
-/** The indentation of the line. */
+/** The indentation of the line that contains `offset`. */
 function marginAt(text: string, offset: number): string {
   const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
   return /^[ \t]*/.exec(line)?.[0] ?? '';

@@ -11,21 +11,21 @@ const jsonSchema: z.ZodType<Json> = z.json();
 const pathSchema = z.array(z.string()).min(1).readonly();
 const entrySchema = z.strictObject({ path: pathSchema, as: z.enum(['property', 'item']), value: jsonSchema });
 
-const writingFields = {
-  /** Of the file as it was written; line ends do not count, as git may change them. */
+const recordFields = {
+  /** The hash of the file as written. It ignores line endings, which git may convert. */
   fingerprint: z.string(),
   /** The previous content; null if the file did not exist. Absent once the user has edited the file, too. */
   before: z.string().nullable().exactOptional(),
 };
 const fileSchema = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('whole'), ...writingFields }),
+  z.strictObject({ kind: z.literal('whole'), ...recordFields }),
   z.strictObject({
     kind: z.literal('merged'),
-    ...writingFields,
+    ...recordFields,
     entries: z.array(entrySchema).readonly(),
-    /** Objects and lists that had to be made for them. */
+    /** The objects and arrays that were created to hold the entries. */
     made: z.array(pathSchema).readonly(),
-    /** There was no such file. */
+    /** Whether `init` created the file. */
     isOurs: z.boolean(),
   }),
 ]);
@@ -34,19 +34,19 @@ const manifestSchema = z.strictObject({
   about: z.string(),
   format: z.literal(1),
   version: z.string(),
-  /** False while files are being written: what is missing then was not removed by the user. */
+  /** False while files are being written, so that a missing file is not taken as removed by the user. */
   complete: z.boolean(),
   files: z.record(z.string(), fileSchema),
 });
 
 /** What `init` has written into a repository, to distinguish it from what users wrote. */
 export type Manifest = Readonly<z.output<typeof manifestSchema>>;
-export type Writing = Manifest['files'][string];
-export type MergedWriting = Extract<Writing, { readonly kind: 'merged' }>;
+export type FileRecord = Manifest['files'][string];
+export type MergedFileRecord = Extract<FileRecord, { readonly kind: 'merged' }>;
 
 export const ABOUT = 'Files and entries written by "raft-manager init". Run "raft-manager init --undo" to remove them.';
 
-/** @throws SwarmError DATA_DAMAGED */
+/** @throws SwarmError DATA_DAMAGED if the text is not a valid manifest. */
 export function parseManifest(text: string): Manifest {
   const parsed = manifestSchema.safeParse(parseJson(text, MANIFEST_PATH));
   if (parsed.success) return parsed.data;
@@ -66,6 +66,6 @@ export function fingerprintOf(text: string): string {
 }
 
 /** The manifest while the files are being written. After an interruption, the next `init` completes them. */
-export function draftOf(note: string): string {
-  return printManifest({ ...parseManifest(note), complete: false });
+export function draftOf(text: string): string {
+  return printManifest({ ...parseManifest(text), complete: false });
 }

@@ -1,45 +1,45 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
-import { EDITED, type Entry, type Merge, mergeEntries, takeOutEntries, YOURS } from './entries.ts';
+import { EDITED, type Entry, type Merge, mergeEntries, NOT_OWNED, removeEntries } from './entries.ts';
 import { JsonDocument } from './json-document.ts';
 import {
   ABOUT,
+  type FileRecord,
   fingerprintOf,
   MANIFEST_PATH,
   type Manifest,
-  type MergedWriting,
+  type MergedFileRecord,
   parseManifest,
   printManifest,
-  type Writing,
 } from './manifest.ts';
 
 /**
- * What is to be in a repository; paths are relative to its top. Nothing else is ever written or taken out: the manifest
- * comes with the repository, and may say anything.
+ * The desired contents of a repository, with paths relative to its root. Nothing else is ever written or removed,
+ * because the manifest comes with the repository and is untrusted.
  */
-export interface Wish {
+export interface DesiredState {
   readonly version: string;
-  /** Files that are ours as a whole, by path. */
+  /** The files that `init` owns entirely, by path. */
   readonly files: ReadonlyMap<string, OwnFile>;
-  /** Entries in files of other people, by path. */
+  /** The entries that `init` adds to files of the user, by path. */
   readonly entries: ReadonlyMap<string, OwnEntries>;
 }
 
 export interface OwnFile {
   readonly text: string;
-  /** Fingerprints of what any release has written there. */
+  /** The fingerprints of all released versions of the file. */
   readonly released: readonly string[];
 }
 
-interface OwnEntries extends Pick<Merge, 'wanted' | 'isLike'> {
+interface OwnEntries extends Pick<Merge, 'wanted' | 'isSimilar'> {
   /** Whether some release writes this entry. */
   isWritten(entry: Entry): boolean;
 }
 
-/** The text of a file; undefined when there is none. */
-type Texts = (path: string) => string | undefined;
+/** Returns the text of a file, or undefined if it does not exist. */
+type ReadText = (path: string) => string | undefined;
 
-/** One file before and after; undefined: it is not there. */
+/** The text of a file before and after a change; undefined if the file does not exist. */
 export interface Change {
   readonly path: string;
   readonly before: string | undefined;
@@ -49,94 +49,98 @@ export interface Change {
 export interface Plan {
   readonly changes: readonly Change[];
   /** The change to the manifest, which is applied with the others. */
-  readonly note: Change | undefined;
-  /** What is left as it is, and why. */
+  readonly manifestChange: Change | undefined;
+  /** The files and entries that are left unchanged, with the reason. */
   readonly kept: readonly { readonly path: string; readonly why: string }[];
 }
 
 const FOREIGN = 'lists files or entries that "init" never writes; they were left unchanged';
 
-/** What each file becomes, and what is noted of it. */
+/** The new text of a file and its manifest record. */
 interface Outcome {
   readonly after: string | undefined;
-  readonly writing: Writing | undefined;
+  readonly record: FileRecord | undefined;
   readonly kept: readonly string[];
 }
 
 /**
- * Decides what to write so that the repository is as wished, and nothing of what people have written is lost.
+ * Plans the changes that bring the repository to the desired state without losing anything that users wrote.
  *
  * @throws SwarmError BAD_INPUT for invalid JSON; DATA_DAMAGED for a corrupt manifest.
  */
-export function planInit(wish: Wish, texts: Texts, { force }: { readonly force: boolean }): Plan {
-  const noted = manifestIn(texts);
-  const writings: Record<string, Writing> = { ...noted?.files };
+export function planInit(desired: DesiredState, readText: ReadText, { force }: { readonly force: boolean }): Plan {
+  const manifest = manifestIn(readText);
+  const records: Record<string, FileRecord> = { ...manifest?.files };
   const changes: Change[] = [];
   const kept: { path: string; why: string }[] = [];
-  const settle = (path: string, before: string | undefined, outcome: Outcome): void => {
-    if (outcome.writing !== undefined) writings[path] = outcome.writing;
+  const addOutcome = (path: string, before: string | undefined, outcome: Outcome): void => {
+    if (outcome.record !== undefined) records[path] = outcome.record;
     if (outcome.after !== before) changes.push({ path, before, after: outcome.after });
     kept.push(...outcome.kept.map((why) => ({ path, why })));
   };
-  const writtenTo = (path: string, before: string | undefined): Writing | undefined => {
-    const written = writingOf(path, noted, wish);
-    const isSure = noted?.complete === true || fingerprintIn(before) === written?.fingerprint;
-    return isSure ? written : undefined;
+  const recordOf = (path: string, before: string | undefined): FileRecord | undefined => {
+    const written = trustedRecordOf(path, manifest, desired);
+    const isReliable = manifest?.complete === true || fingerprintIn(before) === written?.fingerprint;
+    return isReliable ? written : undefined;
   };
-  for (const [path, { text }] of wish.files) {
-    const before = texts(path);
-    settle(path, before, placeWhole({ text, before, written: writtenTo(path, before), force }));
+  for (const [path, { text }] of desired.files) {
+    const before = readText(path);
+    addOutcome(path, before, planWholeFile({ text, before, written: recordOf(path, before), force }));
   }
-  for (const [path, entries] of wish.entries) {
-    const before = texts(path);
-    const written = writtenTo(path, before);
+  for (const [path, entries] of desired.entries) {
+    const before = readText(path);
+    const written = recordOf(path, before);
     const ours = written?.kind === 'merged' ? written : undefined;
-    settle(path, before, placeMerged({ path, ...entries, before, written: ours, force }));
+    addOutcome(path, before, planMergedFile({ path, ...entries, before, written: ours, force }));
   }
-  // Where nothing is written there is nothing to note, but that an interrupted run is complete now.
-  if (changes.length === 0 && noted?.complete !== false) return { changes, kept, note: undefined };
-  const { version } = wish;
-  const after = printManifest({ about: ABOUT, format: 1, version, complete: true, files: writings });
-  return { changes, kept, note: { path: MANIFEST_PATH, before: texts(MANIFEST_PATH), after } };
+  // Without changes, the manifest is rewritten only to mark an interrupted run as complete.
+  if (changes.length === 0 && manifest?.complete !== false) return { changes, kept, manifestChange: undefined };
+  const { version } = desired;
+  const after = printManifest({ about: ABOUT, format: 1, version, complete: true, files: records });
+  return { changes, kept, manifestChange: { path: MANIFEST_PATH, before: readText(MANIFEST_PATH), after } };
 }
 
 /**
- * Decides how to take out what `planInit` has put in, and nothing that the user has written.
+ * Plans the removal of what `planInit` added, preserving everything that the user wrote.
  *
- * `mayPutBack`: whether a text that `init --force` replaced may stand in that file again. Such a text is known from the
- * manifest alone, and may name commands.
+ * `mayRestore` decides whether a text that `init --force` replaced may be restored. Such a text comes only from the
+ * manifest, and may contain commands.
  *
- * @throws SwarmError BAD_INPUT when one may not; DATA_DAMAGED for a corrupt manifest.
+ * @throws SwarmError BAD_INPUT when `mayRestore` returns false; DATA_DAMAGED for a corrupt manifest.
  */
-export function planUndo(wish: Wish, texts: Texts, mayPutBack: (path: string, text: string) => boolean): Plan {
-  const noted = manifestIn(texts);
+export function planUndo(
+  desired: DesiredState,
+  readText: ReadText,
+  mayRestore: (path: string, text: string) => boolean,
+): Plan {
+  const manifest = manifestIn(readText);
   const kept: { path: string; why: string }[] = [];
-  const changes = [...wish.files.keys(), ...wish.entries.keys()].flatMap((path): Change[] => {
-    const writing = writingOf(path, noted, wish);
-    const before = writing === undefined ? undefined : texts(path);
-    if (writing === undefined || before === undefined) return [];
-    const { after, replaced, kept: why = [] } = takenBack(path, before, writing);
-    if (replaced !== undefined && !mayPutBack(path, replaced)) refuseToPutBack(path);
+  const changes = [...desired.files.keys(), ...desired.entries.keys()].flatMap((path): Change[] => {
+    const record = trustedRecordOf(path, manifest, desired);
+    const before = record === undefined ? undefined : readText(path);
+    if (record === undefined || before === undefined) return [];
+    const { after, replaced, kept: why = [] } = revertFile(path, before, record);
+    if (replaced !== undefined && !mayRestore(path, replaced)) rejectRestore(path);
     kept.push(...why.map((reason) => ({ path, why: reason })));
     return after === before ? [] : [{ path, before, after }];
   });
-  const claims = Object.entries(noted?.files ?? {});
-  if (claims.some(([path, claim]) => !isDeepStrictEqual(writingOf(path, noted, wish), claim))) {
+  const claims = Object.entries(manifest?.files ?? {});
+  if (claims.some(([path, claim]) => !isDeepStrictEqual(trustedRecordOf(path, manifest, desired), claim))) {
     kept.push({ path: MANIFEST_PATH, why: FOREIGN });
   }
-  const before = texts(MANIFEST_PATH);
-  const note = before === undefined ? undefined : { path: MANIFEST_PATH, before, after: undefined };
-  return { changes, kept, note };
+  const before = readText(MANIFEST_PATH);
+  const manifestChange = before === undefined ? undefined : { path: MANIFEST_PATH, before, after: undefined };
+  return { changes, kept, manifestChange };
 }
 
-/** What a manifest says of a file, as far as some release can have written it. */
-function writingOf(path: string, noted: Manifest | undefined, wish: Wish): Writing | undefined {
-  const claim = noted?.files[path];
+/** The manifest's record of a file, restricted to what some release could have written. */
+function trustedRecordOf(path: string, manifest: Manifest | undefined, desired: DesiredState): FileRecord | undefined {
+  const claim = manifest?.files[path];
   if (claim === undefined) return undefined;
   if (claim.kind === 'whole') {
-    return wish.files.get(path)?.released.includes(claim.fingerprint) ? claim : undefined;
+    return desired.files.get(path)?.released.includes(claim.fingerprint) ? claim : undefined;
   }
-  const own = wish.entries.get(path);
+  const own = desired.entries.get(path);
   if (own === undefined) return undefined;
   const roots = own.wanted.map((entry) => entry.path[0]);
   return {
@@ -146,7 +150,7 @@ function writingOf(path: string, noted: Manifest | undefined, wish: Wish): Writi
   };
 }
 
-function refuseToPutBack(path: string): never {
+function rejectRestore(path: string): never {
   const hint = `review it with "raft-manager init --undo --force --dry-run", then run that without --dry-run`;
   throw new SwarmError(
     'BAD_INPUT',
@@ -157,84 +161,87 @@ function refuseToPutBack(path: string): never {
 interface WholeFile {
   readonly text: string;
   readonly before: string | undefined;
-  readonly written: Writing | undefined;
+  readonly written: FileRecord | undefined;
   readonly force: boolean;
 }
 
-function placeWhole({ text, before, written, force }: WholeFile): Outcome {
+function planWholeFile({ text, before, written, force }: WholeFile): Outcome {
   const fingerprint = fingerprintOf(text);
   const current = fingerprintIn(before);
-  if (current === fingerprint) return { after: before, writing: written, kept: [] };
+  if (current === fingerprint) return { after: before, record: written, kept: [] };
   const isFree = current === undefined && written === undefined;
-  const isUntouched = current !== undefined && current === written?.fingerprint;
-  if (!isFree && !isUntouched && !force) {
-    return { after: before, writing: written, kept: [written === undefined ? YOURS : EDITED] };
+  const isUnmodified = current !== undefined && current === written?.fingerprint;
+  if (!isFree && !isUnmodified && !force) {
+    return { after: before, record: written, kept: [written === undefined ? NOT_OWNED : EDITED] };
   }
-  // What people wrote is kept until it is asked for again.
-  const first = (isUntouched ? written?.before : before) ?? null;
-  return { after: text, writing: { kind: 'whole', fingerprint, before: first }, kept: [] };
+  // The user's original text is kept in the manifest, so that undo can restore it.
+  const original = (isUnmodified ? written?.before : before) ?? null;
+  return { after: text, record: { kind: 'whole', fingerprint, before: original }, kept: [] };
 }
 
-interface MergedFile extends Pick<Merge, 'wanted' | 'isLike' | 'force'> {
+interface MergedFile extends Pick<Merge, 'wanted' | 'isSimilar' | 'force'> {
   readonly path: string;
   readonly before: string | undefined;
-  readonly written: MergedWriting | undefined;
+  readonly written: MergedFileRecord | undefined;
 }
 
-function placeMerged({ path, before, written, ...merge }: MergedFile): Outcome {
+function planMergedFile({ path, before, written, ...merge }: MergedFile): Outcome {
   const original = new JsonDocument(path, before ?? '');
   const earlier = { written: written?.entries ?? [], made: written?.made ?? [] };
   const { document, entries, kept, made } = mergeEntries(original, { ...merge, ...earlier });
-  if (document === original) return { after: before, writing: written, kept };
-  const writing: MergedWriting = {
+  if (document === original) return { after: before, record: written, kept };
+  const record: MergedFileRecord = {
     kind: 'merged',
     fingerprint: fingerprintOf(document.text),
-    ...originOf(before, written),
+    ...originalTextOf(before, written),
     entries,
     made: [...earlier.made, ...made],
     isOurs: written?.isOurs ?? before === undefined,
   };
-  return { after: document.text, writing, kept };
+  return { after: document.text, record, kept };
 }
 
-/** The text to go back to, as long as the user has not edited the file. */
-function originOf(before: string | undefined, written: MergedWriting | undefined): { readonly before?: string | null } {
+/** The text that undo restores; absent once the user has edited the file. */
+function originalTextOf(
+  before: string | undefined,
+  written: MergedFileRecord | undefined,
+): { readonly before?: string | null } {
   if (written === undefined) return { before: before ?? null };
-  const isUntouched = before !== undefined && fingerprintOf(before) === written.fingerprint;
-  return isUntouched && written.before !== undefined ? { before: written.before } : {};
+  const isUnmodified = before !== undefined && fingerprintOf(before) === written.fingerprint;
+  return isUnmodified && written.before !== undefined ? { before: written.before } : {};
 }
 
-interface TakenBack {
+interface Reverted {
   readonly after: string | undefined;
-  /** The same, where it says more than that our entries are out. */
+  /** Equals `after` if that text is restored from the manifest, and not derived by removing entries. */
   readonly replaced?: string;
   readonly kept?: readonly string[];
 }
 
-function takenBack(path: string, text: string, writing: Writing): TakenBack {
-  if (writing.kind === 'merged') return withoutEntries(path, text, writing);
-  if (fingerprintOf(text) !== writing.fingerprint) {
+function revertFile(path: string, text: string, record: FileRecord): Reverted {
+  if (record.kind === 'merged') return withoutEntries(path, text, record);
+  if (fingerprintOf(text) !== record.fingerprint) {
     return { after: text, kept: ['was modified after init; not removed'] };
   }
-  const { before } = writing;
+  const { before } = record;
   return typeof before === 'string' ? { after: before, replaced: before } : { after: undefined };
 }
 
-function withoutEntries(path: string, text: string, writing: MergedWriting): TakenBack {
-  const { before, isOurs } = writing;
-  const document = takeOutEntries(new JsonDocument(path, text), writing);
+function withoutEntries(path: string, text: string, record: MergedFileRecord): Reverted {
+  const { before, isOurs } = record;
+  const document = removeEntries(new JsonDocument(path, text), record);
   const rest = document.at([]) ?? {};
-  if (before !== undefined && fingerprintOf(text) === writing.fingerprint) {
+  if (before !== undefined && fingerprintOf(text) === record.fingerprint) {
     const original = new JsonDocument(`${path} before "init"`, before ?? '').at([]);
-    // Then they differ in blanks and comments only.
+    // The original differs from the remainder only in whitespace and comments, so it is safe to restore.
     if (isDeepStrictEqual(original, rest)) return { after: before ?? undefined };
     if (before !== null) return { after: before, replaced: before };
   }
   return { after: isOurs && Object.keys(rest).length === 0 ? undefined : document.text };
 }
 
-function manifestIn(texts: Texts): Manifest | undefined {
-  const text = texts(MANIFEST_PATH);
+function manifestIn(readText: ReadText): Manifest | undefined {
+  const text = readText(MANIFEST_PATH);
   return text === undefined ? undefined : parseManifest(text);
 }
 

@@ -41,6 +41,6 @@ export function withoutGuard(text: string): string | undefined {
   const begin = text.indexOf(BEGIN);
   const end = text.indexOf(END, begin);
   if (begin < 0 || end < 0) return text;
-  const behind = text.indexOf('\n', end) + 1;
-  return text.slice(0, begin) + (behind === 0 ? '' : text.slice(behind));
+  const afterBlock = text.indexOf('\n', end) + 1;
+  return text.slice(0, begin) + (afterBlock === 0 ? '' : text.slice(afterBlock));
 }

@@ -12,64 +12,65 @@ import type { Change } from './plan.ts';
 const FILE_MODE = 0o644;
 export const SCRIPT_MODE = 0o755;
 
-/** The top of the working tree around `folder`; the folder itself where there is no git. */
-export function topOf(folder: string): string {
-  return answerOf(['rev-parse', '--show-toplevel'], { cwd: folder }) ?? folder;
+/** The root of the working tree that contains `directory`, or `directory` itself without git or a repository. */
+export function repositoryRoot(directory: string): string {
+  return gitOutput(['rev-parse', '--show-toplevel'], { cwd: directory }) ?? directory;
 }
 
 /**
- * Where git looks for the repository's pre-commit hook.
+ * The path of the repository's pre-commit hook.
  *
- * @throws SwarmError BAD_INPUT without a repository, when all repositories share their hooks, or as `placeIn`.
+ * @throws SwarmError BAD_INPUT without a repository, if the hooks directory may be shared, or as `safePathIn` does.
  */
-export function preCommitOf(top: string): string {
-  const common = answerOf(['rev-parse', '--path-format=absolute', '--git-common-dir'], { cwd: top });
-  const hooks = answerOf(['rev-parse', '--git-path', 'hooks'], { cwd: top, hooks: 'configured' });
+export function preCommitOf(root: string): string {
+  const common = gitOutput(['rev-parse', '--path-format=absolute', '--git-common-dir'], { cwd: root });
+  const hooks = gitOutput(['rev-parse', '--git-path', 'hooks'], { cwd: root, hooks: 'configured' });
   if (common === undefined || hooks === undefined) {
-    throw new SwarmError('BAD_INPUT', `${top} is not a git repository; --pre-commit requires one`);
+    throw new SwarmError('BAD_INPUT', `${root} is not a git repository; --pre-commit requires one`);
   }
-  const folder = resolve(top, hooks);
-  if (isWithin(common, folder) || isWithin(top, folder)) return hookIn({ common, top }, join(folder, 'pre-commit'));
+  const directory = resolve(root, hooks);
+  if (isWithin(common, directory) || isWithin(root, directory))
+    return resolveHook({ common, root }, join(directory, 'pre-commit'));
   const hint = 'to use the guard in all of them, add "raft-manager guard --staged" to that hook manually';
-  throw new SwarmError('BAD_INPUT', `core.hooksPath is ${folder}, which other repositories may share; ${hint}`);
+  throw new SwarmError('BAD_INPUT', `core.hooksPath is ${directory}, which other repositories may share; ${hint}`);
 }
 
-/** Links in git's own folder are followed: no clone brings any, so a person has made them. */
-function hookIn(place: { readonly common: string; readonly top: string }, hook: string): string {
-  if (!isWithin(place.common, hook)) return placeIn(place.top, hook);
-  const link = linkOn(place.common, hook);
+/** Follows symbolic links inside the git directory: cloning creates none there, so the user must have created them. */
+function resolveHook(location: { readonly common: string; readonly root: string }, hook: string): string {
+  if (!isWithin(location.common, hook)) return safePathIn(location.root, hook);
+  const link = firstSymlink(location.common, hook);
   if (link === undefined) return hook;
-  // Refuses links that lead to each other.
+  // Throws on a symbolic link loop.
   statSync(link, { throwIfNoEntry: false });
-  return hookIn(place, resolve(dirname(link), readlinkSync(link), relative(link, hook)));
+  return resolveHook(location, resolve(dirname(link), readlinkSync(link), relative(link, hook)));
 }
 
 /**
  * The absolute path of a file in a working tree.
  *
- * @throws SwarmError BAD_INPUT when it lies elsewhere or behind a link: a repository can hold links to anything.
+ * @throws SwarmError BAD_INPUT if the path is outside the tree or contains a symbolic link, which could point anywhere.
  */
-export function placeIn(top: string, path: string): string {
-  const place = resolve(top, path);
-  if (!isWithin(top, place)) {
-    throw new SwarmError('BAD_INPUT', `${place} is outside ${top}. Nothing was written`);
+export function safePathIn(root: string, path: string): string {
+  const location = resolve(root, path);
+  if (!isWithin(root, location)) {
+    throw new SwarmError('BAD_INPUT', `${location} is outside ${root}. Nothing was written`);
   }
-  const link = linkOn(top, place);
-  if (link === undefined) return place;
+  const link = firstSymlink(root, location);
+  if (link === undefined) return location;
   throw refusedLink(link);
 }
 
-/** The first link on the way from a folder to what lies in it. */
-function linkOn(folder: string, path: string): string | undefined {
-  const names = relative(folder, path).split(sep);
-  const places = names.map((_, index) => join(folder, ...names.slice(0, index + 1)));
-  return places.find((place) => lstatSync(place, { throwIfNoEntry: false })?.isSymbolicLink() === true);
+/** The first symbolic link among the components of `path` below `directory`; undefined if there is none. */
+function firstSymlink(directory: string, path: string): string | undefined {
+  const names = relative(directory, path).split(sep);
+  const prefixes = names.map((_, index) => join(directory, ...names.slice(0, index + 1)));
+  return prefixes.find((location) => lstatSync(location, { throwIfNoEntry: false })?.isSymbolicLink() === true);
 }
 
 /**
- * The text of a file; undefined when there is none.
+ * Reads a text file. Returns undefined if it does not exist.
  *
- * @throws SwarmError BAD_INPUT for a device or a pipe, which might never end.
+ * @throws SwarmError BAD_INPUT if it is not a regular file: reading a device or a pipe might never finish.
  */
 export function textOf(path: string): string | undefined {
   const kind = statSync(path, { throwIfNoEntry: false });
@@ -79,14 +80,14 @@ export function textOf(path: string): string | undefined {
   return bytes.toString(isUtf16(bytes) ? 'utf16le' : 'utf8');
 }
 
-/** Claude Code reads UTF-16 with the byte order mark of little endian, as Windows PowerShell writes it. */
+/** Claude Code accepts little-endian UTF-16 with a byte order mark, which Windows PowerShell writes. */
 function isUtf16(bytes: Uint8Array): boolean {
   return bytes[0] === 0xff && bytes[1] === 0xfe;
 }
 
-/** A change of a file, by its absolute path. */
+/** A change whose `path` is absolute. */
 export interface FileChange extends Change {
-  /** Of a new file; one that is there keeps its own. */
+  /** Permission bits to add to those of the existing file, or to the default mode of a new one. */
   readonly mode?: number;
 }
 
@@ -108,38 +109,38 @@ export function applyAll(changes: readonly FileChange[]): void {
 }
 
 /**
- * Keeps the fingerprint of a text that `init --force` writes over, outside of the repository: so undo can tell it from
- * one that came with the manifest of a clone.
+ * Records, outside the repository, the fingerprint of a text that `init --force` overwrites. Undo uses it to
+ * distinguish that text from one supplied by a cloned manifest.
  */
 export function rememberReplaced(path: string, text: string | undefined): void {
   if (text === undefined) return;
   try {
-    writeWhole(replacedMark(path, text), '', 0o600);
+    writeWhole(replacedMarkerPath(path, text), '', 0o600);
   } catch (error) {
-    // Without a home to write to, undo asks for --force.
+    // Without a writable home directory, undo requires --force.
     if (!isSystemError(error)) throw error;
   }
 }
 
-/** Whether `init --force` on this machine has written over that text in that file. */
+/** Whether `init --force` on this machine has overwritten `text` in the file at `path`. */
 export function wasReplacedHere(path: string, text: string): boolean {
-  return existsSync(replacedMark(path, text));
+  return existsSync(replacedMarkerPath(path, text));
 }
 
-function replacedMark(path: string, text: string): string {
+function replacedMarkerPath(path: string, text: string): string {
   return join(trustFolder(process.env), 'replaced', fingerprintOf(`${path}\0${text}`));
 }
 
-/** Folders that were made for files which are gone now. */
-export function removeEmptyFolders(folders: readonly string[]): void {
-  for (const folder of folders) {
-    orElse(() => rmdirSync(folder), ifCode('ENOENT', 'ENOTEMPTY', 'ENOTDIR'));
+/** Removes the directories that are empty, and ignores the others. */
+export function removeEmptyDirectories(directories: readonly string[]): void {
+  for (const directory of directories) {
+    orElse(() => rmdirSync(directory), ifCode('ENOENT', 'ENOTEMPTY', 'ENOTDIR'));
   }
 }
 
 function write({ path, after, mode }: FileChange): void {
   if (after === undefined) return rmSync(path, { force: true });
-  // As any folder in a repository, not as those of a swarm, which are its owner's alone.
+  // Uses the default mode, unlike the directories of a swarm, which only their owner can access.
   mkdirSync(dirname(path), { recursive: true });
   const known = existsSync(path) ? statSync(path).mode & 0o777 : FILE_MODE;
   const encoded = existsSync(path) && isUtf16(readFileSync(path)) ? Buffer.from(after, 'utf16le') : after;
@@ -147,12 +148,12 @@ function write({ path, after, mode }: FileChange): void {
 }
 
 function checkWritable(path: string): void {
-  let there = path;
-  while (!existsSync(there)) there = dirname(there);
-  accessSync(there, constants.W_OK);
+  let existing = path;
+  while (!existsSync(existing)) existing = dirname(existing);
+  accessSync(existing, constants.W_OK);
 }
 
 /** The output of git; undefined when there is no repository, or no git. */
-function answerOf(args: readonly string[], options: GitOptions): string | undefined {
+function gitOutput(args: readonly string[], options: GitOptions): string | undefined {
   return orElse(() => git(args, options).trim(), ifSwarmError);
 }

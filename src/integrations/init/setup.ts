@@ -2,7 +2,15 @@ import { realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { absolutePath, runProgram } from '../../shell/program.ts';
-import { type Calls, type Extent, extentIn, IN_PROJECT, ON_PATH, OWN_BIN, wishForClaudeCode } from './desired-state.ts';
+import {
+  desiredStateForClaudeCode,
+  type Extent,
+  extentIn,
+  IN_PROJECT,
+  type Invocation,
+  ON_PATH,
+  PROJECT_BIN,
+} from './desired-state.ts';
 import { JsonDocument } from './json-document.ts';
 import { draftOf } from './manifest.ts';
 import { type Change, type Plan, planInit, planUndo } from './plan.ts';
@@ -10,20 +18,20 @@ import { withGuard, withoutGuard } from './pre-commit.ts';
 import {
   applyAll,
   type FileChange,
-  placeIn,
   preCommitOf,
   rememberReplaced,
-  removeEmptyFolders,
+  removeEmptyDirectories,
+  repositoryRoot,
   SCRIPT_MODE,
+  safePathIn,
   textOf,
-  topOf,
   wasReplacedHere,
 } from './repository.ts';
 
 export interface InitOptions {
   /** The version of this package, for the manifest. */
   readonly version: string;
-  /** The path of the running program. If the repository's `node_modules` has it, the written commands use that copy. */
+  /** The path of the running program. If it is the one in the repository's `node_modules`, the commands use that. */
   readonly executable?: string;
   /** Default: `all`. */
   readonly extent?: Extent;
@@ -40,45 +48,45 @@ export interface InitOptions {
 export interface InitResult extends Pick<Plan, 'kept'> {
   /** The root of the repository, to which all paths are relative. */
   readonly top: string;
-  /** Including the manifest and the pre-commit hook. */
+  /** All changed files, including the manifest and the pre-commit hook. */
   readonly changes: readonly Change[];
   /** Reasons why Claude Code cannot use what was installed. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Sets up the repository that contains `folder` for Claude Code, or undoes that, and checks that the setup works.
+ * Sets up the repository that contains `directory` for Claude Code and checks that the setup works, or undoes it.
  *
  * @throws as `changeRepository` does.
  */
-export async function initRepository(folder: string, options: InitOptions): Promise<InitResult> {
-  const { calls, changes, plan, top } = changeRepository(folder, options);
-  const warnings = options.undo || options.dryRun ? [] : [...ignoredFiles(top), ...(await checkHook(calls, top))];
+export async function initRepository(directory: string, options: InitOptions): Promise<InitResult> {
+  const { invocation, changes, plan, top } = changeRepository(directory, options);
+  const warnings = options.undo || options.dryRun ? [] : [...ignoredFiles(top), ...(await checkHook(invocation, top))];
   return { top, changes, kept: plan.kept, warnings };
 }
 
-/** The extent that the repository which contains `folder` already has; undefined if it was never set up. */
-export function currentExtent(folder: string): Extent | undefined {
-  const top = topOf(folder);
-  return extentIn((path) => textOf(placeIn(top, path)));
+/** The extent installed in the repository that contains `directory`; undefined if it was never set up. */
+export function currentExtent(directory: string): Extent | undefined {
+  const top = repositoryRoot(directory);
+  return extentIn((path) => textOf(safePathIn(top, path)));
 }
 
-/** The innermost first. */
-const FOLDERS = ['.claude/agents', '.claude'];
+/** The directories that undo removes if they are empty, innermost first. */
+const DIRECTORIES = ['.claude/agents', '.claude'];
 
-/** Only the running program itself counts as the project's: a repository may contain any other. */
-function callsFrom(top: string, { executable }: InitOptions): Calls {
+/** Uses the project's executable only if it is the running program, because a repository can put anything there. */
+function invocationFor(top: string, { executable }: InitOptions): Invocation {
   const real = (path: string): string | undefined =>
     orElse(
       () => realpathSync(path),
       () => undefined,
     );
-  const own = real(join(top, OWN_BIN));
+  const own = real(join(top, PROJECT_BIN));
   return own !== undefined && executable !== undefined && own === real(executable) ? IN_PROJECT : ON_PATH;
 }
 
-/** Runs the hook as Claude Code will. `npx` and `npm run` add folders to the PATH, which it does not have. */
-async function checkHook({ hook }: Calls, top: string): Promise<readonly string[]> {
+/** Runs the hook as Claude Code will: without the directories that `npx` and `npm run` add to the PATH. */
+async function checkHook({ hook }: Invocation, top: string): Promise<readonly string[]> {
   const path = absolutePath(process.env.PATH).split(':');
   const { end, stderr } = await runProgram({
     program: 'sh',
@@ -86,7 +94,7 @@ async function checkHook({ hook }: Calls, top: string): Promise<readonly string[
     input: '{"hook_event_name":"Check"}',
     cwd: top,
     environment: {
-      PATH: path.filter((folder) => !folder.endsWith('node_modules/.bin')).join(':'),
+      PATH: path.filter((directory) => !directory.endsWith('node_modules/.bin')).join(':'),
       HOME: process.env.HOME ?? '',
       CLAUDE_PROJECT_DIR: top,
     },
@@ -101,27 +109,27 @@ async function checkHook({ hook }: Calls, top: string): Promise<readonly string[
 /** Warnings about files that Claude Code ignores because they are not strict JSON. */
 function ignoredFiles(top: string): readonly string[] {
   return ['.claude/settings.json', '.mcp.json'].flatMap((path) => {
-    const place = new JsonDocument(path, textOf(placeIn(top, path)) ?? '').firstExtension;
-    if (place === undefined) return [];
+    const position = new JsonDocument(path, textOf(safePathIn(top, path)) ?? '').firstExtension;
+    if (position === undefined) return [];
     return [
-      `${path}:${place}: Claude Code ignores the whole file because of this comment or trailing comma; remove it`,
+      `${path}:${position}: Claude Code ignores the whole file because of this comment or trailing comma; remove it`,
     ];
   });
 }
 
 /**
- * Writes the files of `init` into the repository that contains `folder`, or removes them.
+ * Writes the files of `init` into the repository that contains `directory`, or removes them.
  *
  * @throws SwarmError BAD_INPUT or DATA_DAMAGED, or a file system error. In each case nothing was written.
  */
-export function changeRepository(folder: string, options: InitOptions) {
+export function changeRepository(directory: string, options: InitOptions) {
   const { dryRun = false, extent = 'all', force = false, undo = false, version } = options;
-  const top = topOf(folder);
-  const calls = callsFrom(top, options);
-  const texts = (path: string): string | undefined => textOf(placeIn(top, path));
-  const mayPutBack = (path: string, text: string): boolean => force || wasReplacedHere(join(top, path), text);
-  const wish = wishForClaudeCode({ calls, extent, version });
-  const plan = undo ? planUndo(wish, texts, mayPutBack) : planInit(wish, texts, { force });
+  const top = repositoryRoot(directory);
+  const invocation = invocationFor(top, options);
+  const readText = (path: string): string | undefined => textOf(safePathIn(top, path));
+  const mayRestore = (path: string, text: string): boolean => force || wasReplacedHere(join(top, path), text);
+  const desired = desiredStateForClaudeCode({ invocation, extent, version });
+  const plan = undo ? planUndo(desired, readText, mayRestore) : planInit(desired, readText, { force });
   const guard = guardChange(top, options);
   const guards = guard === undefined ? [] : [guard];
   if (!dryRun) {
@@ -129,30 +137,38 @@ export function changeRepository(folder: string, options: InitOptions) {
     if (force && !undo) {
       for (const { path, before } of plan.changes) rememberReplaced(join(top, path), before);
     }
-    applyAll([...files, ...guards.map((change) => at(top, change))]);
-    if (undo && files.length > 0) removeEmptyFolders(FOLDERS.map((name) => join(top, name)));
+    applyAll([...files, ...guards.map((change) => absoluteChange(top, change))]);
+    if (undo && files.length > 0) removeEmptyDirectories(DIRECTORIES.map((name) => join(top, name)));
   }
-  const changes: readonly Change[] = [...plan.changes, ...guards, ...(plan.note === undefined ? [] : [plan.note])];
-  return { top, calls, plan, changes };
+  const changes: readonly Change[] = [
+    ...plan.changes,
+    ...guards,
+    ...(plan.manifestChange === undefined ? [] : [plan.manifestChange]),
+  ];
+  return { top, invocation, plan, changes };
 }
 
-/** Writes the manifest first, as incomplete, so that an interrupted `init` can be continued. */
-function filesOf(top: string, { changes, note }: Plan): readonly FileChange[] {
-  const files = changes.map((change) => at(top, change));
-  if (note === undefined) return files;
-  if (note.after === undefined) return [...files, at(top, note)];
-  const draft = draftOf(note.after);
-  return [at(top, { ...note, after: draft }), ...files, at(top, { ...note, before: draft })];
+/** Orders the writes. The manifest goes first, marked incomplete, so that an interrupted `init` can be resumed. */
+function filesOf(top: string, { changes, manifestChange }: Plan): readonly FileChange[] {
+  const files = changes.map((change) => absoluteChange(top, change));
+  if (manifestChange === undefined) return files;
+  if (manifestChange.after === undefined) return [...files, absoluteChange(top, manifestChange)];
+  const draft = draftOf(manifestChange.after);
+  return [
+    absoluteChange(top, { ...manifestChange, after: draft }),
+    ...files,
+    absoluteChange(top, { ...manifestChange, before: draft }),
+  ];
 }
 
-function at(top: string, change: FileChange): FileChange {
+function absoluteChange(top: string, change: FileChange): FileChange {
   return { ...change, path: join(top, change.path) };
 }
 
 /** The hook belongs to this clone, so it is not in the manifest that all clones share. */
 function guardChange(top: string, { preCommit, undo }: InitOptions): FileChange | undefined {
   if (!preCommit && !undo) return undefined;
-  // Without a repository, or with hooks that are not its own, no guard can have been installed.
+  // Without a repository, or with a shared hooks directory, no guard can have been installed.
   const path = undo
     ? orElse(
         () => preCommitOf(top),

@@ -4,9 +4,8 @@ import { ifMissing, orElse } from '../../protocol/errors.ts';
 import { git } from '../../shell/git.ts';
 
 /**
- * Paths of the files that the next commit changes, relative to the top of the repository. A renamed file has both names.
- * For the commit that ends a merge, only files that differ from the automatic merge: the others carry what both sides
- * had committed.
+ * The paths that the next commit changes, relative to the repository root. A rename yields both paths. For a merge
+ * commit, returns only files that differ from the automatic merge, because the other changes are already committed.
  *
  * @throws SwarmError BAD_INPUT outside of a repository, or when git is missing.
  */
@@ -20,7 +19,7 @@ export function stagedPaths(cwd: string): readonly string[] {
   return changed.filter((path) => edited.has(path) && differing.every((paths) => paths.has(path)));
 }
 
-/** Staged files that differ from a commit or tree; without one, from HEAD, which may not exist yet. */
+/** The staged files that differ from the commit or tree `tree`. Default: HEAD, which may not exist yet. */
 function changedSince(cwd: string, tree?: string): readonly string[] {
   const output = git(['diff', '--cached', '--name-only', '--no-renames', '-z', ...(tree === undefined ? [] : [tree])], {
     cwd,
@@ -36,7 +35,7 @@ function mergeHeads(cwd: string): readonly string[] {
 /** The tree of a merge with HEAD, conflict markers included. Undefined before git 2.38. */
 function automaticMerge(cwd: string, head: string): string | undefined {
   try {
-    // Exit code 1: there are conflicts.
+    // Exit code 1 means that the merge has conflicts.
     return git(['merge-tree', '--write-tree', '--name-only', 'HEAD', head], { cwd, exitCodes: [1] }).split('\n')[0];
   } catch {
     return undefined;

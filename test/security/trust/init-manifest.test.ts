@@ -12,8 +12,8 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { wishForClaudeCode } from '../../../src/integrations/init/desired-state.ts';
-import { ABOUT, fingerprintOf, MANIFEST_PATH, type Writing } from '../../../src/integrations/init/manifest.ts';
+import { desiredStateForClaudeCode } from '../../../src/integrations/init/desired-state.ts';
+import { ABOUT, type FileRecord, fingerprintOf, MANIFEST_PATH } from '../../../src/integrations/init/manifest.ts';
 import { changeRepository, type InitOptions } from '../../../src/integrations/init/setup.ts';
 
 const SETTINGS = '.claude/settings.json';
@@ -58,15 +58,15 @@ function openRepository({ files = {}, links = {} }: Held) {
 }
 
 /** A manifest as a stranger may write it. */
-function manifest(files: Record<string, Writing>): string {
+function manifest(files: Record<string, FileRecord>): string {
   return JSON.stringify({ about: ABOUT, format: 1, version: '0.1.0', complete: true, files });
 }
 
-const whole = (text: string, before: string | null): Writing => {
+const whole = (text: string, before: string | null): FileRecord => {
   return { kind: 'whole', fingerprint: fingerprintOf(text), before };
 };
 
-const merged = (text: string, more: Partial<Writing & { kind: 'merged' }>): Writing => {
+const merged = (text: string, more: Partial<FileRecord & { kind: 'merged' }>): FileRecord => {
   return { kind: 'merged', fingerprint: fingerprintOf(text), entries: [], made: [], isOurs: false, ...more };
 };
 
@@ -135,7 +135,7 @@ describe('a manifest that came with a repository', () => {
     expect(withoutBlanks(read(path))).toBe(withoutBlanks(text));
   });
 
-  const agent = wishForClaudeCode({ version: '1.0.0' }).files.get(AGENT)?.text ?? '';
+  const agent = desiredStateForClaudeCode({ version: '1.0.0' }).files.get(AGENT)?.text ?? '';
   test.each([
     {
       path: SETTINGS,

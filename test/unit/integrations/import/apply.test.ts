@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { applyImport, endGone } from '../../../../src/integrations/import/apply.ts';
+import { applyImport, pruneTasks } from '../../../../src/integrations/import/apply.ts';
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
 import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
 import { ABANDONED } from '../../../../src/tasks/submission.ts';
@@ -118,7 +118,7 @@ test('pruning lets the tasks go on that depended on an item which a person has t
     { id: 'T002', why: 'is done at the source' },
     { id: 'T004', why: 'was removed from the source' },
   ]);
-  expect(await endGone(swarm.client, plan)).toEqual({ completed: ['T001', 'T002'], cancelled: ['T004'], kept: [] });
+  expect(await pruneTasks(swarm.client, plan)).toEqual({ completed: ['T001', 'T002'], cancelled: ['T004'], kept: [] });
   expect([...swarm.log.machine.tasks.values()].map(({ phase }) => phase.state)).toEqual([
     'completed',
     'completed',
@@ -133,5 +133,5 @@ test('pruning leaves a task that an agent works on, if others wait for it', asyn
   const claimant = { id: 'agent', capabilities: [] };
   swarm.log.ok({ kind: 'claim', requestId: 'r', claimant, taskId: 'T001' });
   const plan = await applyImport(swarm.client, read('- [x] T001 A\n- [ ] T002 B\n'));
-  expect(await endGone(swarm.client, plan)).toEqual({ completed: [], cancelled: [], kept: ['T001'] });
+  expect(await pruneTasks(swarm.client, plan)).toEqual({ completed: [], cancelled: [], kept: ['T001'] });
 });

@@ -1,4 +1,4 @@
-import type { Tool, ToolEnd } from '../../../../src/integrations/import/tool.ts';
+import type { Tool, ToolResult } from '../../../../src/integrations/import/tool.ts';
 
 /** An issue in the form of GitHub's GraphQL API. */
 export interface RecordedIssue {
@@ -17,8 +17,8 @@ export interface RecordedIssue {
   readonly pullRequest?: number;
 }
 
-export const succeeded = (value: unknown): ToolEnd => ({ exitCode: 0, stdout: JSON.stringify(value), stderr: '' });
-export const failed = (stderr: string, exitCode = 1): ToolEnd => ({ exitCode, stdout: '', stderr });
+export const succeeded = (value: unknown): ToolResult => ({ exitCode: 0, stdout: JSON.stringify(value), stderr: '' });
+export const failed = (stderr: string, exitCode = 1): ToolResult => ({ exitCode, stdout: '', stderr });
 
 /** Answers as `gh` does for the repository acme/app. `calls` gets the arguments, with the query of GraphQL. */
 export function ghWith(issues: readonly RecordedIssue[], calls: string[] = []): Tool {

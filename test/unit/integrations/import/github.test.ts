@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readGithub } from '../../../../src/integrations/import/github.ts';
-import type { Tool, ToolEnd } from '../../../../src/integrations/import/tool.ts';
+import type { Tool, ToolResult } from '../../../../src/integrations/import/tool.ts';
 import { failed, ghWith, type RecordedIssue, succeeded } from './github-answers.ts';
 
 const ALL = { numbers: [] };
@@ -65,7 +65,7 @@ test('asks once for each author of a chosen issue, and not for apps or the user'
 });
 
 const withPermission =
-  (end: ToolEnd): Tool =>
+  (end: ToolResult): Tool =>
   async (args, input) =>
     args[1]?.endsWith('/permission') ? end : ghWith([{ number: 1, body: 'Fix it.<!-- hidden -->' }])(args, input);
 

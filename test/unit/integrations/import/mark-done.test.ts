@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
-import { beadCloser, issueCloser, ticker } from '../../../../src/integrations/import/write-back.ts';
+import { beadCloser, checkboxWriter, issueCloser } from '../../../../src/integrations/import/write-back.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { failed, succeeded } from './github-answers.ts';
 
@@ -25,9 +25,9 @@ test.each([
   { why: 'UTF-16, big end first', encode: (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16() },
 ])('ticks a box and changes nothing else: $why', async ({ encode }) => {
   const path = fileWith(encode(LIST));
-  expect(await ticker(path)('T002', task)).toBe(`T002 completed; checked off in ${path}`);
+  expect(await checkboxWriter(path)('T002', task)).toBe(`T002 completed; checked off in ${path}`);
   expect(readFileSync(path)).toEqual(encode(LIST.replace('[ ] T002', '[x] T002')));
-  expect(await ticker(path)('T002', task)).toBeUndefined();
+  expect(await checkboxWriter(path)('T002', task)).toBeUndefined();
 });
 
 test.each([
@@ -36,13 +36,13 @@ test.each([
   { why: 'no final line ending', list: '```\n- [ ] T002\n```\n1.\u00A0[ ] T002 Prüfe es' },
 ])('changes one byte of a file with $why', async ({ list }) => {
   const path = fileWith(Buffer.from(list));
-  await ticker(path)('T002', task);
+  await checkboxWriter(path)('T002', task);
   expect(readFileSync(path)).toEqual(Buffer.from(list.replace(/\[ \](?=\sT002 P)/, '[x]')));
 });
 
 test('notices an edit between two items', async () => {
   const path = fileWith(Buffer.from(LIST));
-  const tick = ticker(path);
+  const tick = checkboxWriter(path);
   await tick('T001', { ...task, title: 'Baue es' });
   writeFileSync(path, `Intro\n\n${LIST}`);
   await tick('T002', task);
@@ -55,7 +55,7 @@ test.each([
   { why: 'it is there twice', list: `${LIST}- [ ] T002 x\n`, told: /cannot parse .*: duplicate item/ },
 ])('does not tick an item when $why', async ({ list, told }) => {
   const path = fileWith(Buffer.from(list));
-  await expect(ticker(path)('T002', task)).rejects.toThrow(told);
+  await expect(checkboxWriter(path)('T002', task)).rejects.toThrow(told);
   expect(readFileSync(path, 'utf8')).toBe(list);
 });
 

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { draftOf, fingerprintOf } from '../../../../src/integrations/init/manifest.ts';
-import type { Wish } from '../../../../src/integrations/init/plan.ts';
-import { AGENT, type Files, init, SERVERS, SETTINGS, undo, WISH } from './repository.ts';
+import type { DesiredState } from '../../../../src/integrations/init/plan.ts';
+import { AGENT, DESIRED, type Files, init, SERVERS, SETTINGS, undo } from './repository.ts';
 
 const WRITTEN_BY_4B2187C = new URL('../../../fixtures/init-4b2187c.json', import.meta.url);
 const MANIFEST = '.claude/raft-manager.json';
@@ -48,7 +48,7 @@ describe('init', () => {
   test('a second run changes nothing, and says nothing', () => {
     const { files } = init({ [SETTINGS]: THEIRS });
     const { plan } = init(files);
-    expect(plan).toEqual({ changes: [], kept: [], note: undefined });
+    expect(plan).toEqual({ changes: [], kept: [], manifestChange: undefined });
   });
 
   test('keeps every character that was there', () => {
@@ -111,18 +111,18 @@ describe('init', () => {
   });
 
   test('a newer release writes over what the older one has written, and nothing else', () => {
-    const newer = WISH;
+    const newer = DESIRED;
     const hooks = newer.entries.get(SETTINGS);
     const texts = [...newer.files].map(([path, { text }]) => [path, `${text}\nolder\n`] as const);
     const released = new Map(texts.map(([path, text]) => [path, [fingerprintOf(text)]]));
     const hook = (timeout: number) => ({
       hooks: [{ type: 'command', command: 'raft-manager hook', timeout }],
     });
-    const older: Wish = {
+    const older: DesiredState = {
       version: '0.0.1',
       files: new Map(texts.map(([path, text]) => [path, { text, released: released.get(path) ?? [] }])),
       entries: new Map(newer.entries).set(SETTINGS, {
-        isLike: () => false,
+        isSimilar: () => false,
         isWritten: () => true,
         wanted: [
           ...(hooks?.wanted.slice(1) ?? []),
@@ -131,7 +131,7 @@ describe('init', () => {
         ],
       }),
     };
-    const wish: Wish = {
+    const desired: DesiredState = {
       ...newer,
       files: new Map(
         [...newer.files].map(([path, { text, released: own }]) => {
@@ -139,9 +139,9 @@ describe('init', () => {
         }),
       ),
     };
-    const before = init({ [SETTINGS]: THEIRS }, { wish: older }).files;
+    const before = init({ [SETTINGS]: THEIRS }, { desired: older }).files;
     const mine = { ...before, [AGENT]: 'mine' };
-    const { files, plan } = init(mine, { wish });
+    const { files, plan } = init(mine, { desired });
     const fresh = init({ [SETTINGS]: THEIRS }).files;
     expect(plan.kept.map(({ path }) => path)).toEqual([AGENT]);
     expect(files[AGENT]).toBe('mine');
@@ -152,7 +152,7 @@ describe('init', () => {
   });
 
   test('knows every text that it writes: add the fingerprint of a changed agent file to places.ts', () => {
-    for (const { text, released } of WISH.files.values()) {
+    for (const { text, released } of DESIRED.files.values()) {
       expect(released).toContain(fingerprintOf(text));
     }
   });
@@ -211,7 +211,7 @@ describe('undo', () => {
   });
 
   test('where init was never run does nothing', () => {
-    expect(undo({ [SETTINGS]: THEIRS }).plan).toEqual({ changes: [], kept: [], note: undefined });
+    expect(undo({ [SETTINGS]: THEIRS }).plan).toEqual({ changes: [], kept: [], manifestChange: undefined });
   });
 
   test('leaves what was changed since, and takes out the rest', () => {

@@ -1,5 +1,5 @@
-import { wishForClaudeCode } from '../../../../src/integrations/init/desired-state.ts';
-import { type Plan, planInit, planUndo, type Wish } from '../../../../src/integrations/init/plan.ts';
+import { desiredStateForClaudeCode } from '../../../../src/integrations/init/desired-state.ts';
+import { type DesiredState, type Plan, planInit, planUndo } from '../../../../src/integrations/init/plan.ts';
 
 /** Files of a repository, by path. */
 export type Files = Readonly<Record<string, string>>;
@@ -8,14 +8,14 @@ export const SETTINGS = '.claude/settings.json';
 export const SERVERS = '.mcp.json';
 export const AGENT = '.claude/agents/raft-manager.md';
 
-export const WISH = wishForClaudeCode({ version: '1.0.0' });
+export const DESIRED = desiredStateForClaudeCode({ version: '1.0.0' });
 
 /** What is there after `init`, and what it said. */
-export function init(files: Files, options: { readonly force?: boolean; readonly wish?: Wish } = {}) {
-  const { force = false, wish = WISH } = options;
+export function init(files: Files, options: { readonly force?: boolean; readonly desired?: DesiredState } = {}) {
+  const { force = false, desired = DESIRED } = options;
   return applied(
     files,
-    planInit(wish, (path) => files[path], { force }),
+    planInit(desired, (path) => files[path], { force }),
   );
 }
 
@@ -24,7 +24,7 @@ export function undo(files: Files, { trusts = false } = {}) {
   return applied(
     files,
     planUndo(
-      WISH,
+      DESIRED,
       (path) => files[path],
       () => trusts,
     ),
@@ -33,7 +33,7 @@ export function undo(files: Files, { trusts = false } = {}) {
 
 function applied(files: Files, plan: Plan) {
   const after: Record<string, string> = { ...files };
-  for (const change of [...plan.changes, ...(plan.note === undefined ? [] : [plan.note])]) {
+  for (const change of [...plan.changes, ...(plan.manifestChange === undefined ? [] : [plan.manifestChange])]) {
     if (change.after === undefined) delete after[change.path];
     else after[change.path] = change.after;
   }
