@@ -24,7 +24,7 @@ const MAX_PAUSE_MS: Millis = 2 * 60 * MINUTE;
 interface AccountOptions {
   /** Login instructions for the user. */
   readonly login: string;
-  /** Wall clock in ms. */
+  /** Returns the current Unix time in ms. */
   readonly now?: () => number;
 }
 

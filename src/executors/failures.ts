@@ -2,13 +2,13 @@ import type { ExecutionResult } from './port.ts';
 
 export type Failure = Required<Pick<ExecutionResult, 'code' | 'next'>>;
 
-/** Failures of attempts by a model, and what happens to the task after each. */
+/** Error codes of model attempts, and what happens to the task after each. */
 export const FAILED = {
   API_KEY: { code: 'API_KEY', next: 'park' },
   BILLING: { code: 'BILLING', next: 'park' },
   BUDGET: { code: 'BUDGET', next: 'park' },
   MAX_TURNS: { code: 'MAX_TURNS', next: 'park' },
-  /** A plan or daily limit, which resets after some time. */
+  /** A subscription or daily limit, which resets automatically. */
   USAGE_LIMIT: { code: 'USAGE_LIMIT', next: 'retry' },
   RATE_LIMITED: { code: 'RATE_LIMITED', next: 'retry' },
   OVERLOADED: { code: 'OVERLOADED', next: 'retry' },
@@ -20,7 +20,7 @@ export const FAILED = {
   REFUSED: { code: 'REFUSED', next: 'final' },
   UNKNOWN_MODEL: { code: 'UNKNOWN_MODEL', next: 'final' },
   CONTEXT_FULL: { code: 'CONTEXT_FULL', next: 'final' },
-  /** Responses exceeded their maximum length, also after the model was asked for shorter ones. */
+  /** Responses exceeded their maximum length, even after the model was asked for shorter ones. */
   MAX_TOKENS: { code: 'MAX_TOKENS', next: 'final' },
   BAD_REQUEST: { code: 'BAD_REQUEST', next: 'final' },
 } as const satisfies Readonly<Record<string, Failure>>;
@@ -28,8 +28,8 @@ export const FAILED = {
 /** Maximum length of a service's or client's error message in the task's record. */
 export const MAX_REASON_CHARS = 500;
 
-/** Errors of a spend limit, which the API reports with status 400 or 429, but waiting does not help. */
+/** Matches spend limit errors. The API reports them with status 400 or 429, but retrying does not help. */
 export const SPEND_LIMIT = /spend.?limit|reached your specified .*usage limits/i;
 
-/** Errors of a conversation that exceeds the model's context window. */
+/** Matches errors for a conversation that exceeds the model's context window. */
 export const TOO_LONG = /prompt is too long|context window|too many tokens|maximum number of tokens|input length/i;

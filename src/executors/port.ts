@@ -8,22 +8,22 @@ import type { Usage, UsageLimits } from '../tasks/usage.ts';
 export interface SavedTurn {
   /** Completed turns, counted from 1. May include those of earlier attempts. */
   readonly turn: number;
-  /** Saved: total of this attempt so far. Loaded: total of all earlier attempts. */
+  /** When saving, the total of this attempt so far. When loading, the total of all earlier attempts. */
   readonly usage: Usage;
-  /** In a format of the executor, possibly of another release. At most `MAX_BLOB_BYTES`. */
+  /** Executor-specific data, possibly written by another release. At most `MAX_BLOB_BYTES`. */
   readonly state: Uint8Array;
 }
 
-/** Saves the state of the work with the task, so that the next attempt continues instead of starting again. */
+/** Stores progress with the task, so that the next attempt resumes instead of restarting. */
 export interface Checkpoint {
   /** The state that an earlier attempt saved; undefined when there is none. */
   load(): Promise<SavedTurn | undefined>;
   /**
-   * Resolves when the turn is saved, or was given up because there is no quorum or an older member does not support
-   * it: only the checkpoint is lost then.
+   * Resolves when the turn is saved, or is dropped because there is no quorum or an older member does not support
+   * checkpoints. In that case only the checkpoint is lost.
    *
-   * @throws SwarmError STALE_FENCE when the lease is lost; BUDGET_EXHAUSTED when this turn uses up the task's budget and
-   *   the task is parked. In both cases the executor must stop.
+   * @throws SwarmError STALE_FENCE when the lease is lost; BUDGET_EXHAUSTED when this turn exhausts the task's budget
+   *   and the task is parked. In both cases the executor must stop.
    */
   save(turn: SavedTurn): Promise<void>;
 }
@@ -34,7 +34,7 @@ export type TaskDraft = Pick<TaskSpec, 'id'> & Partial<Omit<TaskSpec, 'id' | 'en
 export interface SwarmGlance {
   readonly coordinator: string | null;
   readonly term: number;
-  /** Reason of the pause; null when the swarm is not paused. */
+  /** Reason for the pause; null when the swarm is not paused. */
   readonly paused: string | null;
   readonly counts: StateCounts;
   readonly instances: readonly {
@@ -44,7 +44,7 @@ export interface SwarmGlance {
     readonly busy: number;
   }[];
   readonly reservations: readonly HeldPaths[];
-  /** Total of all tasks, including those that are no longer kept. */
+  /** Total of all tasks, including those that are no longer retained. */
   readonly usage: Usage;
 }
 
@@ -55,9 +55,9 @@ export interface HeldPaths {
   readonly mode: ReserveCommand['mode'];
 }
 
-/** The reservations of one swarm, and the names that it uses for the file in question. */
+/** The reservations of one swarm, and the names that it uses for the queried file. */
 export interface HeldAround {
-  /** More than one for a file in a worktree inside its own repository. */
+  /** A file has several names if its worktree is nested in its own repository. */
   readonly names: readonly string[];
   readonly reservations: readonly HeldPaths[];
   /** False for the swarm of another repository, where the same instance name means a different instance. */
@@ -67,16 +67,16 @@ export interface HeldAround {
 /**
  * Operations of the swarm that an executor may use during an attempt, under the lease of its task.
  *
- * All throw SwarmError: the code of the refusal, or NO_QUORUM or OUTCOME_UNKNOWN when no node answers.
+ * Every method throws SwarmError with the code of the rejection, or NO_QUORUM or OUTCOME_UNKNOWN if no node responds.
  */
 export interface SwarmTools {
   status(): Promise<SwarmGlance>;
-  /** Returns the ids. Repeating a `key` submits once, so a repeated turn does not submit its tasks twice. */
+  /** Returns the task ids. `key` is an idempotency key, so a repeated turn does not submit its tasks twice. */
   submit(tasks: readonly TaskDraft[], key?: string): Promise<readonly string[]>;
   note(text: string): Promise<void>;
   /**
    * The reservations of every repository that contains the file: those of the outer one apply to a nested clone, too.
-   * `file`: absolute, without links. `workspace`: base of file names for a swarm without a repository.
+   * `file` is a canonical absolute path. In a swarm without a repository, file names are relative to `workspace`.
    */
   reservationsAround(file: string, workspace: string): Promise<readonly HeldAround[]>;
   /** Reserves all paths or none, until `release` or the end of the lease. Returns the reservation's id. */
@@ -91,9 +91,9 @@ export interface Execution {
   readonly run: string | undefined;
   readonly prompt: string | undefined;
   /**
-   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and this
-   * text. Set when the executor is called again in the same attempt, and after a user's comment. It contains untrusted
-   * text from test runners and users: data, not instructions.
+   * The next message for the session in the checkpoint. Without a session, the executor starts one with the task and
+   * this text. Set when the executor is called again in the same attempt, and after a user's comment. It contains
+   * untrusted text from test runners and users: data, not instructions.
    */
   readonly followUp?: string;
   readonly agent: AgentDefinition;
@@ -101,11 +101,11 @@ export interface Execution {
   readonly fence: number;
   /** Counted from 1. */
   readonly attempt: number;
-  /** Includes those of earlier attempts, the oldest first. */
+  /** The task's notes, oldest first, including those of earlier attempts. */
   readonly notes: TaskRecord['notes'];
-  /** The coordinator when the attempt begins. */
+  /** The coordinator at the start of the attempt. */
   readonly coordinator: string | undefined;
-  /** Requested by the task, otherwise by the instance; undefined: the agent file decides. */
+  /** The model requested by the task, otherwise by the instance. If undefined, the agent file decides. */
   readonly model: string | undefined;
   readonly maxTurns: number | undefined;
   /** Budget of the task, and how much of it earlier attempts and earlier calls in this attempt have used. */
@@ -116,7 +116,7 @@ export interface Execution {
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Set when `cwd` is a git worktree of this task alone. Edits in it need no permission. */
+  /** Set when `cwd` is a git worktree dedicated to this task. Edits in it need no permission. */
   readonly worktree?: {
     /** The command that must pass afterwards. The agent may run it, too. */
     readonly verify: string | undefined;
@@ -124,7 +124,7 @@ export interface Execution {
   readonly timeoutMs: Millis;
   /** Aborted when the task is cancelled or the lease is lost. The work must stop immediately. */
   readonly signal: AbortSignal;
-  /** Progress output. It is buffered, so single tokens may be passed. */
+  /** Receives progress output. The output is buffered, so single tokens may be passed. */
   onOutput?(text: string): void;
 }
 
@@ -135,20 +135,20 @@ export interface ExecutionResult {
   readonly reason: string | undefined;
   readonly output: string;
   readonly durationMs: Millis;
-  /** Total of this call. */
+  /** Total usage of this call. */
   readonly usage?: Usage;
-  /** Error code for programs, such as `RATE_LIMITED` or `BUDGET`: `docs/executors.md` has all. */
+  /** Machine-readable error code, such as `RATE_LIMITED` or `BUDGET`. See `docs/executors.md` for the list. */
   readonly code?: string;
   /** What happens to a task that is not completed. Default: another attempt, if any are left. */
   readonly next?: 'retry' | 'final' | 'park';
-  /** The account behind the executor cannot work for now. The task did not fail, although `outcome` is `failed`. */
+  /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */
   readonly hold?: AccountHold;
 }
 
-/** Marks the processes of a coding agent's program with the task that it works on. */
+/** Environment variable that tags a coding agent's processes with their task. */
 export const WORK_VARIABLE = 'RAFT_MANAGER_WORK';
 
-/** The part of a task that decides which executor can do it. */
+/** The fields of a task that determine which executors can run it. */
 interface Work {
   readonly id: string;
   readonly run?: string | undefined;
@@ -158,7 +158,7 @@ interface Work {
 /** Runs tasks. */
 export interface Executor {
   readonly name: string;
-  /** Names the account that its limits belong to, for example `claude-code`. Absent: none. */
+  /** The account whose usage limits apply, for example `claude-code`. Absent if there is none. */
   readonly account?: string;
   /** Called before anything starts. Returns an error message if `environment` lacks a requirement. */
   preflight?(environment: Readonly<Record<string, string | undefined>>): Promise<string | undefined>;
@@ -170,7 +170,7 @@ export interface Executor {
 /** Values of `--executor`, also stored in a swarm's roster. */
 export const EXECUTOR_NAMES = ['command', 'claude', 'claude-code', 'codex', 'gemini', 'opencode'] as const;
 
-/** Also `exec: ` with the command line of another agent. */
+/** A built-in executor, or `exec:` followed by the command line of a custom agent. */
 export type ExecutorName = (typeof EXECUTOR_NAMES)[number] | `exec:${string}`;
 
 export function isExecutorName(text: string): text is ExecutorName {

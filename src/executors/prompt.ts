@@ -23,7 +23,7 @@ const RESERVATION_RULES = {
 
 interface SystemPromptOptions {
   readonly reservations: keyof typeof RESERVATION_RULES;
-  /** Default: that of the current attempt. */
+  /** Defaults to the current attempt. */
   readonly situation?: Situation;
 }
 
@@ -74,9 +74,9 @@ function worktreeRules(cwd: string, { verify }: NonNullable<Execution['worktree'
   ];
 }
 
-/** The branch that is checked out in the worktree `top`, read from its `HEAD` file. */
-function branchIn(top: string): string | undefined {
-  const directory = gitFolderOf(top);
+/** The branch that is checked out in the worktree `root`, read from its `HEAD` file. */
+function branchIn(root: string): string | undefined {
+  const directory = gitFolderOf(root);
   if (directory === undefined) return undefined;
   const head = orElse(() => readFileSync(join(directory, 'HEAD'), 'utf8'), ifMissing) ?? '';
   return /^ref: refs\/heads\/(.+)$/m.exec(head)?.[1];

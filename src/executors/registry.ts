@@ -26,9 +26,9 @@ async function clientExecutor(client: AgentClient): Promise<Executor> {
 }
 
 /**
- * The executor called `name`. Tasks with a `run` always go to the shell.
+ * Creates the executor called `name`. Tasks with a `run` field always run in the shell.
  *
- * @throws SwarmError BAD_INPUT for the command line of another agent that cannot be used.
+ * @throws SwarmError BAD_INPUT if the command line of an `exec:` executor is invalid.
  */
 export async function createExecutor(name: ExecutorName): Promise<Executor> {
   const executor = isCommandLine(name)
@@ -62,7 +62,7 @@ export async function createWorkforce(names: readonly ExecutorName[]): Promise<W
 /**
  * Checks that the executor can work in this environment, before anything is started or changed.
  *
- * @throws SwarmError BAD_INPUT saying what is missing.
+ * @throws SwarmError BAD_INPUT naming the missing requirement.
  */
 export async function checkExecutor(
   executor: Pick<Executor, 'preflight'>,
@@ -72,15 +72,15 @@ export async function checkExecutor(
   if (reason !== undefined) throw new SwarmError('BAD_INPUT', reason);
 }
 
-/** Runs shell commands without the model, which gets only tasks without a `run`. */
+/** Routes tasks with a `run` field to the shell and all others to `model`. */
 function withShell(model: Executor): Executor {
-  const forWork = ({ run }: { readonly run?: string | undefined }): Executor =>
+  const executorFor = ({ run }: { readonly run?: string | undefined }): Executor =>
     run === undefined ? model : commandExecutor;
   return {
     name: model.name,
     ...(model.account === undefined ? {} : { account: model.account }),
     ...(model.preflight === undefined ? {} : { preflight: model.preflight.bind(model) }),
-    refuse: (task) => forWork(task).refuse(task),
-    execute: (execution) => forWork(execution).execute(execution),
+    refuse: (task) => executorFor(task).refuse(task),
+    execute: (execution) => executorFor(execution).execute(execution),
   };
 }

@@ -39,7 +39,7 @@ export function commandsOf(rule: string): readonly string[] {
   return patterns.map((pattern) => pattern.trim()).filter((pattern) => pattern !== '');
 }
 
-/** `Bash` of `Bash(git *)`. */
+/** The tool name of a rule, such as `Bash` for `Bash(git *)`. */
 export function toolOf(rule: string): string {
   return rule.replace(/\s*\(.*$/s, '').trim();
 }
@@ -50,7 +50,7 @@ export function patternOf(rule: string): string | undefined {
   return pattern === '*' ? undefined : pattern;
 }
 
-/** Whether one of the rules covers the whole of one of the tools. */
+/** Whether one of the rules covers one of the tools without restriction. */
 export function covers(rules: readonly string[], ...tools: readonly string[]): boolean {
   return rules.some((rule) => rule === '*' || (tools.includes(toolOf(rule)) && patternOf(rule) === undefined));
 }
@@ -75,14 +75,14 @@ export function serverOf(rule: string): string | undefined {
 
 /** Whether the rules allow every tool of the MCP server. */
 export function allowsServer({ allowed, denied }: ToolRules, server: string): boolean {
-  // As in the names of Claude Code's tools.
+  // Claude Code normalizes server names this way in its tool names.
   const name = server.replaceAll(/[^\w-]/g, '_');
-  const names = (rule: string): boolean => matchesWildcard(serverOf(rule) ?? '', name);
-  if (denied.some((rule) => rule === '*' || names(rule))) return false;
-  return allowed?.some((rule) => names(rule) && (rule.split('__')[2] ?? '*') === '*') ?? true;
+  const matchesServer = (rule: string): boolean => matchesWildcard(serverOf(rule) ?? '', name);
+  if (denied.some((rule) => rule === '*' || matchesServer(rule))) return false;
+  return allowed?.some((rule) => matchesServer(rule) && (rule.split('__')[2] ?? '*') === '*') ?? true;
 }
 
-/** Whether `pattern` matches all of `text`. `*` stands for any text, `?` for one character. */
+/** Whether `pattern` matches all of `text`. `*` matches any text, and `?` one character. */
 export function matchesWildcard(pattern: string, text: string): boolean {
   const literal = pattern.replaceAll(/[.+^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`^${literal.replaceAll('?', '.').replaceAll(/\*+/g, '.*')}$`, 's').test(text);

@@ -2,7 +2,7 @@ import type { Usage } from '../../tasks/usage.ts';
 import type { Failure } from '../failures.ts';
 import type { Execution, ExecutorName } from '../port.ts';
 
-/** Variables of this process, or of a client. */
+/** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A coding agent that runs as a program and reports in lines on its standard output. */
@@ -18,14 +18,14 @@ export interface AgentClient {
   /** Variables of this process that the client needs for its account, its settings and its connection. */
   readonly variables: RegExp;
   /** Environment variable that sets the directory of its settings and sessions. */
-  readonly folderVariable?: string;
+  readonly configDirVariable?: string;
   /** Login instructions for the user. Absent for clients without a known account. */
   readonly login?: string;
   /** The usage that it reports, which determines the budgets that can be enforced. */
   readonly reports: 'cost' | 'tokens' | 'nothing';
   /** Returns an error message if the client cannot run this execution. */
-  validate?(execution: Execution, ours: Environment): string | undefined;
-  /** @throws SwarmError BAD_INPUT when the user's settings forbid the call, or cannot be combined with the agent file. */
+  validate?(execution: Execution, processEnv: Environment): string | undefined;
+  /** @throws SwarmError BAD_INPUT when the user's settings forbid the call or cannot be combined with the agent file. */
   command(call: ClientCall): Promise<ClientCommand>;
   createTranscript(call: ClientCall, command: ClientCommand): Transcript;
 }
@@ -35,13 +35,13 @@ export interface ClientCall {
   readonly execution: Execution;
   readonly session: ClientSession;
   /** Environment of this process. */
-  readonly ours: Environment;
+  readonly processEnv: Environment;
   /** Environment of the client, which decides where it finds its settings. */
   readonly environment: Readonly<Record<string, string>>;
   /** Usage that earlier processes of the session have reported. Some clients include it in their numbers. */
   readonly earlier: Usage;
   /** A private temporary directory that exists until the client exits. */
-  readonly folder: string;
+  readonly tempDir: string;
   /**
    * Runs the client with `args` in the task's directory, and returns its standard output.
    *
@@ -62,13 +62,13 @@ export interface ClientSession {
 
 export interface ClientCommand {
   readonly args: readonly string[];
-  /** Written to standard input, which is closed then. Absent: it is empty. */
+  /** Written to standard input, which is then closed. Defaults to no input. */
   readonly input?: string;
   /** Added to the client's environment. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Written into the directory of the call, by name. */
+  /** File contents by name, written to the call's `tempDir`. */
   readonly files?: Readonly<Record<string, string>>;
-  /** Shown before the client starts, one line each: where its permissions differ from those of the agent file. */
+  /** One-line warnings, shown before the client starts, about permissions that differ from the agent file. */
   readonly notices?: readonly string[];
 }
 
@@ -93,7 +93,7 @@ export interface Transcript {
 export interface ParsedLine {
   /** Progress output; empty when there is nothing to show. */
   readonly text: string;
-  /** The session can be continued from here. */
+  /** Whether the session can be resumed from this point. */
   readonly isTurn: boolean;
 }
 
@@ -105,14 +105,14 @@ export type ClientEnd =
   | ({ readonly kind: 'failed'; readonly reason: string } & ClientFailure);
 
 export interface ClientFailure extends Partial<Failure> {
-  /** Wall clock in ms at which a limit ends. */
+  /** Unix time in ms at which the limit resets. */
   readonly resetsAt?: number;
 }
 
 /** Names that only Claude Code and the Messages API know, or that leave the choice to the client. */
 const CLAUDE_MODEL_NAMES = /^(inherit|default|best|opusplan|(opus|sonnet|haiku|fable)(\[1m\])?|claude-.*)$/i;
 
-/** The task's model, otherwise the instance's, otherwise the first of the agent file that another client may know. */
+/** The task's model, otherwise the instance's, otherwise the first in the agent file that is not specific to Claude. */
 export function modelOf({ agent, model }: Pick<Execution, 'agent' | 'model'>): string | undefined {
   const chosen = model ?? agent.model.find((name) => !CLAUDE_MODEL_NAMES.test(name));
   return chosen === 'inherit' || chosen === 'default' || chosen === '' ? undefined : chosen;

@@ -10,7 +10,7 @@ import { isBound, usageSince } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment } from './client.ts';
-import { decodeSession, type SessionPlace } from './saved-session.ts';
+import { decodeSession, type SessionScope } from './saved-session.ts';
 import { type SessionEnd, SessionRun } from './session-run.ts';
 
 export interface ClientOptions {
@@ -23,7 +23,7 @@ export interface ClientOptions {
 /** Some releases of clients wait for a stuck tool after their result. */
 const LINGER_MS = 10_000;
 
-/** Does tasks with a coding agent's program: one call for each attempt, in a process group of its own. */
+/** Runs tasks with a coding agent's CLI: one invocation per attempt, in a separate process group. */
 export function createClientExecutor(client: AgentClient, options: ClientOptions): Executor {
   const { name, login } = client;
   const pauses = login === undefined ? undefined : new AccountPauses({ login });
@@ -31,7 +31,7 @@ export function createClientExecutor(client: AgentClient, options: ClientOptions
     name,
     ...(pauses === undefined ? {} : { account: name }),
     preflight: async (environment) =>
-      findClient(client, environment) === undefined ? missingClient(client, environment) : undefined,
+      findClient(client, environment) === undefined ? missingClientError(client, environment) : undefined,
     refuse: ({ id, prompt }) =>
       prompt === undefined ? `task ${id} has no "prompt" field, which executor "${name}" requires` : undefined,
     async execute(execution) {
@@ -62,19 +62,19 @@ class Attempt {
     if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
     const program = findClient(this.#client, environment);
     // Another machine may have the client.
-    if (program === undefined) return refused({ reason: missingClient(this.#client, environment), next: 'retry' });
-    const begin = (within: number): Promise<SessionEnd> =>
-      this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: budget.spent }, within);
+    if (program === undefined) return refused({ reason: missingClientError(this.#client, environment), next: 'retry' });
+    const startNew = (remainingMs: number): Promise<SessionEnd> =>
+      this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: budget.spent }, remainingMs);
     const earlier = await this.#earlierSession();
-    if (earlier === undefined) return begin(timeoutMs);
-    const begun = systemClock.now();
+    if (earlier === undefined) return startNew(timeoutMs);
+    const startedAt = systemClock.now();
     const end = await this.#session(program, earlier, timeoutMs);
     if (end.wasFound) return end;
     onOutput?.('the session of the previous attempt no longer exists; starting a new session\n');
-    return begin(Math.max(1, timeoutMs - (systemClock.now() - begun)));
+    return startNew(Math.max(1, timeoutMs - (systemClock.now() - startedAt)));
   }
 
-  /** Returns why a budget could not hold, for people. */
+  /** Returns an error message if a budget cannot be enforced. */
   #budgetError(): string | undefined {
     const { reports, title } = this.#client;
     const { budget, swarmBudget } = this.#execution;
@@ -92,35 +92,35 @@ class Attempt {
   async #earlierSession(): Promise<ClientSession | undefined> {
     const saved = await this.#execution.checkpoint.load();
     if (saved === undefined) return undefined;
-    const session = decodeSession(saved.state, this.#place());
+    const session = decodeSession(saved.state, this.#scope());
     return session === undefined ? undefined : { kind: 'resumed', turns: saved.turn, ...session };
   }
 
-  #place(): SessionPlace {
+  #scope(): SessionScope {
     const { agent, cwd } = this.#execution;
-    const { folderVariable, name } = this.#client;
-    const configFolder = folderVariable === undefined ? undefined : this.#environment()[folderVariable];
+    const { configDirVariable, name } = this.#client;
+    const configFolder = configDirVariable === undefined ? undefined : this.#environment()[configDirVariable];
     return { executor: name, cwd, configFolder: configFolder ?? '', agent: agent.source.sha256 };
   }
 
-  /** Variables that mark a surrounding session are not passed on, because some clients refuse to run inside another one. */
+  /** Omits the variables that identify a parent session, because some clients refuse to run inside another one. */
   #environment(): Readonly<Record<string, string>> {
     const { variables } = this.#client;
-    const theirs = Object.entries(this.#options.environment).flatMap(([name, value]) =>
+    const inherited = Object.entries(this.#options.environment).flatMap(([name, value]) =>
       value !== undefined && variables.test(name) ? [[name, value]] : [],
     );
-    return { ...Object.fromEntries(theirs), ...this.#execution.environment };
+    return { ...Object.fromEntries(inherited), ...this.#execution.environment };
   }
 
   async #session(program: string, session: ClientSession, timeoutMs: number): Promise<SessionEnd> {
-    const { environment: ours, lingerMs = LINGER_MS } = this.#options;
+    const { environment: processEnv, lingerMs = LINGER_MS } = this.#options;
     const execution = this.#execution;
-    const folder = await makeTemporaryFolder();
+    const tempDir = await makeTemporaryFolder();
     try {
       const earlier = usageSince(session.spent, execution.budget.spent);
-      const query: ClientCall['query'] = (args) => this.#query(program, args, { folder, timeoutMs });
-      const call = { execution, session, ours, environment: this.#environment(), earlier, folder, query };
-      const command = await this.#client.command(call).catch((error: unknown) => this.#unprepared(error));
+      const query: ClientCall['query'] = (args) => this.#query(program, args, { tempDir, timeoutMs });
+      const call = { execution, session, processEnv, environment: this.#environment(), earlier, tempDir, query };
+      const command = await this.#client.command(call).catch((error: unknown) => this.#setupFailure(error));
       if ('result' in command) return { ...command, wasFound: true };
       return await new SessionRun({
         client: this.#client,
@@ -129,21 +129,21 @@ class Attempt {
         program,
         timeoutMs,
         lingerMs,
-        place: this.#place(),
+        scope: this.#scope(),
       }).run();
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await rm(tempDir, { recursive: true, force: true });
     }
   }
 
-  /** The output goes to a file, because OpenCode exits without flushing a pipe. It may contain keys, so it is removed. */
+  /** Uses a file because OpenCode exits without flushing a pipe. The file may contain secrets, so it is removed. */
   async #query(
     program: string,
     args: readonly string[],
-    { folder, timeoutMs }: { readonly folder: string; readonly timeoutMs: number },
+    { tempDir, timeoutMs }: { readonly tempDir: string; readonly timeoutMs: number },
   ): Promise<string> {
     const { cwd, signal } = this.#execution;
-    const file = join(folder, 'query.out');
+    const file = join(tempDir, 'query.out');
     const { end, stderr } = await runProgram({
       program: '/bin/sh',
       args: ['-c', 'exec "$@" >"$0"', file, program, ...args],
@@ -159,8 +159,8 @@ class Attempt {
     throw new SwarmError(code, `"${[this.#client.program, ...args].join(' ')}" failed: ${cause}`);
   }
 
-  /** The end of an attempt whose command could not be built. */
-  #unprepared(error: unknown): AttemptEnd {
+  /** The result of an attempt whose command could not be built. */
+  #setupFailure(error: unknown): AttemptEnd {
     if (!hasCode(error, 'BAD_INPUT', 'TIMEOUT')) throw error;
     const end = refused({ reason: error.message, next: error.code === 'TIMEOUT' ? 'retry' : 'park' });
     if (!this.#execution.signal.aborted) return end;
@@ -168,38 +168,38 @@ class Attempt {
   }
 }
 
-/** The end of an attempt that was not started. */
+/** The result of an attempt that was not started. */
 function refused(why: Pick<ExecutionResult, 'reason' | 'next'>): AttemptEnd {
   const result = { ...why, outcome: 'failed', exitCode: undefined, output: '', durationMs: 0 } as const;
   return { result, resetsAt: undefined };
 }
 
-type Named = Pick<AgentClient, 'name' | 'program' | 'title' | 'variable'>;
+type ClientIdentity = Pick<AgentClient, 'name' | 'program' | 'title' | 'variable'>;
 
-/** Path of the client's program: what its variable names, a name or a path; otherwise its own name in the `PATH`. */
-function findClient(client: Named, ours: Environment): string | undefined {
-  const wanted = wantedProgram(client, ours);
-  const places = wanted.includes('/')
-    ? [resolve(wanted)]
-    : (ours.PATH ?? '')
+/** Finds the client's executable: the name or path in its override variable, otherwise its default name in `PATH`. */
+function findClient(client: ClientIdentity, processEnv: Environment): string | undefined {
+  const executable = configuredProgram(client, processEnv);
+  const candidates = executable.includes('/')
+    ? [resolve(executable)]
+    : (processEnv.PATH ?? '')
         .split(':')
         .filter(isAbsolute)
-        .map((folder) => join(folder, wanted));
-  return places.find(isExecutable);
+        .map((directory) => join(directory, executable));
+  return candidates.find(isExecutable);
 }
 
-/** Returns why no client can be found, for people. */
-function missingClient(client: Named, ours: Environment): string {
+/** The error message for a client that cannot be found. */
+function missingClientError(client: ClientIdentity, processEnv: Environment): string {
   const { name, title, variable } = client;
-  const wanted = wantedProgram(client, ours);
-  const where = wanted.includes('/') ? 'is not an executable file' : 'was not found in PATH';
+  const executable = configuredProgram(client, processEnv);
+  const where = executable.includes('/') ? 'is not an executable file' : 'was not found in PATH';
   const remedy =
     variable === undefined ? 'install it or specify its path' : `install it or set ${variable} to its path`;
-  return `executor "${name}" requires ${title}, but ${wanted} ${where}; ${remedy}`;
+  return `executor "${name}" requires ${title}, but ${executable} ${where}; ${remedy}`;
 }
 
-function wantedProgram({ program, variable }: Named, ours: Environment): string {
-  return (variable === undefined ? undefined : ours[variable]) ?? program;
+function configuredProgram({ program, variable }: ClientIdentity, processEnv: Environment): string {
+  return (variable === undefined ? undefined : processEnv[variable]) ?? program;
 }
 
 function isExecutable(path: string): boolean {
@@ -207,7 +207,7 @@ function isExecutable(path: string): boolean {
     accessSync(path, constants.X_OK);
     return statSync(path).isFile();
   } catch {
-    // Missing or not executable: the next folder may have it.
+    // Missing or not executable: the next directory may have it.
     return false;
   }
 }

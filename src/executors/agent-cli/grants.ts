@@ -14,7 +14,7 @@ import {
   toolOf,
 } from '../restrictions.ts';
 
-/** Tools that clients offer without a question, with their names in agent files. */
+/** Tools that clients offer without a permission prompt, with their names in agent files. */
 const OFFERED = {
   read: ['Read'],
   grep: ['Grep'],
@@ -28,9 +28,9 @@ export type OfferedTool = keyof typeof OFFERED;
 
 /** What an agent may do, as far as clients can distinguish it. The user's restrictions apply in addition. */
 export interface Grants {
-  /** Edits below the working folder. `settings`: as the user's own settings of the client say. */
+  /** Edits in the working directory. `settings` defers to the user's client settings. */
   readonly edits: 'allowed' | 'denied' | 'settings';
-  /** Whole commands, or with ` *` at the end those that begin so. `settings` as above. */
+  /** Exact commands, or prefixes followed by ` *`. `settings` defers to the user's client settings. */
   readonly commands: 'all' | 'settings' | readonly string[];
   readonly web: 'allowed' | 'denied' | 'settings';
   /** Tools that `tools` omits, or that are denied. */
@@ -40,14 +40,15 @@ export interface Grants {
 }
 
 /**
- * What the tools of the agent file mean for a client with other tools. Without `tools` everything is left to the user's
- * settings, except in a worktree: there edits and `verify` are allowed, and what else would need a question is not.
+ * Translates the tools of the agent file for a client with different tools. Without `tools` everything is left to the
+ * user's settings, except in a worktree: there edits and `verify` are allowed, and anything else that would need
+ * approval is denied.
  */
 export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): Grants {
   const { allowed } = agent.tools;
   const denied = deniedRulesOf(agent);
   const verify = worktree?.verify === undefined ? [] : [worktree.verify, `${worktree.verify} *`];
-  const granted = allowed === undefined ? usualGrants(worktree, verify) : listedGrants(allowed, verify);
+  const granted = allowed === undefined ? defaultGrants(worktree, verify) : listedGrants(allowed, verify);
   const edits = allowed === undefined && asksBeforeEdits(agent) ? 'settings' : granted.edits;
   const isWithheld = (tool: OfferedTool): boolean =>
     covers(denied, ...OFFERED[tool]) || (allowed !== undefined && !covers(allowed, ...OFFERED[tool]));
@@ -63,7 +64,7 @@ export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktre
 
 type Granted = Pick<Grants, 'commands' | 'edits' | 'web'>;
 
-function usualGrants(worktree: Execution['worktree'], verify: readonly string[]): Granted {
+function defaultGrants(worktree: Execution['worktree'], verify: readonly string[]): Granted {
   if (worktree === undefined) return { edits: 'settings', commands: 'settings', web: 'settings' };
   return { edits: 'allowed', commands: verify, web: 'denied' };
 }
@@ -83,7 +84,7 @@ function commandsIn(rules: readonly string[], verify: readonly string[]): 'all' 
   return patterns.includes('*') ? 'all' : [...new Set([...patterns, ...verify])];
 }
 
-/** Tools that these clients can allow only for all paths or addresses. Those of one group are one tool there. */
+/** Tools that these clients can allow only for all paths or URLs. Each group is a single tool in these clients. */
 const INDIVISIBLE: readonly (readonly string[])[] = [TEXT_EDIT_TOOLS, ['Read'], ['Grep'], ['Glob'], ['WebFetch']];
 
 /** Returns an error message if a client with different tools cannot enforce the rules of the agent file. */
@@ -93,8 +94,11 @@ export function unsupportedRuleError({ agent }: Pick<Execution, 'agent'>, title:
     INDIVISIBLE.some((tools) => tools.includes(toolOf(rule)) && !covers(allowed, ...tools));
   const hasWildcard = (rule: string): boolean =>
     rule !== '*' && serverOf(rule) === undefined && toolOf(rule).includes('*');
-  const lost = denied.find((rule) => patternOf(rule) !== undefined || hasWildcard(rule)) ?? allowed.find(isPartial);
-  return lost === undefined ? invalidModeError(agent) : cannotEnforce({ agent }, { title, what: `the rule "${lost}"` });
+  const unenforceable =
+    denied.find((rule) => patternOf(rule) !== undefined || hasWildcard(rule)) ?? allowed.find(isPartial);
+  return unenforceable === undefined
+    ? invalidModeError(agent)
+    : cannotEnforce({ agent }, { title, what: `the rule "${unenforceable}"` });
 }
 
 /** For a program whose tools are unknown: returns an error message if a restriction would be lost. */

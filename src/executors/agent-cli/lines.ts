@@ -11,7 +11,7 @@ export class Lines {
     this.#maxChars = maxChars;
   }
 
-  /** Returns the lines that `text` completes, without line ends. An incomplete last line waits for the next call. */
+  /** Returns the lines that `text` completes, without line endings. Buffers an incomplete last line. */
   add(text: string): readonly string[] {
     const lines: string[] = [];
     let from = 0;

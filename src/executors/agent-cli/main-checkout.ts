@@ -4,8 +4,8 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { checkoutOf, readSettingsText } from './settings-files.ts';
 
 /**
- * What `read` finds in the file `name` of the main checkout and not in that of the worktree `cwd`, which lacks untracked
- * files and uncommitted edits. Empty outside a linked worktree.
+ * Returns the items that `read` finds in the file `name` of the main checkout and not in that of the worktree `cwd`,
+ * which lacks untracked files and uncommitted edits. Empty outside a linked worktree.
  */
 export async function onlyInCheckout<Item>(
   cwd: string,
@@ -13,13 +13,14 @@ export async function onlyInCheckout<Item>(
   read: (path: string) => Promise<readonly Item[]>,
 ): Promise<readonly Item[]> {
   const checkout = await checkoutOf(cwd);
-  const wanted = checkout === undefined ? [] : await read(join(checkout, name));
-  const present = wanted.length === 0 ? [] : await read(join(cwd, name));
-  return wanted.filter((item) => !present.some((one) => isDeepStrictEqual(one, item)));
+  const expected = checkout === undefined ? [] : await read(join(checkout, name));
+  const present = expected.length === 0 ? [] : await read(join(cwd, name));
+  return expected.filter((item) => !present.some((one) => isDeepStrictEqual(one, item)));
 }
 
 /**
- * For a text file whose restrictions a client cannot be given. `restriction` is a global pattern that matches each one.
+ * Checks that the worktree has all restrictions of a text file that cannot be passed to the client. `restriction` is a
+ * global pattern that matches each one.
  *
  * @throws SwarmError BAD_INPUT when the worktree lacks one, or a file cannot be read.
  */

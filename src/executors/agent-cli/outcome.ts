@@ -4,16 +4,16 @@ import { FAILED, MAX_REASON_CHARS, SPEND_LIMIT, TOO_LONG } from '../failures.ts'
 import type { ExecutionResult } from '../port.ts';
 import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client.ts';
 
-/** Why this process stopped the client: the budget or the turns were used up, or it did not exit after its result. */
-export type OwnStop = 'budget' | 'turns' | 'silent-after-result';
+/** Why this process stopped the client: the budget or turn limit was reached, or it did not exit after its result. */
+export type StopReason = 'budget' | 'turns' | 'silent-after-result';
 
 type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
   Pick<ClientFailure, 'resetsAt'> & {
-    /** Of a completed task. */
+    /** The final message, if the task is completed. */
     readonly answer?: string;
   };
 
-/** The end that the client has reported, or that the exit of its process means. A killed client has not succeeded. */
+/** The result that the client reported, or that its exit implies. A killed client has not succeeded. */
 export function endIn(
   { end, endAtExit }: Pick<Transcript, 'end' | 'endAtExit'>,
   run: Pick<ProgramResult, 'end'>,
@@ -22,46 +22,46 @@ export function endIn(
   return end ?? (run.end.kind === 'exited' && run.end.exitCode === 0 ? endAtExit : undefined);
 }
 
-/** The outcome of an attempt, from the client's report of its end if there is one, otherwise from the exit of its process. */
+/** The outcome of an attempt, from the client's reported result if there is one, otherwise from its exit status. */
 export function verdictOf(
   run: Pick<ProgramResult, 'end' | 'stderr'>,
-  all: {
+  context: {
     readonly client: Pick<AgentClient, 'program'>;
     readonly transcript: Pick<Transcript, 'end' | 'endAtExit'>;
-    readonly stop: OwnStop | undefined;
+    readonly stop: StopReason | undefined;
     /** Describes the limit of the task's budget that is reached. */
     readonly exhausted: string | undefined;
     readonly timeoutMs: number;
   },
 ): Verdict {
-  const { client, transcript, stop, exhausted, timeoutMs } = all;
+  const { client, transcript, stop, exhausted, timeoutMs } = context;
   const exitCode = run.end.kind === 'exited' ? run.end.exitCode : undefined;
-  const silent = { outcome: 'failed', exitCode: 0, reason: 'exit code 0' } as const;
-  const failure = failureOf(run.end, timeoutMs) ?? silent;
+  const noResult = { outcome: 'failed', exitCode: 0, reason: 'exit code 0' } as const;
+  const failure = failureOf(run.end, timeoutMs) ?? noResult;
   if (run.end.kind === 'cancelled' && stop === undefined) return { ...failure, exitCode };
   const end = endIn(transcript, run);
-  if (end !== undefined) return { ...judge(end, client), exitCode };
+  if (end !== undefined) return { ...verdictOfEnd(end, client), exitCode };
   if (stop === 'budget') return { outcome: 'failed', exitCode, reason: exhausted, ...FAILED.BUDGET };
   if (stop === 'turns') return { outcome: 'failed', exitCode, reason: 'turn limit reached', ...FAILED.MAX_TURNS };
   if (run.end.kind === 'timed-out') return { ...failure, exitCode };
-  const words = lastWords(run.stderr);
-  const reason = `${client.program} exited without a result: ${failure.reason}${words === '' ? '' : `: ${words}`}`;
-  return { ...failure, ...failureIn(words), exitCode, reason };
+  const message = lastLine(run.stderr);
+  const reason = `${client.program} exited without a result: ${failure.reason}${message === '' ? '' : `: ${message}`}`;
+  return { ...failure, ...failureIn(message), exitCode, reason };
 }
 
-function judge(end: ClientEnd, { program }: Pick<AgentClient, 'program'>): Omit<Verdict, 'exitCode'> {
+function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>): Omit<Verdict, 'exitCode'> {
   if (end.kind === 'done') return { outcome: 'completed', reason: undefined, answer: end.answer };
   const { kind: _failed, reason, ...failure } = end;
   return { outcome: 'failed', reason: `${program}: ${clip(reason.trim(), MAX_REASON_CHARS)}`, ...failure };
 }
 
 /** The last line that is not empty. */
-function lastWords(stderr: string): string {
+function lastLine(stderr: string): string {
   return clip(stderr.trim().split('\n').at(-1)?.trim() ?? '', MAX_REASON_CHARS);
 }
 
-/** What clients and services say, the most exact words first. */
-const BY_WORDS: readonly (readonly [RegExp, ClientFailure])[] = [
+/** Patterns for the error messages of clients and services, the most specific first. */
+const BY_MESSAGE: readonly (readonly [RegExp, ClientFailure])[] = [
   [SPEND_LIMIT, FAILED.BILLING],
   [TOO_LONG, FAILED.CONTEXT_FULL],
   [/out of credits|spend cap|check your plan and billing|upgrade to plus: /i, FAILED.BILLING],
@@ -77,18 +77,18 @@ const BY_WORDS: readonly (readonly [RegExp, ClientFailure])[] = [
   [/violate our usage policy/i, FAILED.REFUSED],
 ];
 
-/** What a client's or service's words mean. Another attempt, if they say nothing that is known. */
-export function failureIn(words: string, status = statusIn(words)): ClientFailure {
-  return BY_WORDS.find(([pattern]) => pattern.test(words))?.[1] ?? failureOfStatus(status) ?? { next: 'retry' };
+/** Classifies an error message of a client or service. Unrecognized errors are retried. */
+export function failureIn(message: string, status = statusIn(message)): ClientFailure {
+  return BY_MESSAGE.find(([pattern]) => pattern.test(message))?.[1] ?? failureOfStatus(status) ?? { next: 'retry' };
 }
 
 /** Reads the status from messages such as `API Error: 529 {…}` and `unexpected status 401 Unauthorized`. */
-function statusIn(words: string): number | undefined {
-  const found = /\b(?:API Error:|status:?|status code:?) (\d{3})\b/i.exec(words)?.[1];
+function statusIn(message: string): number | undefined {
+  const found = /\b(?:API Error:|status:?|status code:?) (\d{3})\b/i.exec(message)?.[1];
   return found === undefined ? undefined : Number(found);
 }
 
-/** By the HTTP status of a failed request. */
+/** Classifies a failed request by its HTTP status. */
 export function failureOfStatus(status: number | undefined): ClientFailure | undefined {
   if (status === undefined) return undefined;
   if (status === 400 || status === 413) return FAILED.BAD_REQUEST;

@@ -8,22 +8,22 @@ import { NO_USAGE, type Usage } from '../../tasks/usage.ts';
 const count = z.number().nonnegative();
 
 /**
- * Identifies a session of a client, which exists for one folder and one user's settings. On another machine the client
- * does not find it. The name of the host is for readers: it changes with the network.
+ * Identifies a session of a client, which is tied to one directory and one user's settings. On another machine the
+ * client does not find it. The host name is informational only, because it changes with the network.
  */
 const schema = z.object({
   executor: z.string(),
-  /** Never an option of a command line. */
+  /** The pattern ensures that the id cannot be parsed as a command-line option. */
   sessionId: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9_-]{0,127}$/),
   host: z.string(),
   cwd: z.string(),
-  /** Folder of the client's settings; empty for the default. */
+  /** Directory of the client's settings; empty for the default. */
   configFolder: z.string(),
   /** SHA-256 of the agent file, whose instructions the session keeps. Absent in states of the first release. */
   agent: z.string().optional(),
-  /** What the task had cost when the session began. Releases without `spent` read only this. */
+  /** The task's cost when the session started. Releases without `spent` read only this. */
   spentMicros: count.default(0),
-  /** What the task had used when the session began. */
+  /** The task's usage when the session started. */
   spent: z
     .object({
       turns: count,
@@ -36,8 +36,8 @@ const schema = z.object({
     .optional(),
 });
 
-/** Where, by whom and as which agent a session can be continued. */
-export interface SessionPlace {
+/** The values that must match for a session to be resumed. */
+export interface SessionScope {
   readonly executor: string;
   readonly cwd: string;
   readonly configFolder: string;
@@ -45,8 +45,8 @@ export interface SessionPlace {
 }
 
 /** Encodes what the next attempt needs to continue the session. */
-export function encodeSession(sessionId: string, spent: Usage, place: SessionPlace): Uint8Array {
-  const saved = { ...place, sessionId, host: hostname(), spentMicros: spent.costMicros, spent };
+export function encodeSession(sessionId: string, spent: Usage, scope: SessionScope): Uint8Array {
+  const saved = { ...scope, sessionId, host: hostname(), spentMicros: spent.costMicros, spent };
   return new TextEncoder().encode(JSON.stringify(saved));
 }
 
@@ -60,35 +60,35 @@ export function sessionIn(saved: SavedState | undefined): AgentSession | null {
 }
 
 /**
- * How a person continues a session in a terminal, and the variable that names the folder of its client's settings.
+ * For each client, the command that resumes a session in a terminal, and the variable that sets its settings directory.
  *
  * Sources: https://developers.openai.com/codex/cli/features, https://geminicli.com/docs/cli/session-management,
  * https://opencode.ai/docs/cli; Claude Code as in its executor.
  */
-const IN_TERMINAL: Readonly<Record<string, { readonly command: string; readonly folderVariable: string }>> = {
-  'claude-code': { command: 'claude --resume', folderVariable: 'CLAUDE_CONFIG_DIR' },
-  codex: { command: 'codex resume', folderVariable: 'CODEX_HOME' },
-  gemini: { command: 'gemini --resume', folderVariable: 'GEMINI_CLI_HOME' },
-  opencode: { command: 'opencode --session', folderVariable: 'XDG_DATA_HOME' },
+const RESUME_COMMANDS: Readonly<Record<string, { readonly command: string; readonly configDirVariable: string }>> = {
+  'claude-code': { command: 'claude --resume', configDirVariable: 'CLAUDE_CONFIG_DIR' },
+  codex: { command: 'codex resume', configDirVariable: 'CODEX_HOME' },
+  gemini: { command: 'gemini --resume', configDirVariable: 'GEMINI_CLI_HOME' },
+  opencode: { command: 'opencode --session', configDirVariable: 'XDG_DATA_HOME' },
 };
 
-/** A shell command that continues the session; undefined for clients that cannot. */
+/** A shell command that resumes the session; undefined if the client has none. */
 export function terminalCommand({ client, configFolder, folder, id }: AgentSession): string | undefined {
-  const known = Object.hasOwn(IN_TERMINAL, client) ? IN_TERMINAL[client] : undefined;
+  const known = Object.hasOwn(RESUME_COMMANDS, client) ? RESUME_COMMANDS[client] : undefined;
   if (known === undefined) return undefined;
-  const settings = configFolder === '' ? '' : `${known.folderVariable}=${shellWord(configFolder)} `;
+  const settings = configFolder === '' ? '' : `${known.configDirVariable}=${shellWord(configFolder)} `;
   return `cd ${shellWord(folder)} && ${settings}${known.command} ${id}`;
 }
 
 /** The session that an earlier process saved, if it can be continued here. */
 export function decodeSession(
   state: Uint8Array,
-  place: SessionPlace,
+  scope: SessionScope,
 ): { readonly id: string; readonly spent: Usage } | undefined {
   const { data } = schema.safeParse(parseJson(new TextDecoder().decode(state)));
   if (data === undefined) return undefined;
-  const { agent = place.agent, configFolder, cwd, executor, sessionId: id, spentMicros } = data;
+  const { agent = scope.agent, configFolder, cwd, executor, sessionId: id, spentMicros } = data;
   const isSame =
-    executor === place.executor && cwd === place.cwd && configFolder === place.configFolder && agent === place.agent;
+    executor === scope.executor && cwd === scope.cwd && configFolder === scope.configFolder && agent === scope.agent;
   return isSame ? { id, spent: data.spent ?? { ...NO_USAGE, costMicros: spentMicros } } : undefined;
 }

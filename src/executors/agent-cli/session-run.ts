@@ -15,8 +15,8 @@ import {
   type Transcript,
 } from './client.ts';
 import { Lines } from './lines.ts';
-import { endIn, type OwnStop, verdictOf } from './outcome.ts';
-import { encodeSession, type SessionPlace } from './saved-session.ts';
+import { endIn, type StopReason, verdictOf } from './outcome.ts';
+import { encodeSession, type SessionScope } from './saved-session.ts';
 import { TurnSaver } from './turn-saver.ts';
 
 export interface SessionOptions {
@@ -24,7 +24,7 @@ export interface SessionOptions {
   readonly call: ClientCall;
   readonly program: string;
   readonly command: ClientCommand;
-  readonly place: SessionPlace;
+  readonly scope: SessionScope;
   readonly timeoutMs: number;
   /** How long the client may stay silent after its result before it is stopped. */
   readonly lingerMs: number;
@@ -33,7 +33,7 @@ export interface SessionOptions {
 export interface SessionEnd {
   readonly result: ExecutionResult;
   readonly resetsAt: ClientFailure['resetsAt'];
-  /** False when the session to continue does not exist. The call has had no effects then. */
+  /** False when the session to resume does not exist, in which case the call had no effect. */
   readonly wasFound: boolean;
 }
 
@@ -49,7 +49,7 @@ export class SessionRun {
   readonly #progress = new OutputTail();
   readonly #stop = new AbortController();
   readonly #saver: TurnSaver;
-  #ownStop: OwnStop | undefined;
+  #stopReason: StopReason | undefined;
   #linger: NodeJS.Timeout | undefined;
 
   constructor(options: SessionOptions) {
@@ -67,10 +67,10 @@ export class SessionRun {
   async run(): Promise<SessionEnd> {
     const { call, command, program, timeoutMs } = this.#options;
     const { cwd, signal } = call.execution;
-    const { args, environment: more, files = {}, input, notices = [] } = command;
+    const { args, environment: extraEnv, files = {}, input, notices = [] } = command;
     for (const notice of notices) this.#report(`${notice}\n`);
     for (const [name, text] of Object.entries(files)) {
-      await writeFile(join(call.folder, name), text, { mode: 0o600 });
+      await writeFile(join(call.tempDir, name), text, { mode: 0o600 });
     }
     const mark = markOf(call);
     // An earlier attempt may have been killed together with the process that watched it.
@@ -81,14 +81,14 @@ export class SessionRun {
       cwd,
       timeoutMs,
       ...(input === undefined ? {} : { input }),
-      environment: { ...call.environment, ...more, ...mark },
+      environment: { ...call.environment, ...extraEnv, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),
       onStdout: (text) => this.#onStdout(text),
     });
     clearTimeout(this.#linger);
     this.#onLine(this.#lines.rest());
-    if (this.#mayFollow(run)) this.#saveTurn();
-    // Clients give each command a session of its own, and leave some running.
+    if (this.#expectsFollowUp(run)) this.#saveTurn();
+    // Clients run each command in a separate process session, and leave some running.
     await endMarked(mark);
     await this.#saver.settled();
     return this.#endOf(run);
@@ -104,29 +104,29 @@ export class SessionRun {
   #onLine(line: string): void {
     if (line.trim() === '') return;
     const { text, isTurn } = this.#transcript.parseLine(line);
-    const isOver = this.#transcript.end !== undefined;
+    const hasResult = this.#transcript.end !== undefined;
     this.#report(text);
     if (isTurn) this.#saveTurn();
-    if (!isOver && this.#exhaustion() !== undefined) this.#abort('budget');
-    if (!isOver && this.#isOutOfTurns()) this.#abort('turns');
+    if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
+    if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
   }
 
   /**
-   * In a worktree the same session may receive feedback from a check. Saving the turn that uses up the budget would park the
-   * task, which is no help once it is done.
+   * In a worktree the same session may receive feedback from a check. Saving a turn that exhausts the budget would park
+   * a task that is already finished.
    */
-  #mayFollow(run: ProgramResult): boolean {
+  #expectsFollowUp(run: ProgramResult): boolean {
     const isDone = endIn(this.#transcript, run)?.kind === 'done';
     return isDone && this.#options.call.execution.worktree !== undefined && this.#exhaustion() === undefined;
   }
 
-  /** Attributed to the model that the client reports, otherwise to the requested one. */
+  /** Usage, attributed to the model that the client reports, otherwise to the requested one. */
   get #usage(): Usage | undefined {
     const { model, usage } = this.#transcript;
     return usage && usedBy(model || modelOf(this.#options.call.execution), usage);
   }
 
-  /** Describes the limit that is reached. */
+  /** Describes the budget limit that is reached; undefined when there is none. */
   #exhaustion(): string | undefined {
     const { budget } = this.#options.call.execution;
     return exhaustion(addUsage(budget.spent, this.#transcript.usage ?? NO_USAGE), budget);
@@ -138,16 +138,16 @@ export class SessionRun {
   }
 
   #saveTurn(): void {
-    const { call, place } = this.#options;
+    const { call, scope } = this.#options;
     const { sessionId, turns } = this.#transcript;
     const usage = this.#usage ?? NO_USAGE;
     if (sessionId === undefined) return;
-    const state = encodeSession(sessionId, call.session.spent, place);
+    const state = encodeSession(sessionId, call.session.spent, scope);
     this.#saver.offer({ turn: call.session.turns + turns, usage, state });
   }
 
-  #abort(why: OwnStop): void {
-    this.#ownStop ??= why;
+  #abort(why: StopReason): void {
+    this.#stopReason ??= why;
     this.#stop.abort(why);
   }
 
@@ -160,7 +160,7 @@ export class SessionRun {
   #endOf(run: ProgramResult): SessionEnd {
     const transcript = this.#transcript;
     const { call, client, timeoutMs } = this.#options;
-    const stop = this.#ownStop;
+    const stop = this.#stopReason;
     const { answer, resetsAt, ...verdict } = verdictOf(run, {
       client,
       transcript,
@@ -171,8 +171,8 @@ export class SessionRun {
     const output = answer === undefined ? this.#progress.text : tailOf(answer);
     const used = this.#usage;
     const usage = used === undefined ? {} : { usage: used };
-    const said = `${verdict.reason}\n${run.stderr}`;
-    const isUnknown = call.session.kind === 'resumed' && transcript.turns === 0 && UNKNOWN_SESSION.test(said);
+    const errorText = `${verdict.reason}\n${run.stderr}`;
+    const isUnknown = call.session.kind === 'resumed' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
     return { result: { ...verdict, output, ...usage, durationMs: run.durationMs }, resetsAt, wasFound: !isUnknown };
   }
 }
@@ -183,7 +183,10 @@ function tailOf(text: string): string {
   return tail.text;
 }
 
-/** The same for all attempts at a task on one machine, so that none of their processes outlives its client. */
+/**
+ * The environment variable that tags a task's processes, so that none outlives its client. Its value is the same for
+ * all attempts on one machine.
+ */
 function markOf({ execution }: ClientCall): Readonly<Record<string, string>> {
   const { cwd, environment, taskId } = execution;
   const work = JSON.stringify([environment.RAFT_MANAGER_DIR, taskId, cwd]);

@@ -17,7 +17,7 @@ export const strings = z
 /** A table in a settings file; empty when it is missing. */
 export const table = z.record(z.string(), z.unknown()).catch(() => ({}));
 
-/** The home folder of a client with this environment. */
+/** The home directory of a client with this environment. */
 export function homeOf(environment: Environment): string {
   return environment.HOME ?? homedir();
 }
@@ -25,7 +25,7 @@ export function homeOf(environment: Environment): string {
 /**
  * Reads a client's TOML file, or JSON file with comments. A missing file is empty.
  *
- * @throws SwarmError BAD_INPUT when it cannot be read: its restrictions are unknown then.
+ * @throws SwarmError BAD_INPUT when it cannot be read, because its restrictions are then unknown.
  */
 export async function readSettingsFile(path: string): Promise<Readonly<Record<string, unknown>>> {
   const text = await readSettingsText(path);
@@ -36,7 +36,7 @@ export async function readSettingsFile(path: string): Promise<Readonly<Record<st
   }
 }
 
-/** As `readSettingsFile`, for a file of any format. */
+/** Like `readSettingsFile`, for a file of any format. */
 export async function readSettingsText(path: string): Promise<string> {
   try {
     return (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
@@ -47,22 +47,22 @@ export async function readSettingsText(path: string): Promise<string> {
 }
 
 /**
- * Paths of the entries of `folder` whose names end with `suffix`, sorted. A missing folder has none.
+ * Paths of the entries of `directory` whose names end with `suffix`, sorted. A missing directory has none.
  *
  * @throws SwarmError BAD_INPUT when it cannot be read.
  */
-export async function filesIn(folder: string, suffix = ''): Promise<readonly string[]> {
-  const names = await readdir(folder).catch((error: unknown) => {
+export async function filesIn(directory: string, suffix = ''): Promise<readonly string[]> {
+  const names = await readdir(directory).catch((error: unknown) => {
     if (isCode(error, 'ENOENT', 'ENOTDIR')) return [];
-    throw unreadable(folder, error);
+    throw unreadable(directory, error);
   });
   return names
     .filter((name) => name.endsWith(suffix))
     .sort()
-    .map((name) => join(folder, name));
+    .map((name) => join(directory, name));
 }
 
-/** Only the first line of the cause: a parser quotes the file below it, which may contain keys. */
+/** Reports only the first line of the cause: the rest of a parse error quotes the file, which may contain secrets. */
 function unreadable(path: string, error: unknown): SwarmError {
   const [cause] = messageOf(error).split('\n');
   return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it and retry the task`);
@@ -74,31 +74,32 @@ export function realPathOf(path: string): string {
 }
 
 /**
- * The folders whose project settings apply in `cwd`, the nearest first: it and its parents within the repository. For a
- * linked worktree also the main checkout, which has the untracked settings and is the folder that the user trusts or not.
+ * The directories whose project settings apply in `cwd`, nearest first: `cwd` and its parents within the repository.
+ * For a linked worktree they include the main checkout, which has the untracked settings and is the directory that the
+ * user's trust settings refer to.
  */
-export async function projectFolders(cwd: string): Promise<readonly string[]> {
-  const { checkout, own } = await foldersOf(cwd);
+export async function projectDirectories(cwd: string): Promise<readonly string[]> {
+  const { checkout, own } = await directoriesOf(cwd);
   return [...own, ...checkout];
 }
 
-/** The folder of the main checkout that corresponds to `cwd`; undefined unless `cwd` is in a linked worktree. */
+/** The directory of the main checkout that corresponds to `cwd`; undefined unless `cwd` is in a linked worktree. */
 export async function checkoutOf(cwd: string): Promise<string | undefined> {
-  return (await foldersOf(cwd)).checkout[0];
+  return (await directoriesOf(cwd)).checkout[0];
 }
 
-async function foldersOf(cwd: string): Promise<Readonly<Record<'checkout' | 'own', readonly string[]>>> {
+async function directoriesOf(cwd: string): Promise<Readonly<Record<'checkout' | 'own', readonly string[]>>> {
   const start = realPathOf(cwd);
-  const folders = [start];
-  let top = start;
-  while (!existsSync(join(top, '.git'))) {
-    if (top === dirname(top)) return { own: [start], checkout: [] };
-    top = dirname(top);
-    folders.push(top);
+  const directories = [start];
+  let root = start;
+  while (!existsSync(join(root, '.git'))) {
+    if (root === dirname(root)) return { own: [start], checkout: [] };
+    root = dirname(root);
+    directories.push(root);
   }
-  const link = await readFile(join(top, '.git'), 'utf8').catch(ifCode('EISDIR'));
+  const link = await readFile(join(root, '.git'), 'utf8').catch(ifCode('EISDIR'));
   const common = /^gitdir: (.*)\/worktrees\/[^/]+$/.exec(link?.trim() ?? '')?.[1];
-  if (common === undefined || basename(common) !== '.git') return { own: folders, checkout: [] };
-  const main = realPathOf(dirname(resolve(top, common)));
-  return { own: folders, checkout: folders.map((folder) => join(main, folder.slice(top.length))) };
+  if (common === undefined || basename(common) !== '.git') return { own: directories, checkout: [] };
+  const main = realPathOf(dirname(resolve(root, common)));
+  return { own: directories, checkout: directories.map((directory) => join(main, directory.slice(root.length))) };
 }

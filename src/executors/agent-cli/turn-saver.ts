@@ -5,7 +5,7 @@ interface TurnSaverOptions {
   save(turn: SavedTurn): Promise<void>;
   /** The lease is lost, or the task is parked because of its budget. The session must stop. */
   onLost(): void;
-  /** Reports a turn that was not saved. The next one is tried again. */
+  /** Reports a turn that was not saved. Later turns are still saved. */
   onError(reason: string): void;
 }
 

@@ -17,8 +17,8 @@ export interface Conversation {
   /** Completed turns of all attempts. */
   readonly turns: number;
   /**
-   * The attempt that started the conversation. It stays in the system prompt when another attempt resumes, because the API
-   * rejects thinking blocks after a changed prefix.
+   * The attempt that started the conversation. It stays in the system prompt when another attempt resumes, because the
+   * API rejects thinking blocks after a changed prefix.
    */
   readonly situation: Situation;
   /** Identifies the model, instructions and tools under which the messages were created; see `settingOf`. */
@@ -37,7 +37,7 @@ export function settingOf(setting: {
   return createHash('sha256').update(JSON.stringify(setting)).digest('hex');
 }
 
-/** Ends a turn: the model's message and the results of its tools. */
+/** Appends a completed turn: the model's message and the results of its tool calls. */
 export function withTurn(
   conversation: Conversation,
   turn: {
@@ -46,13 +46,13 @@ export function withTurn(
     readonly seen: Readonly<Record<string, string>>;
   },
 ): Conversation {
-  // Without the properties that the SDK adds to blocks for its own use.
-  const said: MessageParam = { role: 'assistant', content: JSON.parse(JSON.stringify(turn.content)) };
-  const answer: MessageParam[] = turn.results.length === 0 ? [] : [{ role: 'user', content: [...turn.results] }];
+  // The JSON round trip drops the properties that the SDK adds to blocks for its own use.
+  const assistantMessage: MessageParam = { role: 'assistant', content: JSON.parse(JSON.stringify(turn.content)) };
+  const toolResults: MessageParam[] = turn.results.length === 0 ? [] : [{ role: 'user', content: [...turn.results] }];
   return {
     ...conversation,
     turns: conversation.turns + 1,
-    messages: [...conversation.messages, said, ...answer],
+    messages: [...conversation.messages, assistantMessage, ...toolResults],
     seen: turn.seen,
   };
 }
@@ -67,14 +67,14 @@ export function resultOf({ id }: ToolUseBlock, { kind, text }: ToolOutcome): Too
 }
 
 /** Adds text to the next message for the model. */
-export function withRemark(conversation: Conversation, remark: TextBlockParam): Conversation {
+export function withUserText(conversation: Conversation, textBlock: TextBlockParam): Conversation {
   const last = conversation.messages.at(-1);
   if (last?.role !== 'user') {
-    return { ...conversation, messages: [...conversation.messages, { role: 'user', content: [remark] }] };
+    return { ...conversation, messages: [...conversation.messages, { role: 'user', content: [textBlock] }] };
   }
   const before: TextBlockParam[] | typeof last.content =
     typeof last.content === 'string' ? [{ type: 'text', text: last.content }] : last.content;
-  const messages = [...conversation.messages.slice(0, -1), { ...last, content: [...before, remark] }];
+  const messages = [...conversation.messages.slice(0, -1), { ...last, content: [...before, textBlock] }];
   return { ...conversation, messages };
 }
 
@@ -82,7 +82,7 @@ export function withRemark(conversation: Conversation, remark: TextBlockParam): 
  * Removes thinking blocks. The API accepts them only from the account, model, instructions and tools that created them.
  * Text and tool calls remain.
  */
-export function withoutThoughts(conversation: Conversation): Conversation {
+export function withoutThinking(conversation: Conversation): Conversation {
   const messages = conversation.messages.map((message): MessageParam => {
     if (message.role !== 'assistant' || typeof message.content === 'string') return message;
     const kept = message.content.filter(({ type }) => type !== 'thinking' && type !== 'redacted_thinking');
@@ -91,7 +91,7 @@ export function withoutThoughts(conversation: Conversation): Conversation {
   return { ...conversation, messages };
 }
 
-export function hasThoughts({ messages }: Conversation): boolean {
+export function hasThinking({ messages }: Conversation): boolean {
   return messages.some(
     ({ content }) =>
       typeof content !== 'string' && content.some(({ type }) => type === 'thinking' || type === 'redacted_thinking'),
@@ -126,7 +126,7 @@ export function encodeConversation(conversation: Conversation): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(saved));
 }
 
-/** Undefined for a state of another executor or a later release. */
+/** Returns undefined if the state is invalid, or was saved by another executor or in a later format. */
 export function decodeConversation(state: Uint8Array): Conversation | undefined {
   const { data } = savedSchema.safeParse(parseJson(new TextDecoder().decode(state)));
   if (data === undefined) return undefined;

@@ -5,19 +5,19 @@ import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
-import { type Conversation, decodeConversation, settingOf, withoutThoughts, withRemark } from './conversation.ts';
+import { type Conversation, decodeConversation, settingOf, withoutThinking, withUserText } from './conversation.ts';
 import { AgentLoop, type LoopEnd } from './loop.ts';
-import { ModelClient, type ModelClientOptions, missingKey } from './model-client.ts';
+import { ModelClient, type ModelClientOptions, missingKeyError } from './model-client.ts';
 import { hasPrice, modelOf } from './models.ts';
 import { withoutPrice } from './outcome.ts';
 import { SeenFiles } from './tools/file-access.ts';
 import { openToolbox } from './tools/toolbox.ts';
 
-/** Defaults: see `DEFAULTS`. */
+/** See `DEFAULTS` for the default values. */
 export interface ClaudeOptions extends Partial<Omit<ModelClientOptions, 'environment'>> {
-  /** The process's own environment, with the user's key, address and models. Tools never see it. */
+  /** The process's own environment, with the user's API key, base URL and models. Tools never see it. */
   readonly environment: ModelClientOptions['environment'];
-  /** Delay before an interrupted answer is requested again, doubled each time. */
+  /** Delay before an interrupted response is retried. It doubles with each retry. */
   readonly pauseMs?: number;
 }
 
@@ -26,13 +26,13 @@ const DEFAULTS = { maxRetries: 4, requestTimeoutMs: 120_000, idleTimeoutMs: 120_
 /** Default for tasks without a limit. A conversation that reaches it is probably looping. */
 const DEFAULT_MAX_TURNS = 100;
 
-/** Does tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
+/** Runs tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
 export function createClaudeExecutor(options: ClaudeOptions): Executor {
   const pauses = new AccountPauses({ login: 'set ANTHROPIC_API_KEY to a valid key and restart the swarm' });
   return {
     name: 'claude',
     account: 'claude',
-    preflight: async (environment) => missingKey(environment),
+    preflight: async (environment) => missingKeyError(environment),
     refuse: ({ id, prompt }) =>
       prompt === undefined ? `task ${id} has no "prompt" field, which executor "claude" requires` : undefined,
     execute: async (execution) => pauses.apply(await new Attempt(execution, options).run()),
@@ -47,7 +47,7 @@ class Attempt {
   readonly #timeout = new AbortController();
   readonly #signal: AbortSignal;
   readonly #progress = new OutputTail();
-  readonly #begun = performance.now();
+  readonly #startedAt = performance.now();
 
   constructor(execution: Execution, options: ClaudeOptions) {
     this.#execution = execution;
@@ -63,9 +63,9 @@ class Attempt {
 
   async #converse(): Promise<ExecutionResult> {
     const { budget, swarmBudget } = this.#execution;
-    const lack = missingKey(this.#options.environment);
+    const keyError = missingKeyError(this.#options.environment);
     // Another machine may have the key.
-    if (lack !== undefined) return this.#failed({ code: 'API_KEY', next: 'retry', reason: lack });
+    if (keyError !== undefined) return this.#failed({ code: 'API_KEY', next: 'retry', reason: keyError });
     const modeError = invalidModeError(this.#execution.agent);
     if (modeError !== undefined) return { ...this.#end(), outcome: 'failed', reason: modeError, next: 'park' };
     if (!hasPrice(this.#model)) {
@@ -84,17 +84,20 @@ class Attempt {
 
   async #openLoop(): Promise<AgentLoop> {
     const execution = this.#execution;
-    const earlier = await this.#earlier();
+    const earlier = await this.#loadConversation();
     const seen = new SeenFiles(earlier?.seen ?? {});
     const { tools, missing } = await openToolbox(execution, seen);
-    if (missing.length > 0) this.#tell(`tools not supported by this executor: ${missing.join(', ')}\n`);
+    if (missing.length > 0) this.#report(`tools not supported by this executor: ${missing.join(', ')}\n`);
     if (!hasPrice(this.#model))
-      this.#tell(`no price is known for ${this.#model}; the cost of this task cannot be calculated\n`);
+      this.#report(`no price is known for ${this.#model}; the cost of this task cannot be calculated\n`);
     const situation = earlier?.situation ?? situationOf(execution);
     const system = systemPrompt(execution, { reservations: 'tools', situation });
     const declarations = tools.map(({ declaration }) => declaration);
     const setting = settingOf({ model: this.#model, system, tools: declarations });
-    const conversation = earlier === undefined ? this.#fresh({ situation, setting }) : this.#resumed(earlier, setting);
+    const conversation =
+      earlier === undefined
+        ? this.#newConversation({ situation, setting })
+        : this.#resumeConversation(earlier, setting);
     const options = { ...DEFAULTS, ...this.#options };
     const client = new ModelClient(options);
     return new AgentLoop(
@@ -108,36 +111,36 @@ class Attempt {
         signal: this.#signal,
         maxTurns: maxTurnsOf(execution),
         pauseMs: options.pauseMs,
-        tell: (text) => this.#tell(text),
+        report: (text) => this.#report(text),
       },
       conversation,
     );
   }
 
-  async #earlier(): Promise<Conversation | undefined> {
+  async #loadConversation(): Promise<Conversation | undefined> {
     const saved = await this.#execution.checkpoint.load();
     if (saved === undefined) return undefined;
     const earlier = decodeConversation(saved.state);
     if (earlier === undefined)
-      this.#tell('cannot read the saved state of the previous attempt; starting a new conversation\n');
-    else this.#tell(`resuming after turn ${earlier.turns}\n`);
+      this.#report('cannot read the saved state of the previous attempt; starting a new conversation\n');
+    else this.#report(`resuming after turn ${earlier.turns}\n`);
     return earlier;
   }
 
-  #fresh(opening: Pick<Conversation, 'situation' | 'setting'>): Conversation {
+  #newConversation(opening: Pick<Conversation, 'situation' | 'setting'>): Conversation {
     const messages: Conversation['messages'] = [
       { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution) }] },
     ];
     return { ...opening, turns: 0, messages, seen: {} };
   }
 
-  #resumed(earlier: Conversation, setting: string): Conversation {
-    const conversation = earlier.setting === setting ? earlier : withoutThoughts(earlier);
+  #resumeConversation(earlier: Conversation, setting: string): Conversation {
+    const conversation = earlier.setting === setting ? earlier : withoutThinking(earlier);
     const text = resumePrompt(this.#execution, 'omit-task');
-    return withRemark({ ...conversation, setting }, { type: 'text', text });
+    return withUserText({ ...conversation, setting }, { type: 'text', text });
   }
 
-  #tell(text: string): void {
+  #report(text: string): void {
     if (this.#signal.aborted) return;
     this.#progress.add(text);
     this.#execution.onOutput?.(text);
@@ -162,14 +165,14 @@ class Attempt {
   }
 
   #end(): Pick<ExecutionResult, 'exitCode' | 'output' | 'durationMs'> {
-    const durationMs = Math.round(performance.now() - this.#begun);
+    const durationMs = Math.round(performance.now() - this.#startedAt);
     return { exitCode: undefined, output: this.#progress.text, durationMs };
   }
 }
 
-/** Requested by the task, otherwise by the instance, otherwise by the agent file. */
+/** The turn limit of the task, otherwise of the instance, otherwise of the agent file. */
 function maxTurnsOf({ maxTurns, agent }: Execution): number {
-  const { maxTurns: ofFile } = agent.extra;
-  const isCount = typeof ofFile === 'number' && Number.isSafeInteger(ofFile) && ofFile > 0;
-  return maxTurns ?? (isCount ? ofFile : DEFAULT_MAX_TURNS);
+  const { maxTurns: configured } = agent.extra;
+  const isCount = typeof configured === 'number' && Number.isSafeInteger(configured) && configured > 0;
+  return maxTurns ?? (isCount ? configured : DEFAULT_MAX_TURNS);
 }

@@ -6,32 +6,32 @@ import type { Execution } from '../port.ts';
 import {
   type Conversation,
   encodeConversation,
-  hasThoughts,
+  hasThinking,
   resultOf,
-  withoutThoughts,
-  withRemark,
+  withoutThinking,
   withTurn,
+  withUserText,
 } from './conversation.ts';
-import type { ModelAnswer, ModelClient } from './model-client.ts';
+import type { ModelClient, ModelResponse } from './model-client.ts';
 import { addTurn } from './models.ts';
 import { type Failure, failureIn, outOfBudget, outOfTurns } from './outcome.ts';
 import type { SeenFiles } from './tools/file-access.ts';
 import type { AgentTool, ToolOutcome } from './tools/tool.ts';
 
-/** Maximum length of one answer: enough for a large file, and supported by every current model. */
-const MAX_ANSWER_TOKENS = 32_000;
+/** Maximum length of one response: enough for a large file, and supported by every current model. */
+const MAX_RESPONSE_TOKENS = 32_000;
 
-/** Retries of an answer that was interrupted. The SDK retries only requests whose answer has not begun. */
-const MAX_BROKEN_ANSWERS = 2;
+/** Maximum retries of an interrupted response. The SDK retries only before the response starts. */
+const MAX_STREAM_RETRIES = 2;
 
-/** Requests for a shorter answer, as many as Claude Code makes. */
-const MAX_LONG_ANSWERS = 3;
+/** Maximum requests for a shorter response. Claude Code uses the same limit. */
+const MAX_LENGTH_RETRIES = 3;
 
-const TOO_LONG = `Your last response exceeded ${MAX_ANSWER_TOKENS} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;
+const TOO_LONG = `Your last response exceeded ${MAX_RESPONSE_TOKENS} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;
 
 export interface LoopOptions {
   readonly execution: Pick<Execution, 'taskId' | 'budget' | 'checkpoint' | 'worktree'>;
-  readonly client: Pick<ModelClient, 'ask'>;
+  readonly client: Pick<ModelClient, 'send'>;
   readonly model: string;
   readonly system: string;
   readonly tools: readonly AgentTool[];
@@ -39,35 +39,35 @@ export interface LoopOptions {
   readonly maxTurns: number;
   /** Aborted when the work must stop immediately. */
   readonly signal: AbortSignal;
-  /** Delay before an interrupted answer is requested again, doubled each time. */
+  /** Delay before an interrupted response is retried. It doubles with each retry. */
   readonly pauseMs: number;
-  tell(text: string): void;
+  report(text: string): void;
 }
 
 export type LoopEnd =
   | { readonly kind: 'done'; readonly answer: string }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** Works on one task: asks the model, runs its tools and saves the turn, until the model is done. */
+/** Runs one task: calls the model, executes its tool calls and saves the turn, until the model finishes. */
 export class AgentLoop {
   readonly #options: LoopOptions;
   #conversation: Conversation;
   #usage = NO_USAGE;
   #lastText = '';
-  /** Answers in a row that exceeded their maximum length. */
-  #longAnswers = 0;
+  /** Number of consecutive responses that exceeded their maximum length. */
+  #lengthRetries = 0;
 
   constructor(options: LoopOptions, conversation: Conversation) {
     this.#options = options;
     this.#conversation = conversation;
   }
 
-  /** Usage of this attempt, also after an abort. */
+  /** Usage of this attempt. It remains valid after an abort. */
   get usage(): Usage {
     return this.#usage;
   }
 
-  /** @throws the reason of the signal; SwarmError when the lease is lost or the budget is used up. */
+  /** @throws the abort reason; SwarmError when the lease is lost or the budget is exhausted. */
   async run(): Promise<LoopEnd> {
     const { maxTurns } = this.#options;
     while (this.#usage.turns < maxTurns) {
@@ -77,81 +77,83 @@ export class AgentLoop {
     return { kind: 'failed', failure: outOfTurns(maxTurns) };
   }
 
-  /** Undefined while the work continues. */
+  /** Runs one turn. Returns undefined if another turn is needed. */
   async #turn(): Promise<LoopEnd | undefined> {
     const exhausted = this.#exhaustion();
     if (exhausted !== undefined) return { kind: 'failed', failure: outOfBudget(exhausted) };
-    const answer = await this.#ask();
-    if (answer.kind === 'failed') return answer;
-    const { message } = answer;
+    const response = await this.#requestWithRetries();
+    if (response.kind === 'failed') return response;
+    const { message } = response;
     const text = textOf(message);
     if (text !== '') this.#lastText = text;
     const failure = this.#failureIn(message);
-    if (failure?.code === 'MAX_TOKENS' && this.#longAnswers++ < MAX_LONG_ANSWERS) {
-      this.#options.tell(`${failure.reason}; requesting a shorter one\n`);
-      this.#conversation = withRemark(this.#conversation, { type: 'text', text: TOO_LONG });
+    if (failure?.code === 'MAX_TOKENS' && this.#lengthRetries++ < MAX_LENGTH_RETRIES) {
+      this.#options.report(`${failure.reason}; requesting a shorter one\n`);
+      this.#conversation = withUserText(this.#conversation, { type: 'text', text: TOO_LONG });
       return undefined;
     }
     if (failure !== undefined) return { kind: 'failed', failure };
-    this.#longAnswers = 0;
+    this.#lengthRetries = 0;
     const results = await this.#runTools(message);
-    const goesOn = results.length > 0 || message.stop_reason === 'pause_turn';
-    if (!goesOn) {
-      // In a worktree the same conversation may be told what a check found. Saving the turn that uses up the budget would
-      // park the task, which is no help once it is done.
-      const mayFollow = this.#options.execution.worktree !== undefined && this.#exhaustion() === undefined;
-      if (mayFollow) await this.#save(message, results);
+    const continues = results.length > 0 || message.stop_reason === 'pause_turn';
+    if (!continues) {
+      // In a worktree the conversation may be resumed with the result of a check. Saving a turn that exhausts the
+      // budget would park a task that is already finished.
+      const expectsFollowUp = this.#options.execution.worktree !== undefined && this.#exhaustion() === undefined;
+      if (expectsFollowUp) await this.#save(message, results);
       return { kind: 'done', answer: this.#lastText };
     }
     await this.#save(message, results);
     return undefined;
   }
 
-  async #ask(): Promise<Extract<ModelAnswer, { kind: 'answered' }> | Extract<LoopEnd, { kind: 'failed' }>> {
-    const { signal, pauseMs, tell } = this.#options;
-    for (let broken = 0; ; ) {
-      const answer = await this.#request();
+  async #requestWithRetries(): Promise<
+    Extract<ModelResponse, { kind: 'received' }> | Extract<LoopEnd, { kind: 'failed' }>
+  > {
+    const { signal, pauseMs, report } = this.#options;
+    for (let retries = 0; ; ) {
+      const response = await this.#request();
       signal.throwIfAborted();
-      this.#count(answer);
-      if (answer.kind === 'answered') return answer;
-      const { failure, stage } = answer;
-      if (failure.code === 'BAD_REQUEST' && hasThoughts(this.#conversation)) {
+      this.#recordUsage(response);
+      if (response.kind === 'received') return response;
+      const { failure, stage } = response;
+      if (failure.code === 'BAD_REQUEST' && hasThinking(this.#conversation)) {
         // The most likely cause is thinking blocks of an earlier attempt that used another account.
-        tell('request rejected; retrying without earlier thinking blocks\n');
-        this.#conversation = withoutThoughts(this.#conversation);
-      } else if (stage === 'refused' || failure.next !== 'retry' || broken >= MAX_BROKEN_ANSWERS) {
+        report('request rejected; retrying without earlier thinking blocks\n');
+        this.#conversation = withoutThinking(this.#conversation);
+      } else if (stage === 'request' || failure.next !== 'retry' || retries >= MAX_STREAM_RETRIES) {
         return { kind: 'failed', failure };
       } else {
-        tell(`${failure.reason}; retrying\n`);
-        await delay(pauseMs * 2 ** broken++, undefined, { signal });
+        report(`${failure.reason}; retrying\n`);
+        await delay(pauseMs * 2 ** retries++, undefined, { signal });
       }
     }
   }
 
-  #request(): Promise<ModelAnswer> {
-    const { client, model, system, tools, signal, tell } = this.#options;
-    return client.ask(
+  #request(): Promise<ModelResponse> {
+    const { client, model, system, tools, signal, report } = this.#options;
+    return client.send(
       {
         model,
         system,
         tools: tools.map(({ declaration }) => declaration),
         messages: this.#conversation.messages,
-        maxTokens: this.#room(),
+        maxTokens: this.#maxResponseTokens(),
       },
-      { signal, onText: tell },
+      { signal, onText: report },
     );
   }
 
-  #count(answer: ModelAnswer): void {
-    if (answer.usage === undefined) return;
-    const turns = answer.kind === 'answered' ? 1 : 0;
-    this.#usage = addTurn(this.#usage, { model: this.#options.model, usage: answer.usage, turns });
+  #recordUsage(response: ModelResponse): void {
+    if (response.usage === undefined) return;
+    const turns = response.kind === 'received' ? 1 : 0;
+    this.#usage = addTurn(this.#usage, { model: this.#options.model, usage: response.usage, turns });
   }
 
   #failureIn(message: Message): Failure | undefined {
     const failure = failureIn(message);
     const exhausted = failure?.code === 'MAX_TOKENS' ? this.#exhaustion() : undefined;
-    // The answer was cut short by the budget, not by its own limit.
+    // An exhausted budget means that the budget truncated the response, not the response limit.
     return exhausted === undefined ? failure : outOfBudget(exhausted);
   }
 
@@ -161,22 +163,22 @@ export class AgentLoop {
     return exhaustion(addUsage(budget.spent, this.#usage), budget);
   }
 
-  /** Limits an answer to the tokens that remain in the budget. */
-  #room(): number {
+  /** Limits a response to the tokens that remain in the budget. */
+  #maxResponseTokens(): number {
     const { maxTokens, spent } = this.#options.execution.budget;
-    if (maxTokens == null) return MAX_ANSWER_TOKENS;
-    return Math.max(1, Math.min(MAX_ANSWER_TOKENS, maxTokens - tokensOf(addUsage(spent, this.#usage))));
+    if (maxTokens == null) return MAX_RESPONSE_TOKENS;
+    return Math.max(1, Math.min(MAX_RESPONSE_TOKENS, maxTokens - tokensOf(addUsage(spent, this.#usage))));
   }
 
   /** Runs the tools in sequence, because one call may depend on the effects of another. */
   async #runTools({ content }: Message): Promise<readonly ToolResultBlockParam[]> {
-    const { execution, signal, tell } = this.#options;
+    const { execution, signal, report } = this.#options;
     const turn = this.#conversation.turns + 1;
     const results: ToolResultBlockParam[] = [];
     for (const call of content) {
       if (call.type !== 'tool_use') continue;
       signal.throwIfAborted();
-      tell(`${callLine(call)}\n`);
+      report(`${callLine(call)}\n`);
       const key = `${execution.taskId}/${turn}/${results.length}`;
       results.push(resultOf(call, await this.#runTool(call, key)));
     }
@@ -184,11 +186,11 @@ export class AgentLoop {
   }
 
   async #runTool(call: { readonly name: string; readonly input: unknown }, key: string): Promise<ToolOutcome> {
-    const { tools, signal, tell } = this.#options;
+    const { tools, signal, report } = this.#options;
     const tool = tools.find(({ name }) => name === call.name);
     if (tool === undefined) return { kind: 'refused', text: `unknown tool: ${call.name}` };
     const outcome = await tool.call(call.input, { key, signal });
-    if (outcome.kind === 'refused') tell(`  ${outcome.text.split('\n')[0] ?? ''}\n`);
+    if (outcome.kind === 'refused') report(`  ${outcome.text.split('\n')[0] ?? ''}\n`);
     return outcome;
   }
 

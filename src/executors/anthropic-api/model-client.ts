@@ -2,15 +2,15 @@ import type { ClientOptions } from '@anthropic-ai/sdk';
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message, MessageParam, Tool } from '@anthropic-ai/sdk/resources/messages';
 import { type TurnUsage, thinksAdaptively, turnUsageOf } from './models.ts';
-import { type Failure, failureOf, silenceAfter } from './outcome.ts';
+import { type Failure, failureOf, idleTimeoutFailure } from './outcome.ts';
 
 export interface ModelClientOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Number of retries of a request, each delayed as the API asks. */
+  /** Number of retries of a request, each after the delay that the API specifies. */
   readonly maxRetries: number;
-  /** Maximum time until an answer begins. */
+  /** Maximum time until the response starts. */
   readonly requestTimeoutMs: number;
-  /** Maximum time without data during an answer. The API sends pings while the model thinks. */
+  /** Maximum time without data during a response. The API sends pings while the model thinks. */
   readonly idleTimeoutMs: number;
 }
 
@@ -22,23 +22,23 @@ export interface ModelRequest {
   readonly maxTokens: number;
 }
 
-export type ModelAnswer =
-  | { readonly kind: 'answered'; readonly message: Message; readonly usage: TurnUsage }
+export type ModelResponse =
+  | { readonly kind: 'received'; readonly message: Message; readonly usage: TurnUsage }
   | {
       readonly kind: 'failed';
       readonly failure: Failure;
       /** Usage reported before the interruption. */
       readonly usage: TurnUsage | undefined;
-      /** The SDK does not retry an answer that has begun. */
-      readonly stage: 'refused' | 'begun';
+      /** The SDK does not retry once the response is streaming. */
+      readonly stage: 'request' | 'streaming';
     };
 
-/** Sends requests to the Messages API through the SDK and reads the streamed answers. */
+/** Sends requests to the Messages API through the SDK and reads the streamed responses. */
 export class ModelClient {
   readonly #options: ModelClientOptions;
   readonly #client: Anthropic;
-  /** Called for each piece of an answer, including pings. */
-  #onPulse: () => void = () => undefined;
+  /** Called for each chunk of a response, including pings. */
+  #onChunk: () => void = () => undefined;
 
   constructor(options: ModelClientOptions) {
     this.#options = options;
@@ -46,60 +46,60 @@ export class ModelClient {
       ...accountOf(options.environment),
       maxRetries: options.maxRetries,
       timeout: options.requestTimeoutMs,
-      fetch: async (url, init) => this.#watched(await fetch(url, init)),
+      fetch: async (url, init) => this.#withIdleDetection(await fetch(url, init)),
     });
   }
 
-  /** Aborting `signal` ends the request immediately. @throws its reason. */
-  async ask(
+  /** Aborting `signal` cancels the request immediately. @throws the abort reason. */
+  async send(
     request: ModelRequest,
     { signal, onText }: { readonly signal: AbortSignal; onText(text: string): void },
-  ): Promise<ModelAnswer> {
+  ): Promise<ModelResponse> {
     const { idleTimeoutMs } = this.#options;
     const idle = new AbortController();
     let timer: NodeJS.Timeout | undefined;
     const stream = this.#client.messages.stream(paramsOf(request), {
       signal: AbortSignal.any([signal, idle.signal]),
     });
-    let stage: 'refused' | 'begun' = 'refused';
-    let begun: Message | undefined;
+    let stage: 'request' | 'streaming' = 'request';
+    let partial: Message | undefined;
     stream.on('connect', () => {
-      stage = 'begun';
+      stage = 'streaming';
     });
     stream.on('streamEvent', (_event, message) => {
-      begun = message;
+      partial = message;
     });
     stream.on('text', onText);
     stream.on('thinking', onText);
     stream.on('contentBlock', () => onText('\n'));
-    this.#onPulse = () => {
+    this.#onChunk = () => {
       clearTimeout(timer);
       timer = setTimeout(() => idle.abort(), idleTimeoutMs);
     };
     try {
       const message = await stream.finalMessage();
-      return { kind: 'answered', message, usage: turnUsageOf(message) };
+      return { kind: 'received', message, usage: turnUsageOf(message) };
     } catch (error) {
       signal.throwIfAborted();
-      const failure = idle.signal.aborted ? silenceAfter(idleTimeoutMs) : failureOf(error);
-      return { kind: 'failed', failure, usage: begun && turnUsageOf(begun), stage };
+      const failure = idle.signal.aborted ? idleTimeoutFailure(idleTimeoutMs) : failureOf(error);
+      return { kind: 'failed', failure, usage: partial && turnUsageOf(partial), stage };
     } finally {
       clearTimeout(timer);
-      this.#onPulse = () => undefined;
+      this.#onChunk = () => undefined;
     }
   }
 
-  /** Detects a stalled answer. The SDK hides pings and limits only the time until an answer begins. */
-  #watched(response: Response): Response {
+  /** Detects a stalled response. The SDK hides pings, and its timeout ends when the response starts. */
+  #withIdleDetection(response: Response): Response {
     if (response.body === null || !response.ok) return response;
-    this.#onPulse();
-    const pulse = new TransformStream<Uint8Array, Uint8Array>({
+    this.#onChunk();
+    const monitor = new TransformStream<Uint8Array, Uint8Array>({
       transform: (chunk, controller) => {
-        this.#onPulse();
+        this.#onChunk();
         controller.enqueue(chunk);
       },
     });
-    return new Response(response.body.pipeThrough(pulse), response);
+    return new Response(response.body.pipeThrough(monitor), response);
   }
 }
 
@@ -109,31 +109,31 @@ function paramsOf({ model, system, tools, messages, maxTokens }: ModelRequest) {
     max_tokens: maxTokens,
     // Caches the conversation so far, which is most of the next request.
     system: [{ type: 'text' as const, text: system, cache_control: { type: 'ephemeral' as const } }],
-    messages: withMarks(messages),
+    messages: withCacheBreakpoints(messages),
     ...(tools.length === 0 ? {} : { tools: [...tools] }),
     // Without a summary, newer models show nothing between two tool calls.
     ...(thinksAdaptively(model) ? { thinking: { type: 'adaptive' as const, display: 'summarized' as const } } : {}),
   };
 }
 
-/** The API looks for an earlier cache entry in the 20 blocks before a mark. Some of them cannot be marked. */
-const MARK_DISTANCE = 16;
-/** The API accepts four marks; one is in the system prompt. */
-const MAX_MARKS = 3;
+/** The API looks for an earlier cache entry in the 20 blocks before a breakpoint. Some blocks cannot be marked. */
+const BREAKPOINT_DISTANCE = 16;
+/** The API accepts four cache breakpoints; one is in the system prompt. */
+const MAX_BREAKPOINTS = 3;
 
 /**
- * Marks the last block for the cache, and earlier ones, so that the entry of the previous request is found after a turn
- * with many tool calls. Saved conversations have no marks, because the marks move with every turn.
+ * Sets cache breakpoints on the last block and on earlier ones, so that the cache entry of the previous request is
+ * found after a turn with many tool calls. Saved conversations have no breakpoints, because they move with every turn.
  */
-export function withMarks(messages: readonly MessageParam[]): MessageParam[] {
+export function withCacheBreakpoints(messages: readonly MessageParam[]): MessageParam[] {
   const blocks = messages.flatMap(({ content }) => (typeof content === 'string' ? [] : content));
   const marked = new Set<object>();
   let next = blocks.length - 1;
-  for (let at = next; at >= 0 && marked.size < MAX_MARKS; at--) {
+  for (let at = next; at >= 0 && marked.size < MAX_BREAKPOINTS; at--) {
     const block = blocks[at];
     if (at > next || block === undefined || !/^(text|tool_use|tool_result)$/.test(block.type)) continue;
     marked.add(block);
-    next = at - MARK_DISTANCE;
+    next = at - BREAKPOINT_DISTANCE;
   }
   return messages.map((message) => {
     if (typeof message.content === 'string' || !message.content.some((block) => marked.has(block))) return message;
@@ -146,7 +146,7 @@ export function withMarks(messages: readonly MessageParam[]): MessageParam[] {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Each of these variables is enough for the SDK to find an account. The first two are keys, the others refer to one. */
+/** Any one of these variables lets the SDK find an account. The first two are keys, the others refer to one. */
 const ACCOUNT_VARIABLES = [
   'ANTHROPIC_API_KEY',
   'ANTHROPIC_AUTH_TOKEN',
@@ -154,8 +154,8 @@ const ACCOUNT_VARIABLES = [
   'ANTHROPIC_FEDERATION_RULE_ID',
 ];
 
-/** Returns why no account can be found, for people; undefined when one may be. */
-export function missingKey(environment: Environment): string | undefined {
+/** Returns an error message if the environment specifies no credentials. */
+export function missingKeyError(environment: Environment): string | undefined {
   if (ACCOUNT_VARIABLES.some((name) => (environment[name] ?? '').trim() !== '')) return undefined;
   return (
     'executor "claude" requires an API key; set ANTHROPIC_API_KEY' +
@@ -163,7 +163,7 @@ export function missingKey(environment: Environment): string | undefined {
   );
 }
 
-/** Account and address for the SDK. It accepts one key only, and reads its other variables itself. */
+/** Credentials and base URL for the SDK. It accepts one key only, and reads its other variables itself. */
 function accountOf(environment: Environment): Pick<ClientOptions, 'apiKey' | 'authToken' | 'baseURL' | 'logLevel'> {
   const { ANTHROPIC_API_KEY: apiKey, ANTHROPIC_AUTH_TOKEN: authToken, ANTHROPIC_BASE_URL } = environment;
   return {

@@ -11,19 +11,19 @@ export interface TurnUsage extends Omit<Usage, 'turns' | 'costMicros' | 'unprice
 }
 
 /**
- * The model id for the API. `wanted`: from the task or the instance; otherwise the agent file decides, then
- * `ANTHROPIC_MODEL`. Unknown names are passed on, because the API knows which models exist.
+ * The model id for the API. In order of precedence: `requested` (from the task or the instance), the agent file,
+ * `ANTHROPIC_MODEL`. Unknown names are passed through for the API to validate.
  */
 export function modelOf(
-  wanted: string | undefined,
+  requested: string | undefined,
   { model }: Pick<AgentDefinition, 'model'>,
   environment: Environment,
 ): string {
-  const named = [wanted, model[0]].find((name) => !isOpen(name));
+  const named = [requested, model[0]].find((name) => !isUnspecified(name));
   return resolveAlias(named ?? (environment.ANTHROPIC_MODEL || DEFAULT_ALIAS), environment);
 }
 
-function isOpen(name: string | undefined): boolean {
+function isUnspecified(name: string | undefined): boolean {
   return name === undefined || name === '' || name === 'inherit' || name === 'default';
 }
 
@@ -34,23 +34,23 @@ function resolveAlias(name: string, environment: Environment): string {
   return alias === undefined ? plain : environment[alias.variable] || alias.id;
 }
 
-function known(model: string): KnownModel | undefined {
+function findModel(model: string): KnownModel | undefined {
   return MODELS.get(model.replace(/-\d{8}$/, ''));
 }
 
 export function hasPrice(model: string): boolean {
-  return known(model) !== undefined;
+  return findModel(model) !== undefined;
 }
 
-/** Whether the model supports `thinking: adaptive`. False for unknown models, which might refuse the request. */
+/** Whether the model supports `thinking: adaptive`. False for unknown models, which might reject the request. */
 export function thinksAdaptively(model: string): boolean {
-  return known(model)?.thinking === 'adaptive';
+  return findModel(model)?.thinking === 'adaptive';
 }
 
 /** Cost of a request in micro-dollars, rounded up; undefined when the price is unknown. */
 export function costOf(model: string, usage: TurnUsage): number | undefined {
   const { inputTokens, outputTokens, cacheReadTokens, cacheWriteTokens, isUsOnly } = usage;
-  const found = known(model);
+  const found = findModel(model);
   if (found === undefined) return undefined;
   const isLong = inputTokens + cacheReadTokens + cacheWriteTokens > LONG_PROMPT_TOKENS;
   const rates = isLong ? (found.longPromptRates ?? found.rates) : found.rates;
@@ -59,11 +59,11 @@ export function costOf(model: string, usage: TurnUsage): number | undefined {
     outputTokens * rates.output +
     cacheReadTokens * rates.cacheRead +
     cacheWriteTokens * rates.cacheWrite;
-  // Avoids rounding up because of binary fractions of decimal prices.
+  // Avoids rounding up because of floating-point error in decimal prices.
   return Math.ceil(Number((micros * (isUsOnly ? US_ONLY_FACTOR : 1)).toFixed(6)));
 }
 
-/** Usage of a message. During an answer it is the usage reported so far. */
+/** Usage of a message. While the response is streaming, it is the usage reported so far. */
 export function turnUsageOf({ usage }: Pick<Message, 'usage'>): TurnUsage {
   return {
     inputTokens: usage.input_tokens,
@@ -74,12 +74,12 @@ export function turnUsageOf({ usage }: Pick<Message, 'usage'>): TurnUsage {
   };
 }
 
-/** Adds a request to `before`. `turns`: 0 for a failed request that was paid for. */
+/** Adds a request to `before`. `turns` is 0 for a failed request that was billed. */
 export function addTurn(
   before: Usage,
   request: { readonly model: string; readonly usage: TurnUsage; readonly turns: 0 | 1 },
 ): Usage {
-  const { isUsOnly: _place, ...tokens } = request.usage;
+  const { isUsOnly: _isUsOnly, ...tokens } = request.usage;
   const costMicros = costOf(request.model, request.usage);
   const used = usedBy(request.model, { turns: request.turns, ...tokens, costMicros: costMicros ?? 0 });
   return addUsage(before, costMicros === undefined ? { ...used, unpricedTokens: tokensOf(used) } : used);
@@ -89,18 +89,18 @@ export function addTurn(
 // Sources: https://platform.claude.com/docs/en/about-claude/pricing and https://code.claude.com/docs/en/model-config;
 // Claude Code 2.1.356 resolves the aliases and calculates the costs of the current models in the same way.
 
-/** In micro-dollars a token, which equals dollars per million tokens. */
+/** Prices in micro-dollars per token, which equals dollars per million tokens. */
 interface Rates {
   readonly input: number;
   readonly output: number;
-  /** For cache entries that live five minutes, the only kind used here. */
+  /** Price for cache entries with a five-minute TTL, the only kind used here. */
   readonly cacheWrite: number;
   readonly cacheRead: number;
 }
 
 interface KnownModel {
   readonly rates: Rates;
-  /** For every token of a request whose prompt is longer than `LONG_PROMPT_TOKENS`, if they differ. */
+  /** Rates for all tokens of a request whose prompt exceeds `LONG_PROMPT_TOKENS`. Defaults to `rates`. */
   readonly longPromptRates?: Rates;
   /** Supports adaptive thinking with summaries. */
   readonly thinking: 'adaptive' | 'none';
@@ -123,7 +123,7 @@ const OLD_SONNET: KnownModel = {
 };
 const OLD_FABLE: Rates = { input: 10, output: 50, cacheWrite: 12.5, cacheRead: 1 };
 
-/** By id without its date. */
+/** Keyed by model id without the date suffix. */
 const MODELS: ReadonlyMap<string, KnownModel> = new Map<string, KnownModel>([
   ['claude-fable-5-2', { rates: { input: 8, output: 40, cacheWrite: 10, cacheRead: 0.2 }, thinking: 'adaptive' }],
   ['claude-fable-5-1', { rates: { ...OLD_FABLE, cacheRead: 0.25 }, thinking: 'adaptive' }],
@@ -162,7 +162,7 @@ const LATEST_SONNET: Alias = { id: 'claude-sonnet-5-6', variable: 'ANTHROPIC_DEF
 
 const ALIASES: ReadonlyMap<string, Alias> = new Map([
   ['fable', { id: 'claude-fable-5-2', variable: 'ANTHROPIC_DEFAULT_FABLE_MODEL' }],
-  // Fable only for organizations that Claude Code knows to have access to it.
+  // Claude Code resolves `best` to Fable only for organizations that it knows have access.
   ['best', LATEST_OPUS],
   ['opus', LATEST_OPUS],
   // Opus is for plan mode, which this executor does not have.
@@ -171,5 +171,5 @@ const ALIASES: ReadonlyMap<string, Alias> = new Map([
   ['haiku', { id: 'claude-haiku-5-5', variable: 'ANTHROPIC_DEFAULT_HAIKU_MODEL' }],
 ]);
 
-/** Also the meaning of `inherit`, as there is no session to inherit from. */
+/** Also used for `inherit`, because there is no session to inherit from. */
 const DEFAULT_ALIAS = 'sonnet';

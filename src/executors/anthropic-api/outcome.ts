@@ -6,7 +6,7 @@ import { type Failure as Cause, FAILED, MAX_REASON_CHARS, SPEND_LIMIT, TOO_LONG 
 
 /** Why an attempt ended without completing its task. */
 export interface Failure extends Cause {
-  /** For people. */
+  /** Human-readable error message. */
   readonly reason: string;
 }
 
@@ -23,7 +23,7 @@ const BY_STATUS = new Map<number, Cause>([
   [504, FAILED.MODEL_TIMEOUT],
 ]);
 
-/** Error types, for errors during an answer, which have no HTTP status. */
+/** Failures by error type, for errors in the middle of a stream, which have no HTTP status. */
 const BY_TYPE = new Map<string, Cause>([
   ['authentication_error', FAILED.API_KEY],
   ['permission_error', FAILED.API_KEY],
@@ -36,37 +36,37 @@ const BY_TYPE = new Map<string, Cause>([
   ['invalid_request_error', FAILED.BAD_REQUEST],
 ]);
 
-const OUT_OF_MONEY = /ramp_limit|billing|credit balance/i;
+const BILLING_ERROR = /ramp_limit|billing|credit balance/i;
 
-/** The consequences of a failed request for the task. */
+/** Converts the error of a failed request to a task failure. */
 export function failureOf(error: unknown): Failure {
-  const words = clip(messageOf(error), MAX_REASON_CHARS);
-  return { ...verdictOn(error), reason: `Messages API request failed: ${words}` };
+  const message = clip(messageOf(error), MAX_REASON_CHARS);
+  return { ...classify(error), reason: `Messages API request failed: ${message}` };
 }
 
-function verdictOn(error: unknown): Cause {
+function classify(error: unknown): Cause {
   if (error instanceof Anthropic.APIConnectionTimeoutError) return FAILED.MODEL_TIMEOUT;
   if (error instanceof Anthropic.APIConnectionError) return FAILED.UNREACHABLE;
   if (!(error instanceof Anthropic.APIError)) return FAILED.BROKEN_ANSWER;
   const { status, type, message } = error;
-  if (isOutOfMoney(error)) return FAILED.BILLING;
+  if (isBillingError(error)) return FAILED.BILLING;
   if (status === 400 && TOO_LONG.test(message)) return FAILED.CONTEXT_FULL;
   const byStatus =
     BY_STATUS.get(status ?? 0) ?? (status !== undefined && status >= 500 ? FAILED.OVERLOADED : undefined);
   return byStatus ?? BY_TYPE.get(type ?? '') ?? FAILED.BROKEN_ANSWER;
 }
 
-function isOutOfMoney({ status, errorCode, message }: InstanceType<typeof Anthropic.APIError>): boolean {
+function isBillingError({ status, errorCode, message }: InstanceType<typeof Anthropic.APIError>): boolean {
   if (status !== 400 && status !== 402 && status !== 403 && status !== 429) return false;
-  return OUT_OF_MONEY.test(errorCode ?? message) || SPEND_LIMIT.test(`${errorCode} ${message}`);
+  return BILLING_ERROR.test(errorCode ?? message) || SPEND_LIMIT.test(`${errorCode} ${message}`);
 }
 
-/** For an answer that stopped sending data. */
-export function silenceAfter(idleMs: number): Failure {
+/** The failure for a response that stopped sending data. */
+export function idleTimeoutFailure(idleMs: number): Failure {
   return { ...FAILED.MODEL_TIMEOUT, reason: `Messages API response timed out: no data received for ${idleMs} ms` };
 }
 
-/** The failure that a complete answer reports; undefined for a tool call or the end of the work. */
+/** The failure that a complete response reports; undefined for a tool call or a normal end of turn. */
 export function failureIn({ stop_reason, stop_details }: Message): Failure | undefined {
   const why = stop_details?.explanation ?? stop_details?.category;
   switch (stop_reason) {
@@ -90,8 +90,8 @@ export function outOfBudget(exhausted: string): Failure {
   return { ...FAILED.BUDGET, reason: exhausted };
 }
 
-/** For a budget in money and a model without a known price. */
-export function withoutPrice(model: string, whose: 'task' | 'swarm'): Failure {
-  const reason = `cannot enforce the ${whose}'s cost budget: no price is known for model ${model}; use a token budget or another model`;
+/** The failure for a cost budget that cannot be enforced because the model has no known price. */
+export function withoutPrice(model: string, scope: 'task' | 'swarm'): Failure {
+  const reason = `cannot enforce the ${scope}'s cost budget: no price is known for model ${model}; use a token budget or another model`;
   return { code: 'UNKNOWN_PRICE', next: 'park', reason };
 }

@@ -28,8 +28,8 @@ const restrictionsSchema = z.object({
 });
 
 /**
- * JSON for `--settings` with the restrictions in `.claude/settings.json` of the main checkout; undefined unless they differ
- * from those of the worktree `cwd`. The client reads the checkout's `settings.local.json` by itself.
+ * JSON for `--settings` with the restrictions in `.claude/settings.json` of the main checkout; undefined unless they
+ * differ from those of the worktree `cwd`. The client reads the checkout's `settings.local.json` by itself.
  *
  * @throws SwarmError BAD_INPUT when a file exists and cannot be read.
  */
@@ -39,14 +39,14 @@ export async function checkoutSettings(cwd: string): Promise<string | undefined>
   const local = table.parse((await readSettingsFile(join(checkout, '.claude/settings.local.json'))).sandbox);
   // The flag outranks the local file, so that file's switches are applied first.
   const switches = Object.fromEntries(Object.entries(local).filter(([, value]) => typeof value === 'boolean'));
-  const restrictionsIn = async (folder: string): Promise<z.output<typeof restrictionsSchema>> => {
-    const { permissions, sandbox } = await readSettingsFile(join(folder, '.claude/settings.json'));
+  const restrictionsIn = async (directory: string): Promise<z.output<typeof restrictionsSchema>> => {
+    const { permissions, sandbox } = await readSettingsFile(join(directory, '.claude/settings.json'));
     return restrictionsSchema.parse({ permissions, sandbox: { ...table.parse(sandbox), ...switches } });
   };
-  const [wanted, present] = [await restrictionsIn(checkout), await restrictionsIn(cwd)];
-  if (isDeepStrictEqual(wanted, present)) return undefined;
-  const { permissions, sandbox } = wanted;
-  // In the flag, paths do not start from the project.
+  const [expected, present] = [await restrictionsIn(checkout), await restrictionsIn(cwd)];
+  if (isDeepStrictEqual(expected, present)) return undefined;
+  const { permissions, sandbox } = expected;
+  // Paths in `--settings` are not resolved relative to the project.
   const roots = [realPathOf(cwd), checkout];
   const absolute = (paths: readonly string[]): readonly string[] =>
     paths.flatMap((path) => (/^[/~]/.test(path) ? [path] : roots.map((root) => resolve(root, path))));

@@ -29,14 +29,14 @@ export const claudeCode: AgentClient = {
   program: 'claude',
   variable: 'RAFT_MANAGER_CLAUDE',
   variables: CLIENT_VARIABLES,
-  folderVariable: 'CLAUDE_CONFIG_DIR',
+  configDirVariable: 'CLAUDE_CONFIG_DIR',
   login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
   reports: 'cost',
-  validate: ({ agent }, ours) => claudeAgentError(agent, ours),
-  command: async ({ environment, execution, ours, session }) => {
+  validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
+  command: async ({ environment, execution, processEnv, session }) => {
     const { agent, budget, cwd, maxTurns, model, worktree } = execution;
     const settings = await readClaudeSettings(cwd, environment);
-    const permissionMode = permissionModeOf(execution, ours, settings);
+    const permissionMode = permissionModeOf(execution, processEnv, settings);
     const args = clientArguments({
       agent,
       session,
@@ -50,9 +50,9 @@ export const claudeCode: AgentClient = {
     });
     const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
-    const carried = await checkoutSettings(cwd);
+    const restrictions = await checkoutSettings(cwd);
     return {
-      args: [...args, ...(carried === undefined ? [] : [`--settings=${carried}`])],
+      args: [...args, ...(restrictions === undefined ? [] : [`--settings=${restrictions}`])],
       notices,
       input: promptOf(execution, session),
     };
@@ -64,7 +64,7 @@ export const claudeCode: AgentClient = {
 class ClaudeReport implements Report {
   readonly #call: ClientCall;
   readonly #transcript: Transcript;
-  /** What to do about a denied edit. */
+  /** The hint shown to the user when an edit is denied. */
   readonly #remedy: string;
   end: ClientEnd | undefined;
 
@@ -95,14 +95,14 @@ class ClaudeReport implements Report {
     const event = readEvent(line);
     if (event === undefined) return IGNORED_LINE;
     const text = this.#transcript.add(event);
-    if (event.type === 'ended') {
+    if (event.type === 'result') {
       const answer = event.text.trim() || this.#transcript.lastText;
       this.end = endOf({ ...event, text: event.isError ? event.text : answer }, this.#transcript, {
         ...this.#call.execution,
         remedy: this.#remedy,
       });
     }
-    // A subagent's answer does not end the session's turn.
-    return { text, isTurn: event.type === 'answered' && !event.isSubagent };
+    // A subagent's tool result does not end the session's turn.
+    return { text, isTurn: event.type === 'tool-result' && !event.isSubagent };
   }
 }

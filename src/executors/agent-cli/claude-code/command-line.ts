@@ -54,8 +54,8 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
 }
 
 /**
- * Rules for `--allowedTools`. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow them
- * everywhere. An agent with a shell may also run `verify`, with or without additional arguments.
+ * Rules for `--allowedTools`. In a worktree the permission mode allows edits there, and a rule for `Edit` would allow
+ * them everywhere. An agent with a shell may also run `verify`, with or without additional arguments.
  */
 function preapprovedTools({ agent, permissionMode, settings, worktree }: ClaudeCall): readonly string[] {
   const { allowed, denied } = agent.tools;
@@ -92,18 +92,18 @@ function builtIn(rules: readonly string[]): readonly string[] {
 }
 
 /**
- * The permission mode; undefined leaves it to the user's settings. The first of these applies: `plan` in the agent file,
- * the mode set when starting the swarm, a restrictive default mode in the settings, the mode in the agent file.
+ * The permission mode; undefined leaves it to the user's settings. The first of these applies: `plan` in the agent
+ * file, the mode set when starting the swarm, a restrictive default mode in the settings, the mode in the agent file.
  * Otherwise an agent that may edit has `acceptEdits` in a worktree. That mode also allows commands such as `rm`.
  */
 export function permissionModeOf(
   { agent, worktree }: Pick<Execution, 'agent' | 'worktree'>,
-  ours: Environment,
+  processEnv: Environment,
   settings: ClaudeSettings,
 ): string | undefined {
-  const [own, chosen] = [ownModeOf(agent), ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE];
+  const [own, chosen] = [ownModeOf(agent), processEnv.RAFT_MANAGER_CLAUDE_PERMISSION_MODE];
   if (own === 'plan') return own;
-  // The same mode. Older clients know only the second name.
+  // `manual` is an alias of `default`. Older clients accept only `default`.
   if (chosen !== undefined) return chosen === 'manual' ? 'default' : chosen;
   if (isRestrictive(settings)) return undefined;
   if (own !== undefined || worktree === undefined) return own;
@@ -111,9 +111,9 @@ export function permissionModeOf(
 }
 
 /** Returns an error message if Claude Code cannot run `agent`. */
-export function claudeAgentError(agent: AgentDefinition, ours: Environment): string | undefined {
+export function claudeAgentError(agent: AgentDefinition, processEnv: Environment): string | undefined {
   const mode = ownModeOf(agent);
-  if (mode === 'bypassPermissions' && ours.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
+  if (mode === 'bypassPermissions' && processEnv.RAFT_MANAGER_CLAUDE_PERMISSION_MODE === undefined) {
     return `${agent.source.path} requests permission mode "${mode}", which an agent file cannot grant; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE=${mode} to allow it`;
   }
   const bytes = Buffer.byteLength(agent.body);

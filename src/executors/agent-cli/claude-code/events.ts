@@ -3,20 +3,20 @@ import { parseJson } from '../../../protocol/stored-format.ts';
 import { furthest, microsOf, tokensOf, type Usage } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
 
-/** The events of the client's stream that matter here. */
+/** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
   | { readonly type: 'started'; readonly model: string }
-  | SaidEvent
-  | AnsweredEvent
+  | AssistantEvent
+  | ToolResultEvent
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined }
-  /** Wall clock in ms. */
+  /** `resetsAt` is Unix time in ms. */
   | { readonly type: 'limited'; readonly resetsAt: number }
-  | EndedEvent;
+  | ResultEvent;
 
 /** Usage of one request to the model. */
 export type TokenCount = Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'>;
 
-const NOTHING: TokenCount = { inputTokens: 0, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0 };
+const NO_TOKENS: TokenCount = { inputTokens: 0, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0 };
 
 // Releases of the client extend the stream. Missing and unexpected values are treated as absent.
 const textSchema = z.string().catch('');
@@ -39,7 +39,7 @@ const tokensSchema = z
       cacheWriteTokens: usage.cache_creation_input_tokens,
     }),
   )
-  .catch(NOTHING);
+  .catch(NO_TOKENS);
 
 const block = z.object({
   type: textSchema,
@@ -72,7 +72,7 @@ const assistant = z
     error: maybeText,
   })
   .transform(({ message, parent_tool_use_id, error }) => ({
-    type: 'said' as const,
+    type: 'assistant' as const,
     messageId: message.id,
     /** Sent by a subagent of the session. */
     isSubagent: parent_tool_use_id !== undefined,
@@ -83,23 +83,23 @@ const assistant = z
     error,
   }));
 
-export type SaidEvent = Readonly<z.output<typeof assistant>>;
+export type AssistantEvent = Readonly<z.output<typeof assistant>>;
 
-/** The tools have answered. The turn is complete and saved on disk. */
+/** Tool results. At this point the turn is complete and saved on disk. */
 const user = z
   .object({
     parent_tool_use_id: maybeText,
-    /** `refused_by` is `hook` or `rule` if one of the user's denied the call. */
+    /** `refused_by` is `hook` or `rule` if a user-defined hook or rule denied the call. */
     tool_result_meta: z.array(z.object({ id: textSchema, refused_by: maybeText })).catch([]),
   })
   .transform(({ parent_tool_use_id, tool_result_meta }) => ({
-    type: 'answered' as const,
+    type: 'tool-result' as const,
     isSubagent: parent_tool_use_id !== undefined,
     /** Calls that were denied by a decision of the user. */
     refused: tool_result_meta.filter(({ refused_by }) => refused_by !== undefined).map(({ id }) => id),
   }));
 
-type AnsweredEvent = Readonly<z.output<typeof user>>;
+type ToolResultEvent = Readonly<z.output<typeof user>>;
 
 const amount = z.number().nonnegative().catch(0);
 
@@ -155,7 +155,7 @@ const result = z
       .catch([]),
   })
   .transform(({ subtype, errors, ...data }) => ({
-    type: 'ended' as const,
+    type: 'result' as const,
     subtype,
     isError: data.is_error,
     text: data.result,
@@ -169,12 +169,12 @@ const result = z
     denied: data.permission_denials.map(({ tool_name, tool_use_id, tool_input }) => ({
       id: tool_use_id,
       tool: tool_name,
-      /** For tools that edit files. */
+      /** The target path, for tools that edit files. */
       file: tool_input.file_path ?? tool_input.notebook_path,
     })),
   }));
 
-export type EndedEvent = Readonly<z.output<typeof result>>;
+export type ResultEvent = Readonly<z.output<typeof result>>;
 
 /** Parses one line of the stream; undefined for invalid and irrelevant lines. */
 export function readEvent(line: string): ClaudeEvent | undefined {
@@ -216,17 +216,17 @@ export class Transcript {
   /** Cost of the session's earlier processes, which the client includes in its total. */
   readonly #earlierCostMicros: number;
   readonly #requests = new Map<string, TokenCount>();
-  #tokens = NOTHING;
+  #tokens = NO_TOKENS;
   #messageId: string | undefined;
   #turns = 0;
   /** The last text of the session's model. */
   lastText = '';
   /** The last message of the session itself, which may have the cause of an error. */
-  last: Pick<SaidEvent, 'error' | 'stopReason'> | undefined;
-  end: EndedEvent | undefined;
-  /** Of the session; its subagents may use others. */
+  last: Pick<AssistantEvent, 'error' | 'stopReason'> | undefined;
+  end: ResultEvent | undefined;
+  /** The model of the session. Its subagents may use others. */
   model: string | undefined;
-  /** When the limit that was reached ends: wall clock in ms. */
+  /** Unix time in ms at which the exceeded limit resets. */
   resetsAt: number | undefined;
   /** Ids of calls that a hook or a rule of the user denied. */
   readonly refused = new Set<string>();
@@ -252,29 +252,29 @@ export class Transcript {
     return unpricedTokens === 0 ? used : { ...used, unpricedTokens };
   }
 
-  /** Adds `event` and describes it for people who watch; empty when there is nothing to show. */
+  /** Adds `event` and returns its progress output; empty when there is nothing to show. */
   add(event: ClaudeEvent): string {
     switch (event.type) {
       case 'started':
         this.model = event.model;
         return event.model === '' ? '' : `model ${event.model}\n`;
-      case 'said':
-        return this.#addSaid(event);
+      case 'assistant':
+        return this.#addMessage(event);
       case 'retrying':
         return `request failed${event.status === undefined ? '' : ` with status ${event.status}`}; retrying (attempt ${event.attempt})\n`;
-      case 'answered':
+      case 'tool-result':
         for (const id of event.refused) this.refused.add(id);
         return '';
       case 'limited':
         this.resetsAt = event.resetsAt;
         return '';
-      case 'ended':
+      case 'result':
         this.end = event;
         return '';
     }
   }
 
-  #addSaid(event: SaidEvent): string {
+  #addMessage(event: AssistantEvent): string {
     this.#count(event);
     if (event.isSubagent) return '';
     if (event.messageId !== this.#messageId) this.#turns += 1;
@@ -286,8 +286,8 @@ export class Transcript {
   }
 
   /** Every part of a message reports the usage of the whole message so far. */
-  #count({ messageId, tokens }: SaidEvent): void {
-    const earlier = this.#requests.get(messageId) ?? NOTHING;
+  #count({ messageId, tokens }: AssistantEvent): void {
+    const earlier = this.#requests.get(messageId) ?? NO_TOKENS;
     this.#tokens = sum(this.#tokens, tokens, earlier);
     this.#requests.delete(messageId);
     this.#requests.set(messageId, tokens);
@@ -296,11 +296,11 @@ export class Transcript {
   }
 }
 
-function sum(before: TokenCount, more: TokenCount, less: TokenCount): TokenCount {
+function sum(before: TokenCount, added: TokenCount, removed: TokenCount): TokenCount {
   return {
-    inputTokens: before.inputTokens + more.inputTokens - less.inputTokens,
-    outputTokens: before.outputTokens + more.outputTokens - less.outputTokens,
-    cacheReadTokens: before.cacheReadTokens + more.cacheReadTokens - less.cacheReadTokens,
-    cacheWriteTokens: before.cacheWriteTokens + more.cacheWriteTokens - less.cacheWriteTokens,
+    inputTokens: before.inputTokens + added.inputTokens - removed.inputTokens,
+    outputTokens: before.outputTokens + added.outputTokens - removed.outputTokens,
+    cacheReadTokens: before.cacheReadTokens + added.cacheReadTokens - removed.cacheReadTokens,
+    cacheWriteTokens: before.cacheWriteTokens + added.cacheWriteTokens - removed.cacheWriteTokens,
   };
 }

@@ -7,7 +7,7 @@ import type { Execution } from '../../port.ts';
 import { ALL_EDIT_TOOLS } from '../../restrictions.ts';
 import type { ClientEnd, ClientFailure } from '../client.ts';
 import { failureIn, failureOfStatus } from '../outcome.ts';
-import type { EndedEvent, Transcript } from './events.ts';
+import type { ResultEvent, Transcript } from './events.ts';
 
 /** The client's error names. */
 const BY_ERROR = new Map<string, ClientFailure>([
@@ -19,7 +19,7 @@ const BY_ERROR = new Map<string, ClientFailure>([
   ['overloaded', FAILED.OVERLOADED],
   ['model_not_found', FAILED.UNKNOWN_MODEL],
   ['invalid_request', FAILED.BAD_REQUEST],
-  // The client has asked for the rest of the answer three times.
+  // The client has asked for the rest of the response three times.
   ['max_output_tokens', FAILED.MAX_TOKENS],
 ]);
 
@@ -36,9 +36,9 @@ const BY_MESSAGE: readonly (readonly [RegExp, ClientFailure])[] = [
   [/usage limit|(hit|reached) your .*limit/i, FAILED.USAGE_LIMIT],
 ];
 
-/** What the client's result means for the task. */
+/** Converts the client's result event to the outcome of the task. */
 export function endOf(
-  end: EndedEvent,
+  end: ResultEvent,
   { last, refused, resetsAt }: Pick<Transcript, 'last' | 'refused' | 'resetsAt'>,
   { cwd, remedy, worktree }: Pick<Execution, 'cwd' | 'worktree'> & { readonly remedy: string },
 ): ClientEnd {
@@ -57,7 +57,7 @@ export function endOf(
 }
 
 /** The last text of the model, and the tools that were denied, which often explain an incomplete result. */
-function done({ denied, text }: EndedEvent): ClientEnd {
+function done({ denied, text }: ResultEvent): ClientEnd {
   const tools = [...new Set(denied.map(({ tool }) => tool))];
   return { kind: 'done', answer: tools.length === 0 ? text : `${text}\n[permission denied for: ${tools.join(', ')}]` };
 }
@@ -68,17 +68,17 @@ export const BYPASS_HINT =
   'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it or make the change yourself, then retry the task';
 
 /** Maximum number of denied edits in a reason, and their length. The rest of the line holds the remedy. */
-const MAX_NAMED = 3;
-const MAX_NAMED_CHARS = 220;
+const MAX_LISTED_EDITS = 3;
+const MAX_LISTED_CHARS = 220;
 
 /** With `-p`, the client denies anything that would need a prompt. The model then ends its turn as if it were done. */
-function permissionFailure(edits: EndedEvent['denied'], remedy: string): ClientEnd {
+function permissionFailure(edits: ResultEvent['denied'], remedy: string): ClientEnd {
   const calls = [...new Set(edits.map(({ tool, file = '' }) => `${tool} ${file}`.trim()))];
-  const more = calls.length > MAX_NAMED ? ` and ${calls.length - MAX_NAMED} more` : '';
-  const which = clip(calls.slice(0, MAX_NAMED).join(', '), MAX_NAMED_CHARS);
+  const more = calls.length > MAX_LISTED_EDITS ? ` and ${calls.length - MAX_LISTED_EDITS} more` : '';
+  const listed = clip(calls.slice(0, MAX_LISTED_EDITS).join(', '), MAX_LISTED_CHARS);
   return {
     kind: 'failed',
-    reason: `permission denied: ${which}${more}; ${remedy}`,
+    reason: `permission denied: ${listed}${more}; ${remedy}`,
     code: 'PERMISSION_DENIED',
     next: 'park',
   };
@@ -90,7 +90,7 @@ function classify(error: string | undefined, message: string, status: number | u
   return byMessage ?? byError ?? failureOfStatus(status) ?? failureIn(message);
 }
 
-/** Older releases end their message with the time: `Claude AI usage limit reached|1760000000`. */
+/** Older releases end their message with the reset time: `Claude AI usage limit reached|1760000000`. */
 function resetIn(message: string): number | undefined {
   const seconds = /\|(\d{10})\b/.exec(message)?.[1];
   return seconds === undefined ? undefined : Number(seconds) * 1_000;

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../client.ts';
-import { filesIn, homeOf, projectFolders, readSettingsFile, strings } from '../settings-files.ts';
+import { filesIn, homeOf, projectDirectories, readSettingsFile, strings } from '../settings-files.ts';
 
 /** The parts of Claude Code's settings that our flags could override. */
 export interface ClaudeSettings {
@@ -10,7 +10,7 @@ export interface ClaudeSettings {
   readonly allow: readonly string[];
 }
 
-/** Whether the default mode denies what `default` would ask for. */
+/** Whether the default mode denies what `default` would prompt for. */
 export function isRestrictive({ defaultMode }: { readonly defaultMode?: string | undefined }): boolean {
   return defaultMode === 'plan' || defaultMode === 'dontAsk';
 }
@@ -28,7 +28,7 @@ const MANAGED = process.platform === 'darwin' ? '/Library/Application Support/Cl
  */
 export async function readClaudeSettings(cwd: string, environment: Environment): Promise<ClaudeSettings> {
   const managed = environment.CLAUDE_CODE_MANAGED_SETTINGS_PATH ?? MANAGED;
-  const projects = await projectFolders(cwd);
+  const projects = await projectDirectories(cwd);
   // The highest precedence first.
   const paths = [
     ...(await filesIn(join(managed, 'managed-settings.d'), '.json')).toReversed(),
@@ -40,8 +40,8 @@ export async function readClaudeSettings(cwd: string, environment: Environment):
   const layers = files.map(
     (file) => fileSchema.safeParse(file).data?.permissions ?? { defaultMode: undefined, allow: [] },
   );
-  // The client may not load the settings of other project folders, so they can restrict and cannot lift a restriction.
-  const others = projects.slice(1).map((folder) => join(folder, '.claude'));
+  // The client may not load the settings of other project directories, so those can add a restriction but not lift one.
+  const others = projects.slice(1).map((directory) => join(directory, '.claude'));
   const modes = layers.filter((layer, at) => isRestrictive(layer) || !others.includes(dirname(paths[at] ?? '')));
   return {
     defaultMode: modes.find(({ defaultMode }) => defaultMode !== undefined)?.defaultMode,

@@ -13,15 +13,16 @@ const SWITCH =
 const OTHER_RESTRICTION =
   /^(default_permissions="[^:]|permissions\.|shell_environment_policy\.(inherit="(core|none)"|include_only=|filters\..*="include")|(mcp_servers|apps|plugins)\..*(enabled=false|\.(en|dis)abled_tools=|approval_mode="prompt"))/;
 
-/** A call in a `.rules` file that forbids or asks. It ends with the first `)` at the end of a line. */
+/** A call in a `.rules` file that forbids or prompts. It ends with the first `)` at the end of a line. */
 const RESTRICTING_RULE = /^[ \t]*\w+\((?:(?!\)[ \t]*$).)*?["'](?:forbidden|prompt|deny)["'].*?(?:\)[ \t]*$|(?!.))/gms;
 
 /**
  * Values for `--config` that repeat the restrictions of a trusted project's main checkout in its worktree `cwd`.
  *
- * @throws SwarmError BAD_INPUT when the worktree lacks a restriction that no flag can express, or a file cannot be read.
+ * @throws SwarmError BAD_INPUT when the worktree lacks a restriction that no flag can express, or a file cannot be
+ *   read.
  */
-export async function checkoutSwitches(cwd: string): Promise<readonly string[]> {
+export async function checkoutOverrides(cwd: string): Promise<readonly string[]> {
   const checkout = await checkoutOf(cwd);
   if (checkout === undefined) return [];
   for (const path of await filesIn(join(checkout, RULES), '.rules')) {

@@ -30,7 +30,7 @@ export const codex: AgentClient = {
   variable: 'RAFT_MANAGER_CODEX',
   variables:
     /^(CODEX_(HOME|API_KEY|ACCESS_TOKEN|CA_CERTIFICATE)|OPENAI_(API_KEY|BASE_URL|ORGANIZATION|PROJECT)|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
-  folderVariable: 'CODEX_HOME',
+  configDirVariable: 'CODEX_HOME',
   login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
   reports: 'tokens',
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
@@ -46,12 +46,12 @@ export const codex: AgentClient = {
         '--skip-git-repo-check',
         ...args,
         ...(model === undefined ? [] : [`--model=${model}`]),
-        // The flags before `resume` would not hold if they stood after it.
+        // The flags above take effect only if they precede `resume`.
         ...(session.kind === 'new' ? [] : ['resume', session.id]),
         '-',
       ],
       input: promptWithRules(execution, session),
-      // It tells the end of a usage limit in local time.
+      // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },
     };
   },
@@ -120,7 +120,7 @@ class CodexTranscript implements Transcript {
       case 'item.completed':
         return this.#parseItem(event.item);
       case 'error':
-        // Also a request that is tried again: only `turn.failed` ends the work.
+        // Also emitted for a request that is retried. Only `turn.failed` is fatal.
         return { text: `${event.message}\n`, isTurn: false };
       case 'turn.completed':
         this.#count(event);
@@ -148,7 +148,7 @@ class CodexTranscript implements Transcript {
     return { text: `${item.text.trim()}\n`, isTurn: isFirst };
   }
 
-  /** The client adds up the whole thread, and counts cached tokens twice. */
+  /** The client reports totals for the whole thread, and includes cached tokens in `input_tokens`. */
   #count({ usage }: CodexEvent): void {
     if (usage === undefined) return;
     const { cache_write_input_tokens: cacheWriteTokens, cached_input_tokens: cacheReadTokens } = usage;
@@ -158,7 +158,7 @@ class CodexTranscript implements Transcript {
   }
 }
 
-/** A tool call for people who watch; empty for what is none. */
+/** Formats a tool call as progress output; empty for other items. */
 function callOf(item: CodexEvent['item']): string {
   switch (item?.type) {
     case 'command_execution':
@@ -174,7 +174,7 @@ function callOf(item: CodexEvent['item']): string {
   }
 }
 
-/** What ended the turn. `now`: wall clock in ms. */
+/** Classifies the error of a failed turn. `now` is Unix time in ms. */
 export function codexFailure(message: string, now: number): ClientFailure {
   const failure = failureIn(message);
   const resetsAt = failure.code === 'USAGE_LIMIT' ? resetIn(message, now) : undefined;
@@ -186,7 +186,10 @@ const RESET =
 const MINUTE = 60_000;
 const DAY = 24 * 60 * MINUTE;
 
-/** `4:33 AM` if that is today, otherwise `Dec 24th, 2026 4:33 AM`. Seconds are cut off, so the limit ends a minute later. */
+/**
+ * Parses the reset time: `4:33 AM` for today, otherwise `Dec 24th, 2026 4:33 AM`. Adds a minute, because the client
+ * truncates the seconds.
+ */
 function resetIn(message: string, now: number): number | undefined {
   const { day, half = '', hour, minute, month, year } = RESET.exec(message)?.groups ?? {};
   if (hour === undefined) return undefined;

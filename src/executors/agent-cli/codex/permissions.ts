@@ -4,11 +4,11 @@ import type { ClientCommand } from '../client.ts';
 import type { Grants } from '../grants.ts';
 import type { CodexSettings } from './settings.ts';
 
-/** Not for the model's commands: keys of the account, and the time zone that only the client needs. */
+/** Variables hidden from the model's commands: credentials, and the time zone that only the client needs. */
 const HIDDEN = ['CODEX_API_KEY', 'CODEX_ACCESS_TOKEN', 'OPENAI_API_KEY', 'TZ'];
 
 /**
- * The flags that allow only what both the agent file and the user's configuration allow. `zone`: the task's `TZ`.
+ * The flags that allow only what both the agent file and the user's configuration allow. `zone` is the task's `TZ`.
  *
  * @throws SwarmError BAD_INPUT when a restriction of the agent file would replace the user's permission profile.
  */
@@ -18,7 +18,7 @@ export function codexPermissions(
   zone: string | undefined,
 ): Required<Pick<ClientCommand, 'args' | 'notices'>> {
   const overrides = [
-    // `never` would run what an untrusted project asks for. Without it the client rejects such requests.
+    // `never` would run commands that need approval in an untrusted project. Without it the client rejects them.
     ...(settings.isUntrusted ? [] : ['approval_policy="never"']),
     ...settings.switches,
     ...hiddenVariables(settings, zone),

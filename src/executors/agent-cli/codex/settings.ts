@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../client.ts';
-import { homeOf, projectFolders, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
-import { checkoutSwitches } from './checkout-settings.ts';
+import { homeOf, projectDirectories, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import { checkoutOverrides } from './checkout-settings.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
 export interface CodexSettings {
@@ -10,13 +10,13 @@ export interface CodexSettings {
   readonly sandbox: 'read-only' | 'profile' | 'unrestricted';
   /** Every command needs approval: the project or the approval policy is `untrusted`. */
   readonly isUntrusted: boolean;
-  /** Patterns of variables that commands do not get. */
+  /** Patterns of variables that are hidden from commands. */
   readonly excluded: readonly string[];
   /** The patterns are in the table `filters`, which a list in a higher layer would replace. */
   readonly hasFilters: boolean;
   /** Commands inherit all other variables. */
   readonly inheritsAll: boolean;
-  /** MCP servers, with the key that says how each is reached. */
+  /** MCP servers, with the key that configures the transport of each. */
   readonly servers: readonly { readonly name: string; readonly transport: (typeof TRANSPORTS)[number] }[];
   /** Values for `--config`: what the main checkout switches off and the worktree does not. */
   readonly switches: readonly string[];
@@ -24,14 +24,18 @@ export interface CodexSettings {
 
 const TRANSPORTS = ['command', 'url'] as const;
 
-const word = z.string().optional().catch(undefined);
-const profileSchema = z.object({ sandbox_mode: word, default_permissions: word, approval_policy: word });
+const optionalText = z.string().optional().catch(undefined);
+const profileSchema = z.object({
+  sandbox_mode: optionalText,
+  default_permissions: optionalText,
+  approval_policy: optionalText,
+});
 const layerSchema = profileSchema.extend({
-  profile: word,
+  profile: optionalText,
   profiles: table,
   projects: table,
   mcp_servers: table,
-  shell_environment_policy: table.pipe(z.object({ inherit: word, exclude: strings, filters: table })),
+  shell_environment_policy: table.pipe(z.object({ inherit: optionalText, exclude: strings, filters: table })),
 });
 const trustSchema = z.object({ trust_level: z.string() });
 
@@ -47,20 +51,20 @@ async function readLayer(path: string): Promise<Layer> {
  * Reads the configuration of the system, the user and the project. The client applies managed configuration and
  * requirements after our flags. Source: https://developers.openai.com/codex/config-basic
  *
- * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutSwitches`.
+ * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutOverrides`.
  */
 export async function readCodexSettings(cwd: string, environment: Environment): Promise<CodexSettings> {
   const home = environment.CODEX_HOME ?? join(homeOf(environment), '.codex');
-  const folders = await projectFolders(cwd);
+  const directories = await projectDirectories(cwd);
   // The highest precedence first.
-  const own = await Promise.all([home, '/etc/codex'].map((folder) => readLayer(join(folder, 'config.toml'))));
-  const project = await Promise.all(folders.map((folder) => readLayer(join(folder, '.codex/config.toml'))));
+  const own = await Promise.all([home, '/etc/codex'].map((directory) => readLayer(join(directory, 'config.toml'))));
+  const project = await Promise.all(directories.map((directory) => readLayer(join(directory, '.codex/config.toml'))));
   const projects = own.flatMap((layer) => Object.entries(layer.projects));
-  const [trust] = folders
-    .flatMap((folder) => projects.filter(([path]) => realPathOf(path) === folder))
+  const [trust] = directories
+    .flatMap((directory) => projects.filter(([path]) => realPathOf(path) === directory))
     .flatMap(([, entry]) => trustSchema.safeParse(entry).data?.trust_level ?? []);
   const layers = [...project, ...own];
-  // A project that is not trusted can restrict, and cannot lift a restriction.
+  // A project that is not trusted can add a restriction but not lift one.
   const sandboxes = (trust === 'trusted' ? [layers] : [project, own]).map(sandboxOf);
   const policies = layers.map((layer) => layer.shell_environment_policy);
   const filters = policies.flatMap((policy) => Object.entries(policy.filters));
@@ -79,7 +83,7 @@ export async function readCodexSettings(cwd: string, environment: Environment): 
         TRANSPORTS.filter((key) => key in table.parse(server)).map((transport) => ({ name, transport })),
       ),
     // The client loads the files of a trusted project only.
-    switches: trust === 'trusted' ? await checkoutSwitches(cwd) : [],
+    switches: trust === 'trusted' ? await checkoutOverrides(cwd) : [],
   };
 }
 

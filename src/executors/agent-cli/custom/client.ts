@@ -15,17 +15,18 @@ import { splitWords } from './split-words.ts';
 
 const PROMPT_FILE = 'prompt.txt';
 
-/** What a command line may name in braces. */
+/** Placeholders that a command line may contain, in braces. */
 const PLACEHOLDERS = ['promptFile', 'folder', 'model', 'session'] as const;
 type Placeholder = (typeof PLACEHOLDERS)[number];
 
 const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
 
 /**
- * Any other agent, from `exec: my-agent --prompt-file {promptFile}`. It reads the prompt from the file, or from standard
- * input if the command line does not name that; what it prints is the result, and its exit code the outcome.
+ * Creates a client for a custom agent, such as `exec: my-agent --prompt-file {promptFile}`. The agent reads the prompt
+ * from that file, or from standard input if there is no `{promptFile}`. Its standard output is the result, and its exit
+ * code determines the outcome.
  *
- * @throws SwarmError BAD_INPUT for a command line that cannot be used, saying what is wrong in it.
+ * @throws SwarmError BAD_INPUT if the command line is invalid.
  */
 export function customClient(name: ExecutorName): AgentClient {
   const [program = '', ...args] = splitWords(name.replace(/^exec:/, ''));
@@ -55,9 +56,9 @@ export function customClient(name: ExecutorName): AgentClient {
       }
       return `"${name}" requires a model; specify one with --model or with model: in the task`;
     },
-    command: async ({ execution, folder, session }) => {
+    command: async ({ execution, tempDir, session }) => {
       const prompt = promptWithRules(execution, session);
-      const promptFile = `${folder}/${PROMPT_FILE}`;
+      const promptFile = `${tempDir}/${PROMPT_FILE}`;
       const values: Record<Placeholder, string> = {
         promptFile,
         folder: execution.cwd,
@@ -75,7 +76,7 @@ export function customClient(name: ExecutorName): AgentClient {
   };
 }
 
-/** Of a program whose output is its answer. */
+/** The transcript of a program whose entire output is its result. */
 class PlainTranscript implements Transcript {
   readonly #session: ClientCall['session'] | undefined;
   readonly #answer = new OutputTail();

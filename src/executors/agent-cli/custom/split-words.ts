@@ -1,6 +1,6 @@
 import { SwarmError } from '../../../protocol/errors.ts';
 
-/** Space, and one piece of a word: in single quotes, in double quotes, escaped, or plain. */
+/** Matches leading whitespace and one piece of a word: in single quotes, in double quotes, escaped, or plain. */
 const PIECE = /(\s*)(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+))/y;
 
 /** Shell syntax that a plain argument list cannot express. */
@@ -8,8 +8,8 @@ const SHELL_SYNTAX = /[|&;<>()$`]|^~/;
 const IN_DOUBLE_QUOTES = /(?<!\\)[$`]/;
 
 /**
- * Splits a command line into words as a POSIX shell does, with quotes and backslashes. Nothing is expanded, and no shell
- * is started.
+ * Splits a command line into words as a POSIX shell does, with quotes and backslashes. Nothing is expanded, and no
+ * shell is started.
  *
  * Source: https://pubs.opengroup.org/onlinepubs/9799919799/utilities/V3_chap02.html#tag_19_02
  *
@@ -27,13 +27,13 @@ export function splitWords(text: string): readonly string[] {
       const why = `"${special}" is not supported because the command does not run in a shell`;
       throw parseError(text, `${why}; put it in single quotes, or move the command into a script`);
     }
-    const begun = space === '' ? words.pop() : undefined;
-    words.push(`${begun ?? ''}${single ?? plain ?? escaped ?? unescaped(double ?? '')}`);
+    const prefix = space === '' ? words.pop() : undefined;
+    words.push(`${prefix ?? ''}${single ?? plain ?? escaped ?? unescaped(double ?? '')}`);
   }
   return words;
 }
 
-/** In double quotes a backslash escapes only these. */
+/** In double quotes a backslash escapes only `$`, a backtick, `"`, `\` and a newline. */
 function unescaped(text: string): string {
   return text.replaceAll(/\\([$`"\\\n])/g, (_all, one: string) => (one === '\n' ? '' : one));
 }

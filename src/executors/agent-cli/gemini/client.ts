@@ -18,7 +18,7 @@ import { geminiPermissions } from './permissions.ts';
 import { readGeminiSettings } from './settings.ts';
 
 /**
- * Google's Gemini CLI. Without a person it does not offer tools that would need a question.
+ * Google's Gemini CLI. In non-interactive mode it does not offer tools that would need approval.
  *
  * Source: https://geminicli.com/docs/cli/headless, https://geminicli.com/docs/core/policy-engine; tried with 0.72.0.
  */
@@ -29,20 +29,20 @@ export const gemini: AgentClient = {
   variable: 'RAFT_MANAGER_GEMINI',
   variables:
     /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
-  folderVariable: 'GEMINI_CLI_HOME',
+  configDirVariable: 'GEMINI_CLI_HOME',
   login: 'run "gemini" and log in, or set GEMINI_API_KEY and restart the swarm',
   reports: 'tokens',
   validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
-  command: async ({ environment, execution, folder, ours, session }) => {
+  command: async ({ environment, execution, tempDir, processEnv, session }) => {
     const model = modelOf(execution);
-    const settings = await readGeminiSettings(execution.cwd, { environment, ours });
-    const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, folder);
+    const settings = await readGeminiSettings(execution.cwd, { environment, processEnv });
+    const { args, files, notices } = geminiPermissions(grantsOf(execution), settings, tempDir);
     return {
       files,
       notices,
       environment: settings.sandbox === undefined ? {} : { GEMINI_SANDBOX: settings.sandbox },
       args: [
-        // Trusts the folder's files for this call, and does not start the MCP servers that they name.
+        // Trusts the directory's files for this call, and does not start the MCP servers that they name.
         '--output-format=stream-json',
         '--skip-trust',
         ...args,
@@ -97,34 +97,34 @@ class GeminiTranscript implements Transcript {
         return IGNORED_LINE;
       case 'message':
         if (event.role !== 'assistant') return IGNORED_LINE;
-        // Comes in pieces.
+        // A message arrives in chunks.
         this.#answer += event.content;
         return { text: event.content, isTurn: false };
       case 'tool_use': {
-        const said = this.#answer === '' ? '' : '\n';
+        const separator = this.#answer === '' ? '' : '\n';
         this.#answer = '';
-        return { text: `${said}${callLine({ name: event.tool_name, input: event.parameters })}\n`, isTurn: false };
+        return { text: `${separator}${callLine({ name: event.tool_name, input: event.parameters })}\n`, isTurn: false };
       }
       case 'tool_result':
         return this.#endTurn(event.error === undefined ? '' : `  ${event.error.message}\n`);
       case 'error':
         return { text: `${event.message}\n`, isTurn: false };
       case 'result':
-        this.#endWork(event);
+        this.#finish(event);
         return { text: '\n', isTurn: false };
       default:
         return IGNORED_LINE;
     }
   }
 
-  #endTurn(said: string): ParsedLine {
+  #endTurn(output: string): ParsedLine {
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#id;
-    return { text: said, isTurn: isFirst };
+    return { text: output, isTurn: isFirst };
   }
 
-  #endWork({ error, stats, status }: z.output<typeof eventSchema>): void {
+  #finish({ error, stats, status }: z.output<typeof eventSchema>): void {
     this.#endTurn('');
     if (stats !== undefined) {
       const { cached: cacheReadTokens, input_tokens: input, output_tokens: outputTokens } = stats;

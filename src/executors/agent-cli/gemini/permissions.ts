@@ -20,34 +20,34 @@ const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
 };
 
 /**
- * The flags and policy files that allow only what both the agent file and the user's settings allow. The files belong
- * into `folder`.
+ * The flags and policy files that allow only what both the agent file and the user's settings allow. The files must be
+ * written to `directory`.
  *
- * All `--policy` paths share the user's tier, where the highest priority wins, and the earlier path at a tie. So deny rules
- * come first with the highest priority, the user's policies next, and allow rules last with the lowest.
+ * All `--policy` paths share the user's tier, where the highest priority wins, and the earlier path wins a tie. So deny
+ * rules come first with the highest priority, the user's policies next, and allow rules last with the lowest.
  *
- * @throws SwarmError BAD_INPUT for a path that the flag cannot name.
+ * @throws SwarmError BAD_INPUT for a path that contains a comma, which `--policy` cannot express.
  */
 export function geminiPermissions(
-  wanted: Grants,
+  requested: Grants,
   settings: GeminiSettings,
-  folder: string,
+  directory: string,
 ): Required<Pick<ClientCommand, 'args' | 'files' | 'notices'>> {
   const { isPlanning, policyPaths, restrictions } = settings;
-  const grants: Grants = isPlanning ? { ...wanted, edits: 'denied', commands: [] } : wanted;
+  const grants: Grants = isPlanning ? { ...requested, edits: 'denied', commands: [] } : requested;
   const denied = denyRules(grants, settings);
   const allowed = isPlanning ? [] : allowRules(grants);
-  // The client rejects a whole file for one invalid rule, so each rule of others has a separate one.
+  // The client rejects a whole file for one invalid rule, so each rule from another source gets a separate file.
   const first = policyFiles('deny', [denied, ...restrictions.map((rule) => [rule])]);
   const last = policyFiles('allow', [allowed]);
   const files = { ...first, ...last };
-  const pathsOf = (some: typeof files): readonly string[] => Object.keys(some).map((name) => join(folder, name));
+  const pathsOf = (some: typeof files): readonly string[] => Object.keys(some).map((name) => join(directory, name));
   const paths = Object.keys(files).length === 0 ? [] : [...pathsOf(first), ...policyPaths, ...pathsOf(last)];
   return {
     args: [...(isPlanning ? ['--approval-mode=plan'] : APPROVAL[grants.edits]), ...paths.map(policyFlag)],
     files,
     notices:
-      isPlanning && wanted.edits === 'allowed'
+      isPlanning && requested.edits === 'allowed'
         ? ['approval mode "plan" in your Gemini CLI settings does not allow edits']
         : [],
   };
@@ -72,7 +72,7 @@ function denyRules(grants: Grants, settings: GeminiSettings): readonly PolicyRul
     ...(web === 'denied' ? ['web_fetch'] : []),
     ...withheld.flatMap((tool) => TOOLS[tool]),
   ];
-  // Without a person the client approves its own plan, and then allows every tool.
+  // In non-interactive mode the client approves its own plan, and then allows every tool.
   const planning = tools.length > 0 || typeof commands !== 'string' ? ['enter_plan_mode', 'exit_plan_mode'] : [];
   const rules = [
     ...[...tools, ...planning].map((toolName) => ({ toolName })),

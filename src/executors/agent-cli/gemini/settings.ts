@@ -8,7 +8,7 @@ import {
   checkoutOf,
   filesIn,
   homeOf,
-  projectFolders,
+  projectDirectories,
   readSettingsFile,
   realPathOf,
   strings,
@@ -20,7 +20,7 @@ export type PolicyRule = Readonly<Record<string, unknown>>;
 
 /** The parts of Gemini CLI's settings that our flags could override. */
 export interface GeminiSettings {
-  /** Files and folders of the user's policies, which `--policy` replaces. */
+  /** Files and directories of the user's policies, which `--policy` replaces. */
   readonly policyPaths: readonly string[];
   /** Deny and ask rules that the client would rank below those of `--policy`, or would not load. */
   readonly restrictions: readonly PolicyRule[];
@@ -62,41 +62,45 @@ const IGNORE_PATTERN = /^[ \t]*[^\s#!].*/gm;
 const SYSTEM = process.platform === 'darwin' ? '/Library/Application Support/GeminiCli' : '/etc/gemini-cli';
 
 /**
- * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's, `ours` that
- * of this process. Source: https://geminicli.com/docs/reference/configuration
+ * Reads the settings of the system, the user, the project and the extensions. `environment` is the client's,
+ * `processEnv` that of this process. Source: https://geminicli.com/docs/reference/configuration
  *
- * @throws SwarmError BAD_INPUT when the user distrusts the folder, the worktree lacks a pattern of `.geminiignore`, or a
- *   file or path cannot be read.
+ * @throws SwarmError BAD_INPUT when the user distrusts the directory, the worktree lacks a pattern of `.geminiignore`,
+ *   or a file or path cannot be read.
  */
 export async function readGeminiSettings(
   cwd: string,
-  { environment, ours }: { readonly environment: Environment; readonly ours: Environment },
+  { environment, processEnv }: { readonly environment: Environment; readonly processEnv: Environment },
 ): Promise<GeminiSettings> {
   const home = environment.GEMINI_CLI_HOME || homeOf(environment);
   const systemPath = environment.GEMINI_CLI_SYSTEM_SETTINGS_PATH || join(SYSTEM, 'settings.json');
   const defaultsPath = environment.GEMINI_CLI_SYSTEM_DEFAULTS_PATH || join(dirname(systemPath), 'system-defaults.json');
   // The highest precedence first.
   const own = await Promise.all([systemPath, join(home, '.gemini/settings.json'), defaultsPath].map(readLayer));
-  const folders = await projectFolders(cwd);
+  const directories = await projectDirectories(cwd);
   const trustFile = environment.GEMINI_CLI_TRUSTED_FOLDERS_PATH || join(home, '.gemini/trustedFolders.json');
-  await checkTrust(folders, { ours, own, trustFile });
-  // No flag names an ignore file.
+  await checkTrust(directories, { processEnv, own, trustFile });
+  // There is no flag to pass an ignore file.
   for (const name of ['.geminiignore', ...own.flatMap(({ context }) => context.fileFiltering.customIgnoreFilePaths)]) {
     await requireInWorktree(cwd, name, IGNORE_PATTERN);
   }
-  const projects = folders.filter((folder) => folder !== realPathOf(home)).map((folder) => join(folder, '.gemini'));
-  const project = await Promise.all(projects.map((folder) => readLayer(join(folder, 'settings.json'))));
+  const projects = directories
+    .filter((directory) => directory !== realPathOf(home))
+    .map((directory) => join(directory, '.gemini'));
+  const project = await Promise.all(projects.map((directory) => readLayer(join(directory, 'settings.json'))));
   const extensions = await filesIn(join(home, '.gemini/extensions'));
-  const manifests = await Promise.all(extensions.map((folder) => readLayer(join(folder, 'gemini-extension.json'))));
+  const manifests = await Promise.all(
+    extensions.map((directory) => readLayer(join(directory, 'gemini-extension.json'))),
+  );
   const pathsIn = (layers: readonly Layer[], base = cwd): readonly string[] =>
     layers
       .flatMap(({ policyPaths }) => policyPaths)
-      .map((path) => resolve(base, expanded(path, { ...environment, HOME: home })));
+      .map((path) => resolve(base, expandPath(path, { ...environment, HOME: home })));
   const servers = [...new Set([...own, ...project, ...manifests].flatMap(({ mcpServers }) => Object.keys(mcpServers)))];
   const named = pathsIn(own.toReversed());
   const inCheckout = pathsIn([...own, ...project], await checkoutOf(cwd)).filter((path) => !named.includes(path));
-  const usual = [...projects, ...extensions].map((folder) => join(folder, 'policies'));
-  const lower = [...new Set([...pathsIn(project), ...inCheckout, ...usual])];
+  const defaultPaths = [...projects, ...extensions].map((directory) => join(directory, 'policies'));
+  const lower = [...new Set([...pathsIn(project), ...inCheckout, ...defaultPaths])];
   return {
     policyPaths: named.length > 0 ? named : [join(home, '.gemini/policies')],
     restrictions: [
@@ -111,32 +115,36 @@ export async function readGeminiSettings(
   };
 }
 
-/** `--skip-trust` would override an explicit decision, too. The longest path that contains a folder decides. */
+/** `--skip-trust` would override an explicit decision, too. The longest path that contains a directory decides. */
 async function checkTrust(
-  folders: readonly string[],
-  { ours, own, trustFile }: { readonly ours: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
+  directories: readonly string[],
+  {
+    processEnv,
+    own,
+    trustFile,
+  }: { readonly processEnv: Environment; readonly own: readonly Layer[]; readonly trustFile: string },
 ): Promise<void> {
   const untrusted = (cause: string): SwarmError =>
     new SwarmError(
       'BAD_INPUT',
       `cannot run Gemini CLI in an untrusted directory: ${cause}; change that setting or use another executor`,
     );
-  if (ours.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
-  if (ours.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
+  if (processEnv.GEMINI_RESTRICTED_MODE === 'true') throw untrusted('GEMINI_RESTRICTED_MODE is true');
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'false') throw untrusted('GEMINI_CLI_TRUST_WORKSPACE is false');
   const [isEnabled] = own.flatMap(({ security }) => security.folderTrust.enabled ?? []);
-  if (ours.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return;
+  if (processEnv.GEMINI_CLI_TRUST_WORKSPACE === 'true' || isEnabled === false) return;
   const [path, level] =
     Object.entries(await readSettingsFile(trustFile))
       .filter(([one, trust]) => {
-        const around = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
-        return folders.some((folder) => isWithin(around, folder));
+        const root = realPathOf(trust === 'TRUST_PARENT' ? dirname(one) : one);
+        return directories.some((directory) => isWithin(root, directory));
       })
       .sort(([a], [b]) => b.length - a.length)[0] ?? [];
   if (level === 'DO_NOT_TRUST') throw untrusted(`${trustFile} marks ${path} as DO_NOT_TRUST`);
 }
 
 /** Replaces `~`, `$NAME`, `${NAME}` and `${NAME:-default}`, as the client does in its settings. */
-function expanded(path: string, environment: Environment): string {
+function expandPath(path: string, environment: Environment): string {
   const variable = /\$(?:(\w+)|\{(\w+)(?::-([^}]*))?\})/g;
   return path
     .replace(/^~(?=\/|$)/, '$HOME')
@@ -153,7 +161,7 @@ function expanded(path: string, environment: Environment): string {
 
 const rulesSchema = z.array(table).catch([]);
 
-/** Without the allow rules: a project or an extension must not gain the user's rank for those. */
+/** Reads the deny and ask rules. Allow rules of a project or an extension must not be promoted to the user's tier. */
 async function restrictionsAt(path: string): Promise<readonly PolicyRule[]> {
   const files = await Promise.all(
     (path.endsWith('.toml') ? [path] : await filesIn(path, '.toml')).map(readSettingsFile),

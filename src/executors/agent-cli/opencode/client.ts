@@ -17,7 +17,7 @@ import { promptWithRules } from '../prompt.ts';
 import { openCodePermissions } from './permissions.ts';
 
 /**
- * OpenCode, with `opencode run`. It refuses by itself what its settings would ask a person for.
+ * OpenCode, with `opencode run`. It automatically rejects calls that would need approval.
  *
  * Source: https://opencode.ai/docs/cli, https://opencode.ai/docs/permissions; tried with 1.19.5.
  */
@@ -26,10 +26,10 @@ export const openCode: AgentClient = {
   title: 'OpenCode',
   program: 'opencode',
   variable: 'RAFT_MANAGER_OPENCODE',
-  // The keys of the providers that it has built in.
+  // Includes the API keys of its built-in providers.
   variables:
     /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
-  folderVariable: 'XDG_DATA_HOME',
+  configDirVariable: 'XDG_DATA_HOME',
   login: 'run "opencode auth login", or set the API key of your provider and restart the swarm',
   reports: 'cost',
   validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
@@ -125,7 +125,7 @@ class OpenCodeTranscript implements Transcript {
     }
   }
 
-  /** There is no other closing event than the last step. */
+  /** The client emits no final event, so the last step marks the end. */
   #endStep({ part, sessionID }: OpenCodeEvent): void {
     this.sessionId = sessionID;
     const { cache, input: inputTokens = 0, output: outputTokens = 0 } = part?.tokens ?? {};
@@ -147,7 +147,7 @@ function failureOf(error: OpenCodeEvent['error']): ClientFailure & { readonly re
   const failure = failureIn(`${message} ${responseBody}`, statusCode);
   const seconds = /"resets_at": ?(\d{10})\b/.exec(responseBody)?.[1];
   const resetsAt = seconds === undefined ? {} : { resetsAt: Number(seconds) * 1_000 };
-  // It hides the cause of some errors, such as a model that it does not know.
+  // The client hides the cause of some errors, such as an unknown model.
   const more = error?.name === 'UnknownError' ? '; run "opencode run --print-logs" for details' : '';
   return { ...failure, ...resetsAt, reason: `${message || error?.name || 'unknown error'}${more}` };
 }

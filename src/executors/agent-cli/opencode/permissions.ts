@@ -25,12 +25,14 @@ const configSchema = z.object({
 type Permission = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /**
- * The variables that add the restrictions of the agent file and of the main checkout to the user's permissions. OpenCode
- * allows edits and commands by default, so nothing needs to be granted.
+ * The variables that add the restrictions of the agent file and of the main checkout to the user's permissions.
+ * OpenCode allows edits and commands by default, so nothing needs to be granted.
  *
- * The last matching rule wins, and the rules of an agent follow the global ones. Source: https://opencode.ai/docs/permissions
+ * The last matching rule wins, and the rules of an agent follow the global ones.
+ * Source: https://opencode.ai/docs/permissions
  *
- * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or as `checkoutRules`; TIMEOUT as `query`.
+ * @throws SwarmError BAD_INPUT when the client's configuration cannot be read, or as `checkoutRules`; TIMEOUT as
+ *   `query`.
  */
 export async function openCodePermissions(
   grants: Grants,
@@ -38,8 +40,8 @@ export async function openCodePermissions(
 ): Promise<Readonly<Record<string, string>>> {
   const { commands, edits, rules, web, withheld } = grants;
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
-  const carried = await checkoutRules(execution.cwd);
-  if (isDefault && withheld.length === 0 && carried.length === 0 && !restrictsServers(rules)) return {};
+  const inherited = await checkoutRules(execution.cwd);
+  if (isDefault && withheld.length === 0 && inherited.length === 0 && !restrictsServers(rules)) return {};
   const { data: config } = configSchema.safeParse(
     objectIn('the output of "opencode debug config"', await query(['debug', 'config'])),
   );
@@ -58,8 +60,11 @@ export async function openCodePermissions(
       .filter((server) => !allowsServer(rules, server))
       .map(toolPrefixOf),
   ];
-  const after = (...theirs: readonly Permission[]): Permission =>
-    carried.reduce((ours, rule) => denying(rule, ours, theirs), restrictionsAfter(theirs, { tools, commands }));
+  const after = (...userRules: readonly Permission[]): Permission =>
+    inherited.reduce(
+      (added, rule) => withDenyRule(rule, added, userRules),
+      restrictionsAfter(userRules, { tools, commands }),
+    );
   const global = objectIn('OPENCODE_PERMISSION', environment.OPENCODE_PERMISSION || '{}');
   const agents = Object.entries(config.agent)
     .filter(([, { permission }]) => Object.keys(permission).length > 0)
@@ -73,42 +78,46 @@ export async function openCodePermissions(
 }
 
 /**
- * A merge leaves an existing key in its position, where a later rule of the user could override it. So each of our keys is
- * new: the tool's name with as many `*` as that takes.
+ * A merge leaves an existing key in its position, where a later rule of the user could override it. So each of our keys
+ * is new: the tool's name followed by enough `*` to make it unique.
  */
 function newKey(tool: string, taken: readonly Permission[]): string {
   return taken.some((one) => `${tool}*` in one) ? newKey(`${tool}*`, taken) : `${tool}*`;
 }
 
-/** `ours` with a last rule that denies what `rule` matches. */
-function denying({ pattern, tool }: PermissionRule, ours: Permission, theirs: readonly Permission[]): Permission {
-  return { ...ours, [newKey(tool, [...theirs, ours])]: { [pattern]: 'deny' } };
+/** `added` with a last rule that denies what `rule` matches. */
+function withDenyRule(
+  { pattern, tool }: PermissionRule,
+  added: Permission,
+  userRules: readonly Permission[],
+): Permission {
+  return { ...added, [newKey(tool, [...userRules, added])]: { [pattern]: 'deny' } };
 }
 
-/** Rules that apply after `theirs`. */
+/** Rules that apply after `userRules`. */
 function restrictionsAfter(
-  theirs: readonly Permission[],
+  userRules: readonly Permission[],
   { commands, tools }: { readonly commands: Grants['commands']; readonly tools: readonly string[] },
 ): Permission {
-  const shellRules = theirs
+  const shellRules = userRules
     .flatMap((one) => Object.entries(one))
     .filter(([tool]) => matchesWildcard(tool, 'bash'))
     .flatMap(([, actions]) => Object.entries(actions));
   return {
-    ...Object.fromEntries(tools.map((tool) => [newKey(tool, theirs), { '*': 'deny' }])),
-    ...(typeof commands === 'string' ? {} : { [newKey('bash', theirs)]: onlyThese(commands, shellRules) }),
+    ...Object.fromEntries(tools.map((tool) => [newKey(tool, userRules), { '*': 'deny' }])),
+    ...(typeof commands === 'string' ? {} : { [newKey('bash', userRules)]: commandAllowlist(commands, shellRules) }),
   };
 }
 
-/** Allows the commands that are listed, and that the user's rules allow. What these would ask for is denied. */
-function onlyThese(
+/** Allows the listed commands that the user's rules also allow. Commands that would need approval are denied. */
+function commandAllowlist(
   commands: readonly string[],
-  theirs: readonly (readonly [pattern: string, action: string])[],
+  userRules: readonly (readonly [pattern: string, action: string])[],
 ): Readonly<Record<string, string>> {
-  // Not every release takes `make *` for `make`, too.
+  // In some releases `make *` does not match `make`.
   const listed = commands.flatMap((one) => [one.replace(/ \*$/, ''), one]);
   const actions = new Map([['*', 'deny']]);
-  for (const [pattern, action] of [['*', 'allow'] as const, ...theirs]) {
+  for (const [pattern, action] of [['*', 'allow'] as const, ...userRules]) {
     const patterns = action === 'allow' ? listed.flatMap((one) => narrowerOf(one, pattern) ?? []) : [pattern];
     for (const one of patterns) {
       // Moves an existing pattern to the end.
@@ -119,10 +128,10 @@ function onlyThese(
   return Object.fromEntries(actions);
 }
 
-/** The pattern that the other one includes; undefined when they only overlap, or not at all. */
+/** The pattern that the other one includes; undefined if neither includes the other. */
 function narrowerOf(one: string, other: string): string | undefined {
   const includes = (wide: string, narrow: string): boolean =>
-    // A `?` matches the character `*`, and not all that it stands for.
+    // A `?` matches a literal `*`, but not every string that the `*` matches.
     !(wide.includes('?') && narrow.includes('*')) &&
     [wide, wide.replace(/ \*$/, '')].some((form) => matchesWildcard(form, narrow));
   if (includes(other, one)) return one;
@@ -140,7 +149,7 @@ function withAgents(content: string, added: readonly (readonly [name: string, Pe
   return JSON.stringify({ ...config, agent });
 }
 
-/** The error does not quote `text`, which may contain keys. */
+/** The error does not quote `text`, which may contain secrets. */
 function objectIn(source: string, text: string): Readonly<Record<string, unknown>> {
   const errors: ParseError[] = [];
   const { data } = z.record(z.string(), z.unknown()).safeParse(parseJsonc(text, errors, { allowTrailingComma: true }));

@@ -14,7 +14,7 @@ export interface PermissionRule {
   readonly tool: string;
   readonly pattern: string;
   readonly action: string;
-  /** Absent: it applies to all agents. */
+  /** Absent if the rule applies to all agents. */
   readonly agent?: string;
 }
 
@@ -33,9 +33,9 @@ const RESTRICTING_FRONTMATTER = /^---(?:(?!\n---).)*:\s*["']?(?:deny|ask|false)\
  * @throws SwarmError BAD_INPUT when such a rule is for one agent or has an exception, or a file cannot be read.
  */
 export async function checkoutRules(cwd: string): Promise<readonly PermissionRule[]> {
-  for (const folder of ['agent', 'agents']) {
+  for (const directory of ['agent', 'agents']) {
     for (const agent of AGENTS)
-      await requireInWorktree(cwd, `.opencode/${folder}/${agent}.md`, RESTRICTING_FRONTMATTER);
+      await requireInWorktree(cwd, `.opencode/${directory}/${agent}.md`, RESTRICTING_FRONTMATTER);
   }
   const rules: PermissionRule[] = [];
   for (const name of FILES) {
@@ -46,7 +46,10 @@ export async function checkoutRules(cwd: string): Promise<readonly PermissionRul
   return rules;
 }
 
-/** `hasException`: a later rule allows a part of it, so without the allow rules it would deny what the user relies on. */
+/**
+ * Reads the deny and ask rules. `hasException` is set if a later rule allows a subset: without that allow rule, the
+ * restriction would deny something that the user relies on.
+ */
 async function restrictionsAt(path: string): Promise<readonly (PermissionRule & { readonly hasException: boolean })[]> {
   const config = await readSettingsFile(path);
   const agents = table.parse(config.agent);

@@ -155,7 +155,7 @@ const AUTORUN: readonly Autorun[] = [
 ];
 
 /** Files of which only a part is executed. `part` returns that part, or undefined when there is none. */
-interface PartlyRun extends Autorun {
+interface PartialAutorun extends Autorun {
   part(text: string): string | undefined;
 }
 
@@ -169,7 +169,7 @@ const COMMAND_KEYS: ReadonlySet<string> = new Set([
   'pre-commit',
 ]);
 
-const PARTLY_RUN: readonly PartlyRun[] = [
+const PARTIAL_AUTORUN: readonly PartialAutorun[] = [
   {
     names: ['package.json', 'composer.json'],
     why: 'package managers and git hooks run its scripts',
@@ -183,35 +183,35 @@ const PARTLY_RUN: readonly PartlyRun[] = [
   },
 ];
 
-/** Checks the names of a file and its directories. `path`: relative to the workspace. */
+/** Checks the names of a file and its directories. `path` is relative to the workspace. */
 export function autorunByName(path: string): Autorun | undefined {
-  return AUTORUN.find((rule) => holdsName(rule, folded(path)));
+  return AUTORUN.find((rule) => containsName(rule, foldPath(path)));
 }
 
-/** The same for a command that renames files, whose contents are unknown. */
+/** Like `autorunByName`, for the target of a rename. Its contents are unknown, so `PARTIAL_AUTORUN` applies too. */
 export function autorunByNewName(path: string): Autorun | undefined {
-  return autorunByName(path) ?? PARTLY_RUN.find((rule) => holdsName(rule, folded(path)));
+  return autorunByName(path) ?? PARTIAL_AUTORUN.find((rule) => containsName(rule, foldPath(path)));
 }
 
-/** Checks what a change would execute. `before`: undefined for a new file. */
+/** Checks whether a change modifies content that is executed automatically. `before` is undefined for a new file. */
 export function autorunByChange(path: string, before: string | undefined, after: string): Autorun | undefined {
-  const changes = (part: PartlyRun['part']): boolean =>
+  const changes = (part: PartialAutorun['part']): boolean =>
     (before === undefined ? undefined : part(before)) !== part(after);
-  const file = folded(path).split('/').at(-1) ?? '';
-  const partly = PARTLY_RUN.find((rule) => holdsName(rule, file) && changes(rule.part));
-  if (partly !== undefined) return partly;
+  const file = foldPath(path).split('/').at(-1) ?? '';
+  const partial = PARTIAL_AUTORUN.find((rule) => containsName(rule, file) && changes(rule.part));
+  if (partial !== undefined) return partial;
   return changes(agentFileOf)
     ? { names: ['agents', file], why: 'it defines an agent, including its permissions and hooks' }
     : undefined;
 }
 
 /** Whether `text`, a path or a pattern of an agent file, contains one of the names. `**` alone contains none. */
-export function holdsName({ names }: Pick<Autorun, 'names'>, text: string): boolean {
+export function containsName({ names }: Pick<Autorun, 'names'>, text: string): boolean {
   return names.some((name) => matchesPath(`**/${name}/**`, text));
 }
 
-/** As tolerant file systems see the path: without case, invisible characters, and dots or spaces that end a name. */
-export function folded(path: string): string {
+/** Normalizes a path as lenient file systems do: ignores case, invisible characters, and trailing dots or spaces. */
+export function foldPath(path: string): string {
   const plain = path.normalize('NFKC').replaceAll(/\p{Default_Ignorable_Code_Point}/gu, '');
   return plain.toLowerCase().replaceAll(/(?<=[^/. ])[. ]+(?=\/|$)/g, '');
 }
@@ -227,8 +227,8 @@ function commandsOf(text: string): string | undefined {
     const commands = (parseTree(text.replace(/^\uFEFF/, ''))?.children ?? []).flatMap(({ children = [] }) => {
       const [key, value] = children;
       if (value === undefined || !COMMAND_KEYS.has(String(key?.value))) return [];
-      const said = JSON.stringify(getNodeValue(value));
-      return said === '{}' ? [] : `${key?.value} ${said}`;
+      const json = JSON.stringify(getNodeValue(value));
+      return json === '{}' ? [] : `${key?.value} ${json}`;
     });
     return commands.length === 0 ? undefined : commands.join('\n');
   } catch (error) {
@@ -238,7 +238,7 @@ function commandsOf(text: string): string | undefined {
   }
 }
 
-/** The text of an agent file that has more than a name; all of it can influence the agent. */
+/** Returns all of `text` if it is an agent file that defines more than a name, as any part can affect the agent. */
 function agentFileOf(text: string): string | undefined {
   if (!text.slice(0, 1_000).includes('---')) return undefined;
   const { definition } = lintAgent({ path: '', text, sha256: '' });

@@ -14,7 +14,7 @@ export interface ShellOptions {
   readonly cwd: string;
   /** The complete environment of a command. It has no API keys. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Checks commands of agents without the whole shell. @throws SwarmError when they may not create these files. */
+  /** Checks commands of agents with a restricted shell. @throws SwarmError if a target file is not allowed. */
   checkNewNames(words: readonly string[]): Promise<void>;
 }
 
@@ -25,8 +25,8 @@ export type ShellGrant =
   | { readonly kind: 'listed'; readonly allowed: readonly string[]; readonly denied: readonly string[] };
 
 /**
- * The agent file's rules for the shell. A whole shell has countless ways to run a denied command, so a `denied` pattern
- * leaves only the commands that are explicitly allowed.
+ * The agent file's rules for the shell. An unrestricted shell has many ways to run a denied command, so a `denied`
+ * pattern leaves only the commands that are explicitly allowed.
  */
 export function shellGrant(permissions: Permissions): ShellGrant {
   const grant = permissions.grantOf('Bash');
@@ -53,9 +53,9 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
       const { end, output } = await runBash({ cwd, environment, script, timeoutMs: timeout, signal });
       signal.throwIfAborted();
       const failure = failureOf(end, timeout);
-      const said = tail(output);
-      if (failure !== undefined) throw new SwarmError('BAD_INPUT', `${failure.reason}\n${said}`.trim());
-      return said;
+      const text = tail(output);
+      if (failure !== undefined) throw new SwarmError('BAD_INPUT', `${failure.reason}\n${text}`.trim());
+      return text;
     },
   });
 }
@@ -106,8 +106,8 @@ export function simpleCommand(text: string): readonly string[] | undefined {
     if (found === null) return undefined;
     const [, space, single, double, bare] = found;
     const value = single ?? double ?? bare ?? '';
-    const begun = space === '' ? words.pop() : undefined;
-    words.push(`${begun ?? ''}${value}`);
+    const prefix = space === '' ? words.pop() : undefined;
+    words.push(`${prefix ?? ''}${value}`);
   }
   // An assignment such as `A=1 git` can change what the command does.
   return words[0]?.includes('=') ? undefined : words;
@@ -119,8 +119,8 @@ export function isGranted(patterns: readonly string[], words: readonly string[])
 }
 
 /**
- * Whether the command may be a denied one. It is if it has the pattern's words in the same order, with any others
- * between them: `git -C . push` is a `git push`.
+ * Whether the command may match a deny rule, that is, contains the pattern's words as a subsequence: `git -C . push` is
+ * a `git push`.
  */
 export function mayBeDenied(patterns: readonly string[], words: readonly string[]): boolean {
   return patterns.some((pattern) => {

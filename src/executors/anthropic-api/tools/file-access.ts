@@ -8,14 +8,14 @@ import { git } from '../../../shell/git.ts';
 import { mayMean } from '../../../tasks/glob.ts';
 import { asData } from '../../../tasks/text.ts';
 import type { HeldAround, HeldPaths, SwarmTools } from '../../port.ts';
-import { type Autorun, autorunByChange, autorunByName, autorunByNewName, folded, isGitHead } from './autorun.ts';
+import { type Autorun, autorunByChange, autorunByName, autorunByNewName, foldPath, isGitHead } from './autorun.ts';
 import type { Permissions } from './permissions.ts';
-import { ifMissing, ifUnreadable, type Place, type Workspace } from './workspace.ts';
+import { ifMissing, ifUnreadable, type Workspace, type WorkspacePath } from './workspace.ts';
 
-/** Everything that decides whether a tool may use a file. */
+/** The state that determines whether a tool may use a file. */
 export interface FileAccess {
   readonly workspace: Workspace;
-  readonly gitFolders: GitFolders;
+  readonly gitDirectories: GitDirectories;
   readonly permissions: Permissions;
   readonly seen: SeenFiles;
   readonly swarm: Pick<SwarmTools, 'reservationsAround'>;
@@ -23,25 +23,27 @@ export interface FileAccess {
 }
 
 /** @throws SwarmError BAD_INPUT */
-export async function placeToRead(access: FileAccess, tool: string, path: string): Promise<Place> {
-  const place = await access.workspace.toRead(path);
-  checkGrant(access, tool, place);
-  return place;
+export async function authorizeRead(access: FileAccess, tool: string, path: string): Promise<WorkspacePath> {
+  const target = await access.workspace.resolveForRead(path);
+  checkGrant(access, tool, target);
+  return target;
 }
 
-/** @throws SwarmError BAD_INPUT; RESERVED with the holder's name; the error of a swarm that does not answer. */
-export async function placeToWrite(access: FileAccess, tool: string, path: string): Promise<Place> {
-  const place = await access.workspace.toWrite(path);
-  checkGrant(access, tool, place);
-  checkAutorun(access, place, autorunByName(place.inside) ?? (await access.gitFolders.around(place)));
-  // A worker without contact to the swarm may have lost its lease, so it must not write.
-  const around = await access.swarm.reservationsAround(place.real, access.workspace.root);
-  const inTheWay = around.map((held) => blocking(held, access.instanceId)).find((one) => one !== undefined);
-  if (inTheWay === undefined) return place;
-  const { holder, id, mode, paths } = inTheWay;
+/** @throws SwarmError BAD_INPUT; RESERVED with the holder's name; the swarm's error if it does not respond. */
+export async function authorizeWrite(access: FileAccess, tool: string, path: string): Promise<WorkspacePath> {
+  const target = await access.workspace.resolveForWrite(path);
+  checkGrant(access, tool, target);
+  checkAutorun(access, target, autorunByName(target.relativePath) ?? (await access.gitDirectories.containing(target)));
+  // A worker that is disconnected from the swarm may have lost its lease, so it must not write.
+  const scopes = await access.swarm.reservationsAround(target.real, access.workspace.root);
+  const conflict = scopes
+    .map((held) => conflictingReservation(held, access.instanceId))
+    .find((one) => one !== undefined);
+  if (conflict === undefined) return target;
+  const { holder, id, mode, paths } = conflict;
   throw new SwarmError(
     'RESERVED',
-    `${place.inside} is reserved (${mode}) by ${holder} as ${id}: ${asData(paths)}; work on other files or retry later`,
+    `${target.relativePath} is reserved (${mode}) by ${holder} as ${id}: ${asData(paths)}; work on other files or retry later`,
   );
 }
 
@@ -58,53 +60,53 @@ const MAX_TEXT_BYTES = 10 * 1024 * 1024;
 const PROBE_BYTES = 8 * 1024;
 
 /** @throws SwarmError BAD_INPUT for directories, binary files and files that are too large. */
-export async function readText(place: Place, maxBytes = MAX_TEXT_BYTES): Promise<TextFile> {
-  const bytes = await readFile(place, maxBytes);
+export async function readText(target: WorkspacePath, maxBytes = MAX_TEXT_BYTES): Promise<TextFile> {
+  const bytes = await readFile(target, maxBytes);
   if (bytes.subarray(0, PROBE_BYTES).includes(0)) {
-    throw new SwarmError('BAD_INPUT', `${place.inside} is not a text file: it contains binary data`);
+    throw new SwarmError('BAD_INPUT', `${target.relativePath} is not a text file: it contains binary data`);
   }
-  return { text: decode(bytes, place), sha256: hashOf(bytes) };
+  return { text: decode(bytes, target), sha256: hashOf(bytes) };
 }
 
 /** Non-blocking, because opening a named pipe would wait for its writer. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK;
 
-function readFile(place: Place, maxBytes: number): Promise<Buffer> {
-  return withFile(place.real, READ_FLAGS | constants.O_NOFOLLOW, async (file) => {
-    const fault = faultOf(await file.stat(), maxBytes);
-    if (fault !== undefined) throw new SwarmError('BAD_INPUT', `${place.inside} ${fault}`);
+function readFile(target: WorkspacePath, maxBytes: number): Promise<Buffer> {
+  return withFile(target.real, READ_FLAGS | constants.O_NOFOLLOW, async (file) => {
+    const error = validateFile(await file.stat(), maxBytes);
+    if (error !== undefined) throw new SwarmError('BAD_INPUT', `${target.relativePath} ${error}`);
     return file.readFile();
   });
 }
 
-function faultOf(found: Stats, maxBytes: number): string | undefined {
+function validateFile(found: Stats, maxBytes: number): string | undefined {
   if (found.isDirectory()) return 'is a directory; use Glob to list its contents';
   if (!found.isFile()) return 'is not a regular file';
   return found.size > maxBytes ? `is too large: ${found.size} bytes (limit: ${maxBytes})` : undefined;
 }
 
 /** Keeps a byte order mark, so that an edit does not remove it. */
-function decode(bytes: Buffer, { inside }: Place): string {
+function decode(bytes: Buffer, { relativePath }: WorkspacePath): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new SwarmError('BAD_INPUT', `${inside} is not UTF-8 text`);
+    throw new SwarmError('BAD_INPUT', `${relativePath} is not UTF-8 text`);
   }
 }
 
 /**
- * Replaces a file. `before`: its present content.
+ * Replaces a file. `before` is its current content.
  *
  * @throws SwarmError BAD_INPUT when the change affects a part that other programs execute automatically.
  */
 export async function writeText(
   access: FileAccess,
-  place: Place,
+  target: WorkspacePath,
   { before, after }: { readonly before: TextFile | undefined; readonly after: string },
 ): Promise<void> {
-  checkAutorun(access, place, autorunByChange(place.inside, before?.text, after));
-  access.seen.note(place.inside, await replaceText(place, after));
+  checkAutorun(access, target, autorunByChange(target.relativePath, before?.text, after));
+  access.seen.record(target.relativePath, await replaceText(target, after));
 }
 
 /**
@@ -112,14 +114,14 @@ export async function writeText(
  *
  * @returns the hash of the new content.
  */
-async function replaceText({ real }: Place, text: string): Promise<string> {
-  const folder = dirname(real);
-  await mkdir(folder, { recursive: true });
+async function replaceText({ real }: WorkspacePath, text: string): Promise<string> {
+  const directory = dirname(real);
+  await mkdir(directory, { recursive: true });
   const before = await stat(real).catch(ifMissing);
   const mode = before && before.mode & 0o777;
-  const beside = join(folder, `.${basename(real).slice(0, 100)}.${randomUUID()}`);
+  const temporary = join(directory, `.${basename(real).slice(0, 100)}.${randomUUID()}`);
   try {
-    const file = await open(beside, 'wx', mode ?? 0o666);
+    const file = await open(temporary, 'wx', mode ?? 0o666);
     try {
       await file.writeFile(text);
       // `open` applies the process's umask to the mode.
@@ -127,9 +129,9 @@ async function replaceText({ real }: Place, text: string): Promise<string> {
     } finally {
       await file.close();
     }
-    await rename(beside, real);
+    await rename(temporary, real);
   } finally {
-    await rm(beside, { force: true });
+    await rm(temporary, { force: true });
   }
   return hashOf(Buffer.from(text));
 }
@@ -151,45 +153,48 @@ export async function checkNewNames(access: FileAccess, words: readonly string[]
   for (const word of words) {
     // Includes `--target-directory=x` and `-tx`.
     const path = word.replace(/^(--[^=]*=|-[a-z])/, '');
-    const place = await access.workspace.find(path);
-    const inside = place?.inside ?? path;
-    checkAutorun(access, { inside }, autorunByNewName(path) ?? autorunByNewName(inside));
+    const target = await access.workspace.find(path);
+    const relativePath = target?.relativePath ?? path;
+    checkAutorun(access, { relativePath }, autorunByNewName(path) ?? autorunByNewName(relativePath));
   }
 }
 
 /** @throws SwarmError BAD_INPUT unless the agent file allows the file by name. The message is for the model. */
 function checkAutorun(
   { permissions }: FileAccess,
-  { inside }: Pick<Place, 'inside'>,
+  { relativePath }: Pick<WorkspacePath, 'relativePath'>,
   autorun: Autorun | undefined,
 ): void {
-  if (autorun === undefined || permissions.allowsAutorun(autorun, inside)) return;
+  if (autorun === undefined || permissions.allowsAutorun(autorun, relativePath)) return;
   throw new SwarmError(
     'BAD_INPUT',
-    `cannot write ${inside}: ${autorun.why}. Because writing it could execute commands, the user must edit it or add Write(${inside}) to the tools in this agent's file. Complete the rest of the task without it, and state in your result what the file should contain`,
+    `cannot write ${relativePath}: ${autorun.why}. Because writing it could execute commands, the user must edit it or add Write(${relativePath}) to the tools in this agent's file. Complete the rest of the task without it, and state in your result what the file should contain`,
   );
 }
 
-function checkGrant({ permissions }: FileAccess, tool: string, { inside }: Place): void {
-  if (permissions.allowsPath(tool, inside)) return;
-  throw new SwarmError('BAD_INPUT', `this agent is not allowed to use ${tool} on ${inside}`);
+function checkGrant({ permissions }: FileAccess, tool: string, { relativePath }: WorkspacePath): void {
+  if (permissions.allowsPath(tool, relativePath)) return;
+  throw new SwarmError('BAD_INPUT', `this agent is not allowed to use ${tool} on ${relativePath}`);
 }
 
-/** A reservation that prevents the write. Shared ones do not if this instance has one for the file, too. */
-function blocking({ isOurs, names, reservations }: HeldAround, instanceId: string): HeldPaths | undefined {
-  const about = reservations.filter(({ paths }) =>
+/** A reservation that prevents the write. Shared ones do not if this instance has also reserved the file. */
+function conflictingReservation(
+  { isOurs, names, reservations }: HeldAround,
+  instanceId: string,
+): HeldPaths | undefined {
+  const matching = reservations.filter(({ paths }) =>
     paths.some((pattern) => names.some((name) => mayMean(pattern, name))),
   );
   const isHeldByUs = ({ holder }: HeldPaths): boolean => isOurs && holder === instanceId;
-  const isShared = about.some(isHeldByUs);
-  return about.find((one) => !isHeldByUs(one) && (one.mode === 'exclusive' || !isShared));
+  const isShared = matching.some(isHeldByUs);
+  return matching.find((one) => !isHeldByUs(one) && (one.mode === 'exclusive' || !isShared));
 }
 
-/** More than git reads of a `HEAD`. */
+/** Number of bytes read from a `HEAD` file, which is more than git reads. */
 const HEAD_BYTES = 256;
 
-/** Finds folders from which git runs commands, regardless of their names: bare repositories and `core.hooksPath`. */
-export class GitFolders {
+/** Finds directories of any name from which git runs commands: bare repositories and `core.hooksPath`. */
+export class GitDirectories {
   readonly #workspace: Workspace;
   readonly #hooks: string | undefined;
 
@@ -198,42 +203,42 @@ export class GitFolders {
     this.#hooks = hooks;
   }
 
-  static async open(workspace: Workspace): Promise<GitFolders> {
-    return new GitFolders(workspace, await hooksOf(workspace.root));
+  static async open(workspace: Workspace): Promise<GitDirectories> {
+    return new GitDirectories(workspace, await hooksOf(workspace.root));
   }
 
-  /** The git folder around a place. A `HEAD` is enough: the other files could be written at the same moment. */
-  async around({ real }: Place): Promise<Autorun | undefined> {
+  /** Finds the enclosing git directory. A `HEAD` is enough: the other files could be written concurrently. */
+  async containing({ real }: WorkspacePath): Promise<Autorun | undefined> {
     for (let at = dirname(real); ; at = dirname(at)) {
-      const place = this.#workspace.placeOf(at);
-      if (place === undefined) return undefined;
-      const names = [folded(place.inside)];
+      const target = this.#workspace.pathOf(at);
+      if (target === undefined) return undefined;
+      const names = [foldPath(target.relativePath)];
       if (at === this.#hooks) return { names, why: 'git runs the hooks in this directory' };
       if (await hasHead(at)) return { names, why: 'git treats this directory as a separate repository' };
     }
   }
 }
 
-/** The folder of git's hooks; undefined outside a repository. */
+/** Git's hooks directory; undefined outside a repository. */
 async function hooksOf(root: string): Promise<string | undefined> {
-  const ask = () => git(['rev-parse', '--git-path', 'hooks'], { cwd: root, hooks: 'configured' }).trim();
-  const path = orElse(ask, ifSwarmError);
+  const queryGit = () => git(['rev-parse', '--git-path', 'hooks'], { cwd: root, hooks: 'configured' }).trim();
+  const path = orElse(queryGit, ifSwarmError);
   if (path === undefined) return undefined;
-  const folder = resolve(root, path);
-  return existsSync(folder) ? realpath(folder) : folder;
+  const directory = resolve(root, path);
+  return existsSync(directory) ? realpath(directory) : directory;
 }
 
 /** Checks for a `HEAD` as git does: a file, or a link whose target is a reference. */
-async function hasHead(folder: string): Promise<boolean> {
-  const path = join(folder, 'HEAD');
+async function hasHead(directory: string): Promise<boolean> {
+  const path = join(directory, 'HEAD');
   const found = await lstat(path).catch(ifUnreadable);
   if (found === undefined) return false;
   const isLink = found.isSymbolicLink();
-  const head = await (isLink ? readlink(path) : beginningOf(path)).catch(ifUnreadable);
+  const head = await (isLink ? readlink(path) : readPrefix(path)).catch(ifUnreadable);
   return head !== undefined && (isLink ? head.startsWith('refs/') : isGitHead(head));
 }
 
-function beginningOf(path: string): Promise<string> {
+function readPrefix(path: string): Promise<string> {
   return withFile(path, READ_FLAGS, async (file) => {
     if (!(await file.stat()).isFile()) return '';
     const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
@@ -241,7 +246,7 @@ function beginningOf(path: string): Promise<string> {
   });
 }
 
-/** Per task. The file that was read longest ago is forgotten, and must be read again before a change. */
+/** Limit per task. The least recently read file is evicted, and must be read again before a change. */
 const MAX_SEEN_FILES = 1_000;
 
 /** Hashes of the files that an agent has read, by path in the workspace. */
@@ -252,7 +257,7 @@ export class SeenFiles {
     this.#hashes = new Map(Object.entries(hashes));
   }
 
-  note(path: string, sha256: string): void {
+  record(path: string, sha256: string): void {
     this.#hashes.delete(path);
     this.#hashes.set(path, sha256);
     const [oldest] = this.#hashes.keys();
@@ -260,7 +265,7 @@ export class SeenFiles {
   }
 
   /**
-   * Checks that a file is as the agent read it, because other agents change files at the same time.
+   * Checks that a file is unchanged since the agent read it, because other agents modify files concurrently.
    *
    * @throws SwarmError BAD_INPUT when it was not read, or has changed since.
    */

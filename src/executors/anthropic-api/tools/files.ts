@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { clip } from '../../../tasks/text.ts';
-import { type FileAccess, placeToRead, placeToWrite, readText, writeText } from './file-access.ts';
+import { authorizeRead, authorizeWrite, type FileAccess, readText, writeText } from './file-access.ts';
 import { globTool, grepTool } from './search.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 import { ifMissing } from './workspace.ts';
 
 const DEFAULT_LINES = 2_000;
 const MAX_LINE_CHARS = 2_000;
-/** Maximum for one call. Another call can read the rest. */
+/** Maximum number of characters that one call returns. Another call can read the rest. */
 const MAX_CHARS = 50_000;
 
 function readTool(access: FileAccess): AgentTool {
@@ -22,10 +22,10 @@ function readTool(access: FileAccess): AgentTool {
       limit: z.int().min(1).optional().describe('number of lines to read'),
     }),
     async run({ file_path, offset = 1, limit = DEFAULT_LINES }) {
-      const place = await placeToRead(access, 'Read', file_path);
-      const { text, sha256 } = await readText(place);
-      access.seen.note(place.inside, sha256);
-      return text === '' ? `${place.inside} is empty` : numbered(text, offset, Math.min(limit, DEFAULT_LINES));
+      const target = await authorizeRead(access, 'Read', file_path);
+      const { text, sha256 } = await readText(target);
+      access.seen.record(target.relativePath, sha256);
+      return text === '' ? `${target.relativePath} is empty` : numbered(text, offset, Math.min(limit, DEFAULT_LINES));
     },
   });
 }
@@ -58,12 +58,12 @@ function writeTool(access: FileAccess): AgentTool {
       content: z.string().max(MAX_CONTENT_CHARS),
     }),
     async run({ file_path, content }, { signal }) {
-      const place = await placeToWrite(access, 'Write', file_path);
-      const before = await readText(place).catch(ifMissing);
-      if (before !== undefined) access.seen.check(place.inside, before);
+      const target = await authorizeWrite(access, 'Write', file_path);
+      const before = await readText(target).catch(ifMissing);
+      if (before !== undefined) access.seen.check(target.relativePath, before);
       signal.throwIfAborted();
-      await writeText(access, place, { before, after: content });
-      return before === undefined ? `created ${place.inside}` : `wrote ${place.inside}`;
+      await writeText(access, target, { before, after: content });
+      return before === undefined ? `created ${target.relativePath}` : `wrote ${target.relativePath}`;
     },
   });
 }
@@ -80,34 +80,34 @@ function editTool(access: FileAccess): AgentTool {
       replace_all: z.boolean().optional(),
     }),
     async run({ file_path, old_string, new_string, replace_all }, { signal }) {
-      const place = await placeToWrite(access, 'Edit', file_path);
-      const before = await readText(place);
-      access.seen.check(place.inside, before);
-      const [from, to] = inLineEndsOf(before.text, old_string, new_string);
+      const target = await authorizeWrite(access, 'Edit', file_path);
+      const before = await readText(target);
+      access.seen.check(target.relativePath, before);
+      const [from, to] = withLineEndingsOf(before.text, old_string, new_string);
       const pieces = before.text.split(from);
-      checkCount(pieces.length - 1, place.inside, replace_all === true ? 'all' : 'one');
+      checkCount(pieces.length - 1, target.relativePath, replace_all === true ? 'all' : 'one');
       if (from === to) throw new SwarmError('BAD_INPUT', 'old_string and new_string are identical');
       signal.throwIfAborted();
-      await writeText(access, place, { before, after: pieces.join(to) });
-      return `replaced ${pieces.length - 1} occurrence${pieces.length === 2 ? '' : 's'} in ${place.inside}`;
+      await writeText(access, target, { before, after: pieces.join(to) });
+      return `replaced ${pieces.length - 1} occurrence${pieces.length === 2 ? '' : 's'} in ${target.relativePath}`;
     },
   });
 }
 
-function checkCount(count: number, path: string, wanted: 'one' | 'all'): void {
+function checkCount(count: number, path: string, expected: 'one' | 'all'): void {
   if (count === 0)
     throw new SwarmError(
       'BAD_INPUT',
       `old_string was not found in ${path}; Read the file again and copy the text exactly`,
     );
-  if (count > 1 && wanted === 'one') {
+  if (count > 1 && expected === 'one') {
     const hint = 'include more context to make it unique, or set replace_all';
     throw new SwarmError('BAD_INPUT', `old_string occurs ${count} times in ${path}; ${hint}`);
   }
 }
 
-/** Converts the model's `\n` to the line ends of the file. */
-function inLineEndsOf(text: string, from: string, to: string): readonly [string, string] {
+/** Converts the model's `\n` to the line endings of the file. */
+function withLineEndingsOf(text: string, from: string, to: string): readonly [string, string] {
   if (!text.includes('\r\n') || from.includes('\r')) return [from, to];
   return [from.replaceAll('\n', '\r\n'), to.replaceAll(/\r?\n/g, '\r\n')];
 }

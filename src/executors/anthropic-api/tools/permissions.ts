@@ -1,8 +1,8 @@
 import type { ToolRules } from '../../../agents/fields.ts';
-import { type Autorun, folded, holdsName } from './autorun.ts';
+import { type Autorun, containsName, foldPath } from './autorun.ts';
 import { alternatives, matchesPath } from './wildcard.ts';
 
-/** How much of a tool an agent file allows. `some`: what one of the patterns matches. */
+/** How much of a tool an agent file allows. `some` allows only what matches one of the patterns. */
 export type Grant =
   | { readonly kind: 'none' }
   | { readonly kind: 'all' }
@@ -32,8 +32,8 @@ export class Permissions {
     this.#denied = denied.map(ruleOf);
   }
 
-  /** Every tool that the file asks for. */
-  get wanted(): readonly string[] {
+  /** The names of all tools that the agent file requests. */
+  get requested(): readonly string[] {
     return [...new Set(this.#allowed.map(({ tool }) => tool))];
   }
 
@@ -46,7 +46,7 @@ export class Permissions {
     return patterns.length < rules.length || patterns.includes('*') ? { kind: 'all' } : { kind: 'some', patterns };
   }
 
-  /** Denied without a pattern, or with one that matches everything. */
+  /** Whether the tool is denied entirely: by a rule without a pattern, or with one that matches everything. */
   isDenied(tool: string): boolean {
     return this.#denied.some((rule) => rule.tool === tool && (rule.pattern ?? '*') === '*');
   }
@@ -60,19 +60,21 @@ export class Permissions {
     const grant = this.grantOf(tool);
     if (grant.kind === 'none') return false;
     // A file that may not be read may not be changed either, because an edit shows its text.
-    const alike = WRITERS.includes(tool) ? [...WRITERS, ...READERS] : READERS;
-    const isDenied = alike.some((one) => this.deniedPatterns(one).some((pattern) => mayDescribe(pattern, path)));
-    return !isDenied && (grant.kind === 'all' || grant.patterns.some((pattern) => describes(pattern, path)));
+    const related = WRITERS.includes(tool) ? [...WRITERS, ...READERS] : READERS;
+    const isDenied = related.some((one) =>
+      this.deniedPatterns(one).some((pattern) => matchesDenyPattern(pattern, path)),
+    );
+    return !isDenied && (grant.kind === 'all' || grant.patterns.some((pattern) => matchesAllowPattern(pattern, path)));
   }
 
-  /** Whether a pattern for writing matches `path` and contains the name because of which programs execute the file. */
+  /** Whether a `Write` or `Edit` pattern matches `path` and explicitly contains one of the names of `autorun`. */
   allowsAutorun(autorun: Autorun, path: string): boolean {
     return this.#allowed.some(
       ({ tool, pattern }) =>
         pattern !== undefined &&
         WRITERS.includes(tool) &&
-        describes(pattern, path) &&
-        alternatives(pattern).some((one) => holdsName(autorun, folded(one))),
+        matchesAllowPattern(pattern, path) &&
+        alternatives(pattern).some((one) => containsName(autorun, foldPath(one))),
     );
   }
 }
@@ -84,14 +86,14 @@ function ruleOf(text: string): Rule {
     : { tool: parts[1], pattern: parts[2]?.trim() ?? '' };
 }
 
-/** Allowed paths are files below the workspace. Patterns for other places (`//etc`, `~/x`) allow nothing. */
-function describes(pattern: string, path: string): boolean {
+/** Allowed paths are files below the workspace. Patterns for other locations (`//etc`, `~/x`) allow nothing. */
+function matchesAllowPattern(pattern: string, path: string): boolean {
   if (/^(\/\/|~)/.test(pattern)) return false;
   return matchesPath(pattern.replace(/^\.?\//, ''), path);
 }
 
-/** Denied paths are matched generously: plain names at any depth, directories with their contents, and any case. */
-function mayDescribe(pattern: string, path: string): boolean {
+/** Denied paths are matched broadly: plain names at any depth, directories with their contents, and any case. */
+function matchesDenyPattern(pattern: string, path: string): boolean {
   const plain = pattern.replace(/^(\.?\/+|~\/)/, '').toLowerCase();
   const lower = path.toLowerCase();
   return [plain, `${plain}/**`, `**/${plain}`, `**/${plain}/**`].some((one) => matchesPath(one, lower));

@@ -4,10 +4,10 @@ import { createContext, Script } from 'node:vm';
 import * as z from 'zod';
 import { ifSwarmError, SwarmError } from '../../../protocol/errors.ts';
 import { asPath, clip } from '../../../tasks/text.ts';
-import { type FileAccess, placeToRead, readText } from './file-access.ts';
+import { authorizeRead, type FileAccess, readText } from './file-access.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 import { matchesPath } from './wildcard.ts';
-import { filesBelow, ifMissing, ifUnreadable, type Place, type Workspace } from './workspace.ts';
+import { ifMissing, ifUnreadable, type Workspace, type WorkspacePath, walkFiles } from './workspace.ts';
 
 const MAX_FILES = 100;
 
@@ -21,18 +21,18 @@ export function globTool(access: FileAccess): AgentTool {
       path: z.string().optional().describe('directory to search (default: the workspace)'),
     }),
     async run({ pattern, path = '.' }, { signal }) {
-      const from = await folderToSearch(access, 'Glob', path);
-      const { files, isComplete } = await filesBelow(access.workspace, from, signal);
-      const wanted = withinSearch(pattern, access.workspace, from);
+      const from = await searchRoot(access, 'Glob', path);
+      const { files, isComplete } = await walkFiles(access.workspace, from, signal);
+      const glob = relativePattern(pattern, access.workspace, from);
       const found = files.filter(
-        ({ inside, real }) =>
-          access.permissions.allowsPath('Glob', inside) && matchesPath(wanted, relative(from.real, real)),
+        ({ relativePath, real }) =>
+          access.permissions.allowsPath('Glob', relativePath) && matchesPath(glob, relative(from.real, real)),
       );
-      const sorted = await byLastChange(found);
-      const shown = sorted.slice(0, MAX_FILES).map(({ inside }) => asPath(inside));
+      const sorted = await sortByMtime(found);
+      const shown = sorted.slice(0, MAX_FILES).map(({ relativePath }) => asPath(relativePath));
       if (shown.length === 0) return 'no files found';
-      const left = sorted.length - shown.length;
-      const more = left > 0 ? [`[${left} more files omitted]`] : [];
+      const remaining = sorted.length - shown.length;
+      const more = remaining > 0 ? [`[${remaining} more files omitted]`] : [];
       return [...shown, ...more, ...(isComplete ? [] : [INCOMPLETE])].join('\n');
     },
   });
@@ -40,24 +40,26 @@ export function globTool(access: FileAccess): AgentTool {
 
 const INCOMPLETE = '[search incomplete: too many files; set path to a subdirectory]';
 
-/** A search may begin in any folder, because permissions are checked for each file. */
-function folderToSearch(access: FileAccess, tool: string, path: string): Promise<Place> {
-  const isWhole = access.permissions.grantOf(tool).kind === 'some';
-  return isWhole ? access.workspace.toRead(path) : placeToRead(access, tool, path);
+/** A search may start in any directory, because permissions are checked for each file. */
+function searchRoot(access: FileAccess, tool: string, path: string): Promise<WorkspacePath> {
+  const hasPathPatterns = access.permissions.grantOf(tool).kind === 'some';
+  return hasPathPatterns ? access.workspace.resolveForRead(path) : authorizeRead(access, tool, path);
 }
 
-/** Removes the workspace from the beginning of an absolute pattern. */
-function withinSearch(pattern: string, { root }: Workspace, from: Place): string {
+/** Strips the search root or the workspace root from an absolute pattern. */
+function relativePattern(pattern: string, { root }: Workspace, from: WorkspacePath): string {
   if (!isAbsolute(pattern)) return pattern;
-  const prefix = [from.real, root].find((folder) => pattern.startsWith(`${folder}/`));
+  const prefix = [from.real, root].find((directory) => pattern.startsWith(`${directory}/`));
   return prefix === undefined ? pattern : pattern.slice(prefix.length + 1);
 }
 
-async function byLastChange(files: readonly Place[]): Promise<readonly Place[]> {
+async function sortByMtime(files: readonly WorkspacePath[]): Promise<readonly WorkspacePath[]> {
   const dated = await Promise.all(
-    files.map(async (place) => ({ place, at: (await stat(place.real).catch(ifMissing))?.mtimeMs ?? 0 })),
+    files.map(async (target) => ({ target, at: (await stat(target.real).catch(ifMissing))?.mtimeMs ?? 0 })),
   );
-  return dated.sort((a, b) => b.at - a.at || (a.place.inside < b.place.inside ? -1 : 1)).map(({ place }) => place);
+  return dated
+    .sort((a, b) => b.at - a.at || (a.target.relativePath < b.target.relativePath ? -1 : 1))
+    .map(({ target }) => target);
 }
 
 const DEFAULT_LINES = 250;
@@ -65,9 +67,9 @@ const MAX_LINE_CHARS = 500;
 /** Larger files are treated as data. */
 const MAX_FILE_BYTES = 2 * 1024 * 1024;
 /** Maximum number of matches in one file. */
-const MAX_FOUND = 10_000;
+const MAX_MATCHES = 10_000;
 /** Maximum duration of a search. */
-const PATIENCE_MS = 20_000;
+const SEARCH_TIMEOUT_MS = 20_000;
 
 const EXTENSIONS: Readonly<Record<string, readonly string[]>> = {
   js: ['js', 'mjs', 'cjs', 'jsx'],
@@ -110,76 +112,77 @@ export function grepTool(access: FileAccess): AgentTool {
     description:
       'Searches text files in the workspace for a regular expression. output_mode is files_with_matches (default), content or count. Skips .git and node_modules unless path points into them.',
     input,
-    async run(wanted, { signal }) {
-      const from = await folderToSearch(access, 'Grep', wanted.path ?? '.');
-      const { files, isComplete } = await filesBelow(access.workspace, from, signal);
+    async run(query, { signal }) {
+      const from = await searchRoot(access, 'Grep', query.path ?? '.');
+      const { files, isComplete } = await walkFiles(access.workspace, from, signal);
       const candidates = files.filter(
-        ({ inside }) => access.permissions.allowsPath('Grep', inside) && isWanted(inside, wanted),
+        ({ relativePath }) =>
+          access.permissions.allowsPath('Grep', relativePath) && matchesFilters(relativePath, query),
       );
-      const { lines, remarks } = await searchAll(candidates, wanted, signal);
-      if (lines.length === 0) return ['no matches found', ...remarks].join('\n');
-      return [...page(lines, wanted), ...remarks, ...(isComplete ? [] : [INCOMPLETE])].join('\n');
+      const { lines, warnings } = await searchAll(candidates, query, signal);
+      if (lines.length === 0) return ['no matches found', ...warnings].join('\n');
+      return [...page(lines, query), ...warnings, ...(isComplete ? [] : [INCOMPLETE])].join('\n');
     },
   });
 }
 
-function isWanted(path: string, { glob, type }: Input): boolean {
-  // A pattern without a folder matches files at any depth.
-  const isOfGlob = glob === undefined || matchesPath(glob.includes('/') ? glob : `**/${glob}`, path);
-  if (!isOfGlob || type === undefined) return isOfGlob;
+function matchesFilters(path: string, { glob, type }: Input): boolean {
+  // A pattern without a directory matches files at any depth.
+  const matchesGlob = glob === undefined || matchesPath(glob.includes('/') ? glob : `**/${glob}`, path);
+  if (!matchesGlob || type === undefined) return matchesGlob;
   return (EXTENSIONS[type] ?? [type]).some((extension) => path.endsWith(`.${extension}`));
 }
 
-async function searchAll(files: readonly Place[], wanted: Input, signal: AbortSignal) {
-  const { pattern, multiline = false } = wanted;
+async function searchAll(files: readonly WorkspacePath[], query: Input, signal: AbortSignal) {
+  const { pattern, multiline = false } = query;
   const mode = multiline ? 'text' : 'lines';
-  const search = new LineSearch(pattern, { ignoreCase: wanted['-i'] ?? false, mode });
-  const until = performance.now() + PATIENCE_MS;
+  const search = new LineSearch(pattern, { ignoreCase: query['-i'] ?? false, mode });
+  const deadline = performance.now() + SEARCH_TIMEOUT_MS;
   const lines: string[] = [];
   const slow: string[] = [];
-  for (const [index, place] of files.entries()) {
+  for (const [index, target] of files.entries()) {
     signal.throwIfAborted();
-    if (performance.now() > until) {
+    if (performance.now() > deadline) {
       return {
         lines,
-        remarks: [`[search timed out after ${index} of ${files.length} files; set path to a subdirectory]`],
+        warnings: [`[search timed out after ${index} of ${files.length} files; set path to a subdirectory]`],
       };
     }
-    const text = await textOf(place);
-    const found = text === undefined ? [] : search.find(text, MAX_FOUND);
-    if (found === undefined) slow.push(asPath(place.inside));
-    else if (found.length > 0 && text !== undefined) lines.push(...excerpt(place, { text, found }, wanted));
+    const text = await textOf(target);
+    const found = text === undefined ? [] : search.find(text, MAX_MATCHES);
+    if (found === undefined) slow.push(asPath(target.relativePath));
+    else if (found.length > 0 && text !== undefined) lines.push(...excerpt(target, { text, found }, query));
   }
-  const remark = `[the pattern timed out on ${slow.slice(0, 5).join(', ')}; use a simpler pattern]`;
-  return { lines, remarks: slow.length === 0 ? [] : [remark] };
+  const warning = `[the pattern timed out on ${slow.slice(0, 5).join(', ')}; use a simpler pattern]`;
+  return { lines, warnings: slow.length === 0 ? [] : [warning] };
 }
 
 /** Undefined for files that are not text, too large, deleted or unreadable; the search skips them. */
-async function textOf(place: Place): Promise<string | undefined> {
-  return (await readText(place, MAX_FILE_BYTES).catch(ifSwarmError).catch(ifUnreadable))?.text;
+async function textOf(target: WorkspacePath): Promise<string | undefined> {
+  return (await readText(target, MAX_FILE_BYTES).catch(ifSwarmError).catch(ifUnreadable))?.text;
 }
 
 interface Matches {
   readonly text: string;
-  readonly found: readonly Found[];
+  readonly found: readonly LineRange[];
 }
 
-function excerpt(place: Place, { text, found }: Matches, wanted: Input): readonly string[] {
-  const inside = asPath(place.inside);
-  switch (wanted.output_mode ?? 'files_with_matches') {
+function excerpt(target: WorkspacePath, { text, found }: Matches, query: Input): readonly string[] {
+  const relativePath = asPath(target.relativePath);
+  switch (query.output_mode ?? 'files_with_matches') {
     case 'files_with_matches':
-      return [inside];
+      return [relativePath];
     case 'count':
-      return [`${inside}:${found.length}`];
+      return [`${relativePath}:${found.length}`];
     case 'content':
-      return content(inside, { text, found }, wanted);
+      return content(relativePath, { text, found }, query);
   }
 }
 
-/** `path:12:` for matches and `path-13-` for lines around them. */
-function content(path: string, { text, found }: Matches, wanted: Input): readonly string[] {
-  const before = wanted['-B'] ?? wanted['-C'] ?? 0;
-  const after = wanted['-A'] ?? wanted['-C'] ?? 0;
+/** Formats lines as grep does: `path:12:` for matches and `path-13-` for context lines. */
+function content(path: string, { text, found }: Matches, query: Input): readonly string[] {
+  const before = query['-B'] ?? query['-C'] ?? 0;
+  const after = query['-A'] ?? query['-C'] ?? 0;
   const lines = text.split(/\r?\n/);
   const hits = new Set(found.flatMap(({ from, to }) => range(from, to)));
   const visible = new Set(
@@ -189,8 +192,8 @@ function content(path: string, { text, found }: Matches, wanted: Input): readonl
     .sort((a, b) => a - b)
     .map((line) => {
       const mark = hits.has(line) ? ':' : '-';
-      const place = wanted['-n'] === false ? `${path}${mark}` : `${path}${mark}${line + 1}${mark}`;
-      return `${place}${clip(lines[line] ?? '', MAX_LINE_CHARS)}`;
+      const prefix = query['-n'] === false ? `${path}${mark}` : `${path}${mark}${line + 1}${mark}`;
+      return `${prefix}${clip(lines[line] ?? '', MAX_LINE_CHARS)}`;
     });
 }
 
@@ -201,24 +204,24 @@ function range(from: number, to: number): readonly number[] {
 function page(lines: readonly string[], { head_limit, offset = 0 }: Input): readonly string[] {
   const limit = head_limit === undefined || head_limit === 0 ? DEFAULT_LINES : head_limit;
   const some = lines.slice(offset, offset + limit);
-  const left = lines.length - offset - some.length;
-  return left > 0 ? [...some, `[${left} more lines; continue with offset ${offset + some.length}]`] : some;
+  const remaining = lines.length - offset - some.length;
+  return remaining > 0 ? [...some, `[${remaining} more lines; continue with offset ${offset + some.length}]`] : some;
 }
 
-/** Maximum time that one text may block this process, which also takes part in elections. */
+/** Maximum time that searching one file may block this process, which also takes part in elections. */
 const MAX_STALL_MS = 200;
 
 /** Line numbers of a match, counted from 0; `to` is inclusive. */
-interface Found {
+interface LineRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** Searches for a regular expression of the model, with a timeout, as some take exponential time. */
+/** Searches for a model-supplied regular expression, with a timeout because some take exponential time. */
 class LineSearch {
   readonly #expression: RegExp;
   readonly #mode: 'lines' | 'text';
-  readonly #world = createContext({ work: undefined as (() => void) | undefined });
+  readonly #context = createContext({ work: undefined as (() => void) | undefined });
   readonly #script = new Script('work()');
 
   /** @throws SwarmError BAD_INPUT */
@@ -227,21 +230,21 @@ class LineSearch {
     const inline = /^\(\?i\)/.test(pattern);
     const flags = `${options.mode === 'text' ? 'gms' : ''}${options.ignoreCase || inline ? 'i' : ''}`;
     this.#mode = options.mode;
-    this.#expression = compiled(inline ? pattern.slice(4) : pattern, flags);
+    this.#expression = compile(inline ? pattern.slice(4) : pattern, flags);
   }
 
-  /** Undefined when the expression took too long. */
-  find(text: string, limit: number): readonly Found[] | undefined {
-    const found: Found[] = [];
+  /** Returns undefined if the search times out. */
+  find(text: string, limit: number): readonly LineRange[] | undefined {
+    const found: LineRange[] = [];
     const search = this.#mode === 'lines' ? searchLines : searchText;
-    const isDone = this.#bounded(() => search(this.#expression, text, { found, limit }));
+    const isDone = this.#runWithTimeout(() => search(this.#expression, text, { found, limit }));
     return isDone ? found : undefined;
   }
 
-  #bounded(work: () => void): boolean {
-    this.#world.work = work;
+  #runWithTimeout(work: () => void): boolean {
+    this.#context.work = work;
     try {
-      this.#script.runInContext(this.#world, { timeout: MAX_STALL_MS });
+      this.#script.runInContext(this.#context, { timeout: MAX_STALL_MS });
       return true;
     } catch (error) {
       // The error belongs to another realm, so `instanceof` does not recognise it.
@@ -252,7 +255,7 @@ class LineSearch {
 }
 
 interface Collected {
-  readonly found: Found[];
+  readonly found: LineRange[];
   readonly limit: number;
 }
 
@@ -280,7 +283,7 @@ function searchText(expression: RegExp, text: string, { found, limit }: Collecte
   }
 }
 
-function compiled(pattern: string, flags: string): RegExp {
+function compile(pattern: string, flags: string): RegExp {
   try {
     return new RegExp(pattern, flags);
   } catch (error) {

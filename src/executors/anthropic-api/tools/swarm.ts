@@ -12,18 +12,18 @@ import type { SwarmGlance, SwarmTools } from '../../port.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 
 const MAX_TASKS = 50;
-const MAX_ASKED = 50;
+const MAX_TASK_IDS = 50;
 /** Maximum length of another task's output. */
 const MAX_OUTPUT_CHARS = 8_000;
 const MAX_WAIT_SECONDS = 300;
 /** Interval at which tasks are checked while the agent waits for them. */
-const LOOK_AGAIN_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 export interface SwarmAccess {
   readonly swarm: SwarmTools;
   readonly taskId: string;
-  /** Agents without the whole shell may not submit tasks that run commands. */
-  readonly shell: 'open' | 'closed';
+  /** Agents without unrestricted shell access may not submit tasks that run commands. */
+  readonly shell: 'unrestricted' | 'restricted';
 }
 
 export function swarmTools(access: SwarmAccess): readonly AgentTool[] {
@@ -36,61 +36,64 @@ function statusTool({ swarm, taskId }: SwarmAccess): AgentTool {
     description:
       'Returns the status of the swarm: coordinator, instances, reservations and task counts by state. With task_ids, returns those tasks and their output instead; add wait_seconds to wait for them to finish.',
     input: z.object({
-      task_ids: z.array(z.string()).max(MAX_ASKED).optional(),
+      task_ids: z.array(z.string()).max(MAX_TASK_IDS).optional(),
       wait_seconds: z.int().min(0).max(MAX_WAIT_SECONDS).optional(),
     }),
     async run({ task_ids = [], wait_seconds = 0 }, { signal }) {
-      if (task_ids.length === 0) return overview(await swarm.status());
+      if (task_ids.length === 0) return formatOverview(await swarm.status());
       if (wait_seconds > 0 && task_ids.includes(taskId)) {
         throw new SwarmError('BAD_INPUT', `cannot wait for ${taskId}: it is your own task`);
       }
-      const tasks = await settled(swarm, task_ids, { until: performance.now() + wait_seconds * 1000, signal });
-      return tasks.map(({ id, task }) => (task === undefined ? `${id}: no such task` : inWords(task))).join('\n');
+      const tasks = await waitUntilSettled(swarm, task_ids, {
+        deadline: performance.now() + wait_seconds * 1000,
+        signal,
+      });
+      return tasks.map(({ id, task }) => (task === undefined ? `${id}: no such task` : formatTask(task))).join('\n');
     },
   });
 }
 
-interface Asked {
+interface TaskLookup {
   readonly id: string;
   readonly task: TaskDetail | undefined;
 }
 
-async function settled(
+async function waitUntilSettled(
   swarm: SwarmTools,
   ids: readonly string[],
-  { until, signal }: { readonly until: number; readonly signal: AbortSignal },
-): Promise<readonly Asked[]> {
+  { deadline, signal }: { readonly deadline: number; readonly signal: AbortSignal },
+): Promise<readonly TaskLookup[]> {
   for (;;) {
-    const isLast = performance.now() >= until;
-    const tasks = await lookAt(swarm, ids, isLast ? 'last look' : 'one of many');
+    const isLast = performance.now() >= deadline;
+    const tasks = await pollTasks(swarm, ids, isLast ? 'final' : 'intermediate');
     if (tasks !== undefined && (isLast || tasks.every(({ task }) => task === undefined || isSettled(task.state))))
       return tasks;
-    await delay(Math.min(LOOK_AGAIN_MS, Math.max(0, until - performance.now())), undefined, { signal });
+    await delay(Math.min(POLL_INTERVAL_MS, Math.max(0, deadline - performance.now())), undefined, { signal });
   }
 }
 
-/** Undefined when no node answers. During an election the agent keeps waiting. */
-async function lookAt(
+/** An intermediate poll returns undefined if no node responds, so that the agent keeps waiting during an election. */
+async function pollTasks(
   swarm: SwarmTools,
   ids: readonly string[],
-  look: 'last look' | 'one of many',
-): Promise<readonly Asked[] | undefined> {
+  poll: 'final' | 'intermediate',
+): Promise<readonly TaskLookup[] | undefined> {
   try {
     return await Promise.all(ids.map(async (id) => ({ id, task: await swarm.task(id) })));
   } catch (error) {
-    if (look === 'one of many' && error instanceof SwarmError && error.code !== 'STOPPED') return undefined;
+    if (poll === 'intermediate' && error instanceof SwarmError && error.code !== 'STOPPED') return undefined;
     throw error;
   }
 }
 
-/** One line, in which untrusted text is JSON. */
-function inWords({ id, title, state, agent, output, reason }: TaskDetail): string {
-  const told = present({ title, reason: reason || undefined, output: output || undefined });
+/** Formats a task as one line, with untrusted text encoded as JSON. */
+function formatTask({ id, title, state, agent, output, reason }: TaskDetail): string {
+  const details = present({ title, reason: reason || undefined, output: output || undefined });
   const by = agent === null ? '' : ` by ${agent}`;
-  return `${id} is ${state}${by}: ${asData(told, { maxChars: MAX_OUTPUT_CHARS })}`;
+  return `${id} is ${state}${by}: ${asData(details, { maxChars: MAX_OUTPUT_CHARS })}`;
 }
 
-function overview({ coordinator, term, paused, counts, instances, reservations, usage }: SwarmGlance): string {
+function formatOverview({ coordinator, term, paused, counts, instances, reservations, usage }: SwarmGlance): string {
   return [
     `coordinator: ${coordinator ?? 'none'}, term ${term}${paused === null ? '' : `; paused: ${asData(paused)}`}`,
     `tasks: ${countsText(counts) || 'none'}`,
@@ -117,14 +120,14 @@ function submitTool({ swarm, shell }: SwarmAccess): AgentTool {
       'Submits tasks for other instances in the swarm to run. Either all tasks are accepted or none. Task IDs must not already exist. Use swarm_status with task_ids to get the results.',
     input: z.object({ tasks: z.array(draft).min(1).max(MAX_TASKS) }),
     async run({ tasks }, { key }) {
-      if (shell === 'closed' && tasks.some(({ run }) => run !== undefined)) {
+      if (shell === 'restricted' && tasks.some(({ run }) => run !== undefined)) {
         throw new SwarmError(
           'BAD_INPUT',
           'this agent is not allowed to run arbitrary commands or submit tasks that do; use prompt instead of run',
         );
       }
-      const idle = tasks.find(({ run, prompt }) => run === undefined && prompt === undefined);
-      if (idle !== undefined) throw new SwarmError('BAD_INPUT', `task ${idle.id} requires a prompt`);
+      const empty = tasks.find(({ run, prompt }) => run === undefined && prompt === undefined);
+      if (empty !== undefined) throw new SwarmError('BAD_INPUT', `task ${empty.id} requires a prompt`);
       const drafts = tasks.map(({ depends_on: dependsOn, ...spec }) => present({ ...spec, dependsOn }));
       const ids = await swarm.submit(drafts, key);
       return `submitted: ${ids.join(', ')}`;

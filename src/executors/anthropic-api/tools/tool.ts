@@ -19,7 +19,7 @@ interface ToolCall {
 export interface AgentTool {
   readonly name: string;
   readonly declaration: Tool;
-  /** @throws the reason of the signal; SwarmError STALE_FENCE when the lease is lost. */
+  /** @throws the abort reason; SwarmError STALE_FENCE when the lease is lost. */
   call(input: unknown, call: ToolCall): Promise<ToolOutcome>;
 }
 
@@ -49,7 +49,7 @@ export function defineTool<Input>({ name, description, input, run }: ToolDefinit
       try {
         const text = await run(parsed.data, call);
         call.signal.throwIfAborted();
-        return { kind: 'done', text: bounded(text) };
+        return { kind: 'done', text: truncate(text) };
       } catch (error) {
         call.signal.throwIfAborted();
         return refused(reasonOf(error));
@@ -59,17 +59,17 @@ export function defineTool<Input>({ name, description, input, run }: ToolDefinit
 }
 
 function refused(text: string): ToolOutcome {
-  return { kind: 'refused', text: bounded(text) };
+  return { kind: 'refused', text: truncate(text) };
 }
 
-/** The message for the model. Unexpected errors end the attempt. */
+/** Returns the error message for the model. Rethrows unexpected errors, which end the attempt. */
 function reasonOf(error: unknown): string {
   if (error instanceof SwarmError && !FATAL.has(error.code)) return error.message;
   if (isSystemError(error)) return error.message;
   throw error;
 }
 
-function bounded(text: string): string {
+function truncate(text: string): string {
   if (text.length <= MAX_RESULT_CHARS) return text === '' ? '(no output)' : text;
   const shown = clip(text, MAX_RESULT_CHARS);
   return `${shown}\n[${text.length - shown.length} more characters omitted; request a smaller range]`;

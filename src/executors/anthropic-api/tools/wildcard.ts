@@ -1,17 +1,17 @@
 /** Defines what a pattern consists of: elements that match any number of items, and elements that match one. */
 interface Alphabet<Element, Item> {
   isStar(element: Element): boolean;
-  fits(element: Element, item: Item): boolean;
+  matchesItem(element: Element, item: Item): boolean;
 }
 
 /**
- * Whether `pattern` matches all of `items`. Takes at most the product of their lengths in steps, so that a pattern from a
- * model cannot block the process.
+ * Whether `pattern` matches all of `items`. Takes at most the product of their lengths in steps, so that a pattern from
+ * a model cannot block the process.
  */
 function matches<Element, Item>(
   pattern: readonly Element[],
   items: readonly Item[],
-  { isStar, fits }: Alphabet<Element, Item>,
+  { isStar, matchesItem }: Alphabet<Element, Item>,
 ): boolean {
   let at = 0;
   let star = -1;
@@ -22,7 +22,7 @@ function matches<Element, Item>(
     if (element !== undefined && isStar(element)) {
       star = at++;
       resumeAt = item;
-    } else if (element !== undefined && value !== undefined && fits(element, value)) {
+    } else if (element !== undefined && value !== undefined && matchesItem(element, value)) {
       at++;
       item++;
     } else if (star >= 0) {
@@ -48,7 +48,7 @@ type Token =
 
 const TOKENS: Alphabet<Token, string> = {
   isStar: ({ kind }) => kind === 'star',
-  fits(token, char) {
+  matchesItem(token, char) {
     if (token.kind === 'char') return token.char === char;
     if (token.kind !== 'class') return true;
     return token.ranges.some(([from, to]) => from <= char && char <= to) !== token.negated;
@@ -90,9 +90,9 @@ function classOf(chars: readonly string[]): Token {
   return { kind: 'class', ranges, negated };
 }
 
-const SEGMENTS: Alphabet<string, string> = { isStar: (segment) => segment === '**', fits: matchesName };
+const SEGMENTS: Alphabet<string, string> = { isStar: (segment) => segment === '**', matchesItem: matchesName };
 
-/** `**` matches any number of folders. Both paths are relative to the same folder and use `/`. */
+/** `**` matches any number of directories. Both paths are relative to the same directory and use `/`. */
 export function matchesPath(pattern: string, path: string): boolean {
   const names = path.split('/');
   return alternatives(pattern).some((one) => {
@@ -101,7 +101,7 @@ export function matchesPath(pattern: string, path: string): boolean {
   });
 }
 
-const WORDS: Alphabet<string, string> = { isStar: (word) => word === '*', fits: matchesName };
+const WORDS: Alphabet<string, string> = { isStar: (word) => word === '*', matchesItem: matchesName };
 
 /** A single `*` matches any number of words. */
 export function matchesWords(pattern: readonly string[], words: readonly string[]): boolean {

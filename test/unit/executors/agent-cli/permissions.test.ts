@@ -18,21 +18,21 @@ interface Given {
   /** Below the home folder, which has the main checkout `main` and the task's worktree `tree`. */
   files?(home: string): Files;
   readonly variables?: Readonly<Record<string, string>>;
-  readonly ours?: Environment;
+  readonly processEnv?: Environment;
   /** What `opencode debug config` prints. */
   readonly resolved?: object;
 }
 
 async function commandOf(client: AgentClient, given: Given, home = ownFolder()): Promise<ClientCommand> {
-  const { files, lines = [], ours = {}, resolved = {}, variables } = given;
+  const { files, lines = [], processEnv = {}, resolved = {}, variables } = given;
   writeFiles(home, { 'tree/.git': `gitdir: ${home}/main/.git/worktrees/tree\n`, ...files?.(home) });
   return client.command({
     execution: executionOf({ agent: agentWith(...lines), cwd: join(home, 'tree'), worktree: { verify: undefined } }),
     session: { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE },
-    ours,
+    processEnv,
     environment: { HOME: home, ...variables },
     earlier: NO_USAGE,
-    folder: '/call',
+    tempDir: '/call',
     query: async () => JSON.stringify(resolved),
   });
 }
@@ -202,7 +202,7 @@ describe('Gemini CLI', () => {
       files: trust((home) => ({ [home]: 'TRUST_FOLDER', [`${home}/main`]: 'DO_NOT_TRUST' })),
       told: /main as DO_NOT_TRUST/,
     },
-    { ours: { GEMINI_CLI_TRUST_WORKSPACE: 'false' }, told: /GEMINI_CLI_TRUST_WORKSPACE is false/ },
+    { processEnv: { GEMINI_CLI_TRUST_WORKSPACE: 'false' }, told: /GEMINI_CLI_TRUST_WORKSPACE is false/ },
     { files: () => ({ '.gemini/settings.json': { policyPaths: ['$RULES/a'] } }), told: /requires the variable RULES/ },
     { files: () => ({ '.gemini/settings.json': { policyPaths: ['/a,b'] } }), told: /contains a comma/ },
   ])('is not started: $told', async (given) => {

@@ -1,6 +1,6 @@
 import type { MessageParam } from '@anthropic-ai/sdk/resources/messages';
 import { expect, test } from 'vitest';
-import { withMarks } from '../../../../src/executors/anthropic-api/model-client.ts';
+import { withCacheBreakpoints } from '../../../../src/executors/anthropic-api/model-client.ts';
 
 /** One turn with `calls` parallel tool calls after a thought. */
 function turn(calls: number): MessageParam[] {
@@ -19,7 +19,7 @@ function turn(calls: number): MessageParam[] {
 
 /** Positions of the marked blocks, counted from the end. */
 function marksIn(messages: readonly MessageParam[]): readonly number[] {
-  const blocks = withMarks(messages).flatMap(({ content }) => (typeof content === 'string' ? [] : content));
+  const blocks = withCacheBreakpoints(messages).flatMap(({ content }) => (typeof content === 'string' ? [] : content));
   return blocks.flatMap((block, at) => ('cache_control' in block ? [blocks.length - 1 - at] : [])).reverse();
 }
 

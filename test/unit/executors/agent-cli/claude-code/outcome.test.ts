@@ -22,7 +22,15 @@ function verdict(
 ): object {
   const session = { kind: 'new', id: 'id', turns: 0, spent: NO_USAGE } as const;
   const execution = executionOf(changed);
-  const call = { execution, session, ours: {}, environment: {}, earlier: NO_USAGE, folder: '/', query: async () => '' };
+  const call = {
+    execution,
+    session,
+    processEnv: {},
+    environment: {},
+    earlier: NO_USAGE,
+    tempDir: '/',
+    query: async () => '',
+  };
   const transcript = claudeCode.createTranscript(call, { args: ['--permission-mode=acceptEdits'] });
   for (const step of steps) if ('line' in step) transcript.parseLine(JSON.stringify(step.line));
   const options = { client: claudeCode, transcript, stop: undefined, exhausted: undefined, timeoutMs: 10 };
