@@ -20,8 +20,14 @@ function packagesIn({ inputs }) {
 
 function notice(directory) {
   const read = (path) => readFileSync(join(root, directory, path), 'utf8');
-  const { name, version, license } = JSON.parse(read('package.json'));
+  const manifest = JSON.parse(read('package.json'));
   const file = readdirSync(join(root, directory)).find((one) => /^(licen[cs]e|copying)/i.test(one));
-  const text = file === undefined ? '' : read(file).replaceAll('\r\n', '\n').trim();
-  return `${name} ${version}: ${license}\n\n${text}\n`;
+  const text = file === undefined ? reference(manifest) : read(file).replaceAll('\r\n', '\n').trim();
+  return `${manifest.name} ${manifest.version}: ${manifest.license}\n\n${text}\n`;
+}
+
+/** For a package that names its licence but does not include the text. */
+function reference({ author, contributors = [], license, name }) {
+  const authors = [author ?? [], contributors].flat().map((person) => person.name ?? person.replace(/ *[<(].*/, ''));
+  return `By ${authors.join(', ') || `the authors of ${name}`}. Licence text: https://spdx.org/licenses/${license}.html`;
 }
