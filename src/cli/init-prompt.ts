@@ -4,9 +4,10 @@ import { askText, type Terminal } from './prompt.ts';
 const OFFER = `init lets Claude Code work in a swarm in this repository. It adds:
   .claude/agents/raft-manager.md   an agent that coordinates other agents
   .mcp.json                        tools for tasks, files and swarm status
-  .claude/settings.json            hooks that keep sessions informed and prevent conflicting edits
+  .claude/settings.json            hooks that report status and guard edits
 
-Existing content is preserved. To remove the additions, run "raft-manager init --undo".
+Existing content is preserved.
+To remove the additions, run "raft-manager init --undo".
 `;
 
 const QUESTION = 'Continue? [Y]es / [a]ll (adds four specialist agents and all tools) / [n]o';

@@ -205,12 +205,13 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
     if (args === undefined || completes || name === called) (await load())(command);
     else if (takes !== undefined) command.arguments(takes);
   }
-  program.commandsGroup('Shell:').helpCommand(true);
+  program.commandsGroup('Shell:');
   if (completes) (await import('./completion.ts')).addCompletion(program);
   else program.command('completion').arguments('<shell>').description('print a shell completion script');
   const completion = program.commands.find((command) => command.name() === 'completion');
   completion?.addHelpText('after', '\nExample, for ~/.bashrc:\n  source <(raft-manager completion bash)');
-  return inherit(program);
+  // Added last, or subcommands would inherit it with its heading.
+  return inherit(program).helpCommand(true);
 }
 
 /** Subcommands throw like their parent instead of ending the process on their own. */

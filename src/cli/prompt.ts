@@ -55,11 +55,18 @@ async function ask({ input, output }: Terminal, prompt: Prompt): Promise<string 
     if (key.name === 'enter') key.name = 'return';
     if (key.ctrl === true && key.name === 'd') onEnd();
   };
+  // Cancelling restores the cursor. The signal then ends the process as usual.
+  const onTerminate = (): void => {
+    onEnd();
+    process.kill(process.pid, 'SIGTERM');
+  };
   input.on('end', onEnd).on('keypress', onKeypress);
+  process.once('SIGTERM', onTerminate);
   try {
     const answer = await prompt(library, { input, output, signal: ended.signal });
     return typeof answer === 'string' ? answer : undefined;
   } finally {
     input.off('end', onEnd).off('keypress', onKeypress);
+    process.off('SIGTERM', onTerminate);
   }
 }

@@ -42,7 +42,7 @@ type Action = Choice | 'skip' | 'quit' | 'view';
 
 const ACTIONS: Readonly<Record<Action, KeyOption>> = {
   view: { key: 'v', label: 'view', hint: 'show the task and its changes again' },
-  approve: { key: 'a', label: 'approve', hint: 'merge the changes if they pass verification, or open the gate' },
+  approve: { key: 'a', label: 'approve', hint: 'accept the task; its changes are merged if they pass verification' },
   answer: { key: 'n', label: 'answer', hint: 'send a message to the agent and resume the task' },
   retry: { key: 'r', label: 'retry', hint: 'start another attempt' },
   drop: { key: 'd', label: 'drop', hint: 'cancel the task and keep its worktree' },

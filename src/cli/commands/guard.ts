@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Conflict, checkReservations, type GuardResult } from '../../integrations/init/guard.ts';
 import { stagedPaths } from '../../integrations/init/staged-paths.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
@@ -15,12 +15,17 @@ export function defineGuard(command: Command): void {
     .argument('[paths...]', 'paths to check, relative to the repository root')
     .option('--staged', 'check the files that are staged for commit')
     .option('--as <name>', 'ignore reservations held by this name (default: as for task claim)')
-    .option('--timeout <time>', 'allow all paths if the swarm does not respond within this time', parseTime, 2_000)
+    .addOption(
+      new Option('--timeout <time>', 'allow all paths if the swarm does not respond within this time')
+        .argParser(parseTime)
+        .default(2_000, '2s'),
+    )
     .addHelpText(
       'after',
       `
-Exits with code 1 and prints the holder if a path is reserved by someone else. If the swarm is not running, prints a
-warning and allows all paths, so that commits do not depend on it. Use "git commit --no-verify" to bypass the check.`,
+Exits with code 1 and prints the holder if a path is reserved by someone else.
+If the swarm is not running, prints a warning and allows all paths, so that
+commits do not depend on it. Use "git commit --no-verify" to bypass the check.`,
     );
   withPlace(command, 'raft-manager guard --staged').action(executeGuard);
 }

@@ -20,8 +20,9 @@ export function defineInit(command: Command): void {
     .addHelpText(
       'after',
       `
-Writes .claude/agents/*.md, .mcp.json and .claude/settings.json, and preserves their other content. Running it again
-changes nothing. Prompts for confirmation in a terminal; otherwise installs all agents and tools.
+Writes .claude/agents/*.md, .mcp.json and .claude/settings.json, and preserves
+their other content. Running it again changes nothing. Prompts for confirmation
+in a terminal; otherwise installs all agents and tools.
 
 Example:
   raft-manager init --dry-run`,

@@ -16,16 +16,19 @@ export function defineReview(review: Command): void {
     review.addHelpText(
       'after',
       `
-Reviews the tasks of the running swarm and of the last unfinished run. A stopped run resumes with your decisions.
-Without a terminal, lists the tasks; use the subcommands to decide.`,
+Reviews the tasks of the running swarm and of the last unfinished run. A stopped
+run resumes with your decisions. Without a terminal, lists the tasks; use the
+subcommands to decide.`,
     ),
     'raft-manager review',
     'raft-manager review answer parser "Keep the old error code."',
   ).action(reviewAll);
-  review.addCommand(decideCommand('approve', "merge a task's changes once they pass verification, or open its gate"));
+  review.addCommand(
+    decideCommand('approve', 'merge the changes of tasks if they pass verification, or let gated tasks start'),
+  );
   review.addCommand(
     withReach(
-      new Command('answer').argument('<id>').argument('<text>', 'the message; "-" reads standard input'),
+      new Command('answer').argument('<id>', 'task id').argument('<text>', 'the message; "-" reads standard input'),
       'raft-manager review answer parser "Keep the old error code."',
     )
       .description("send a message to a task's agent and resume the task")
@@ -38,7 +41,7 @@ Without a terminal, lists the tasks; use the subcommands to decide.`,
 }
 
 function decideCommand(choice: Exclude<Choice, 'answer'>, description: string): Command {
-  return withReach(new Command(choice).argument('<ids...>'), `raft-manager review ${choice} parser`)
+  return withReach(new Command(choice).argument('<ids...>', 'task ids'), `raft-manager review ${choice} parser`)
     .description(description)
     .action((ids: readonly string[], _options: unknown, command: Command) =>
       decideOn(ids, { choice }, command.optsWithGlobals()),
@@ -59,7 +62,7 @@ async function reviewAll(options: ReachOptions): Promise<void> {
   }));
   if (end === 'empty') printLine(NOTHING_TO_REVIEW);
   if (end !== 'interrupted') await resumeWith(deferred, options);
-  else if (deferred.size > 0) printLine('interrupted; the run was not changed');
+  else printLine(deferred.size > 0 ? 'interrupted; the run was not changed' : 'interrupted');
 }
 
 /** Errors that reject one decision. The user can still review the other tasks. */

@@ -21,8 +21,8 @@ export function defineRun(command: Command): void {
     .addHelpText(
       'after',
       `
-Press Ctrl-C once to stop after running tasks finish or are released, twice to stop immediately.
-In both cases, "raft-manager run --resume" resumes the run.
+Ctrl-C gives running tasks 5 seconds to finish, then stops the run. A second
+Ctrl-C stops it immediately. In both cases, "raft-manager run --resume" resumes.
 
 Examples:
   raft-manager run tasks.yaml

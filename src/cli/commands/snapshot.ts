@@ -11,7 +11,7 @@ import { clusterStatusOf, printResult, reachableFolder, withClient } from '../re
 export function defineSnapshot(command: Command): void {
   command
     .argument('[node]', 'node id')
-    .addHelpText('after', '\nNodes take snapshots automatically as their log grows, so this command is optional.');
+    .addHelpText('after', '\nNodes take snapshots automatically as their log grows, so this command is\noptional.');
   withReach(command, 'raft-manager snapshot raft-manager-1').action(executeSnapshot);
 }
 

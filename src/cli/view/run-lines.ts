@@ -24,7 +24,7 @@ export function runLine(event: ProgressEvent): string {
     case 'resumed':
       return 'resumed    scheduling resumed';
     case 'stopping':
-      return 'stopping   waiting for running tasks; press Ctrl-C again to force';
+      return 'stopping   waiting briefly for running tasks; press Ctrl-C again to force';
     default:
       return taskLine(event);
   }

@@ -84,3 +84,9 @@ test.each([
 ])('a message escapes $why in an argument', ({ arg, shown }) => {
   expect(printable(`no task ${arg}`, [arg])).toBe(shown);
 });
+
+test('the help of a command group has no heading of the main help', async () => {
+  const { commands } = await createProgram(['task']);
+  const help = commands.find((command) => command.name() === 'task')?.helpInformation();
+  expect(help?.match(/^\S+:$/gm)).toEqual(['Options:', 'Commands:']);
+});

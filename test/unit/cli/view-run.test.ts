@@ -167,7 +167,7 @@ describe('the plain lines', () => {
     { event: { type: 'resumed' }, line: 'resumed    scheduling resumed' },
     {
       event: { type: 'stopping' },
-      line: 'stopping   waiting for running tasks; press Ctrl-C again to force',
+      line: 'stopping   waiting briefly for running tasks; press Ctrl-C again to force',
     },
   ])('$line', ({ event, line }) => {
     expect(runLine(event)).toBe(line);

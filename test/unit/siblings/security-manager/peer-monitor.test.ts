@@ -75,7 +75,11 @@ describe('the audit log of a swarm', () => {
       expect((await closed).code).toBe(4005);
     }
     const record = await recorded(swarm, ({ kind }) => kind === 'refused-hello');
-    expect(record).toMatchObject({ by: FIRST, subject: 'address loopback', detail: 'invalid hello: invalid field kind' });
+    expect(record).toMatchObject({
+      by: FIRST,
+      subject: 'address loopback',
+      detail: 'invalid hello: invalid field kind',
+    });
     expect(record.count).toBeGreaterThanOrEqual(1);
     expect(record.count).toBeLessThanOrEqual(5);
   });
