@@ -83,7 +83,7 @@ async function rotateAuthority(options: RotateOptions): Promise<void> {
     const { authorities, rotation } = await withSwarm(options, (swarm) => securityState({ swarm, folder }));
     if (rotation === null) {
       const fingerprint = authorities[0]?.fingerprint ?? null;
-      const message = `rotation complete: authority ${fingerprint} is active; the previous one is no longer trusted, and its key was deleted`;
+      const message = `authority ${fingerprint} is active; the previous one is no longer trusted, and its key was deleted`;
       return printResult(options, { fingerprint }, message);
     }
     const line = progressOf(rotation);
