@@ -14,7 +14,9 @@ test('a plugin whose installation timed out is repaired by concurrent first star
   copyRepository(join(project.folder, 'clone'));
   await outputOf(project, ['cp', '-RL', 'clone/plugin', root]);
   cpSync(join(ROOT, 'node_modules/commander'), join(root, 'node_modules/commander'), { recursive: true });
-  const { ask, hook, run } = openPlugin(project, root, NPM_ENVIRONMENT);
+  const { hook, run } = openPlugin(project, root, NPM_ENVIRONMENT);
+  // In another project, because the MCP server may create a swarm before its input ends.
+  const { ask } = openPlugin(openIsolatedProject(), root, NPM_ENVIRONMENT);
   const [{ stdout: version }, server, early] = await Promise.all([
     run(`"${root}/bin/raft-manager" --version`),
     ask('initialize', INITIALIZE),
