@@ -21,7 +21,7 @@ export interface StartOptions {
   readonly folder: SwarmFolder;
   readonly name: NodeId;
   readonly executor: Executor | undefined;
-  readonly onTrouble: ((trouble: unknown) => void) | undefined;
+  readonly onTrouble: ((error: unknown) => void) | undefined;
 }
 
 /** Reports an error that stops an instance. Recoverable errors are returned in the responses to requests. */

@@ -30,7 +30,7 @@ export interface JoinSwarmOptions extends WorkOptions {
    */
   readonly dir?: string;
   /** Called for errors that the instance recovers from, such as a dropped connection or a late renewal. */
-  onTrouble?(trouble: unknown): void;
+  onTrouble?(error: unknown): void;
 }
 
 /** An instance in this process that has joined an existing swarm. */

@@ -134,7 +134,7 @@ const ROWS: readonly Row[] = [
   {
     file: 'bare-star.md',
     diagnostics: ['4:8 warning quoted-scalar'],
-    loads: { tools: { allowed: undefined }, body: expect.stringContaining('Then mend the fence.') },
+    loads: { tools: { allowed: undefined }, body: expect.stringContaining('Then fix the fence.') },
   },
   {
     file: 'long-closing-fence.md',
