@@ -63,6 +63,9 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Counts Ctrl-C: the first asks for an orderly stop, the second stops at once. */
 export class Interrupts {
   readonly first: Promise<void>;
+  readonly #controller = new AbortController();
+  /** Aborted by the first interrupt. */
+  readonly signal: AbortSignal = this.#controller.signal;
   #resolveFirst: () => void = () => undefined;
   // Instances stop by themselves when their supervisor is gone.
   #onSecond: () => void = () => process.exit(EXIT.failed);
@@ -72,6 +75,7 @@ export class Interrupts {
     this.first = new Promise((resolve) => {
       this.#resolveFirst = resolve;
     });
+    void this.first.then(() => this.#controller.abort());
     for (const signal of SIGNALS) process.on(signal, this.#onSignal);
   }
 

@@ -3,10 +3,9 @@ import type { Selection } from '../integrations/import/github.ts';
 import { importToFile, importToSwarm } from '../integrations/import/import-work.ts';
 import { beadsSource, githubSource, markdownSource, type Source } from '../integrations/import/sources.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { EXIT, Interrupts } from './exit.ts';
+import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
-import { packageVersion } from './own-package.ts';
-import { OPERATOR, printJson, printLine, printResult, tableOptions } from './reach.ts';
+import { identityOf, printJson, printLine, printResult, tableOptions } from './reach.ts';
 import { followWarnings, importJson, planLines, summaryLines } from './view/import.ts';
 
 // The actions of `task import`. Separate from its options, so that other `task` commands do not load the parsers.
@@ -61,7 +60,7 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
   const { dryRun, print, to: path = 'plan.yaml' } = options;
   const mode = print ? 'preview' : dryRun ? 'dry-run' : 'write';
   const result = await importToFile(source, { cwd: process.cwd(), path, mode });
-  warn(result.warnings);
+  warnAll(result.warnings);
   if (print && !dryRun) {
     process.stdout.write(result.text);
     return;
@@ -74,11 +73,11 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
 }
 
 async function submit(source: Source, options: ImportOptions): Promise<void> {
-  const { dir, dryRun = false, json, prune = false, timeout: timeoutMs, writeBack: willFollow = false } = options;
-  const client = { name: OPERATOR, version: packageVersion(), timeoutMs };
+  const { dir, dryRun = false, json, prune = false, writeBack: willFollow = false } = options;
+  const client = identityOf(options);
   const result = await importToSwarm(source, { where: { cwd: process.cwd(), dir }, client, dryRun, prune, willFollow });
   const { folder, plan, parsed } = result;
-  warn(result.warnings);
+  warnAll(result.warnings);
   if (folder === undefined || !willFollow) {
     const lines = () => [...(dryRun ? planLines(plan, tableOptions()) : []), ...summaryLines(result)];
     return printResult(options, importJson(result), lines);
@@ -89,7 +88,7 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
   const followed = await untilInterrupted((signal) =>
     followAndWrite({ client: { ...client, folder }, parsed, writeBack: source.writeBack, signal, onWritten }),
   );
-  warn(followWarnings(followed));
+  warnAll(followWarnings(followed));
   if (followed.unwritten.length + followed.unfinished.length > 0) process.exitCode = EXIT.failed;
   if (json) printJson(importJson(result, followed));
 }
@@ -97,15 +96,13 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
 /** Runs `work` with a signal that Ctrl-C aborts. */
 async function untilInterrupted(work: (signal: AbortSignal) => Promise<FollowResult>): Promise<FollowResult> {
   const interrupts = new Interrupts();
-  const controller = new AbortController();
-  void interrupts.first.then(() => controller.abort());
   try {
-    return await work(controller.signal);
+    return await work(interrupts.signal);
   } finally {
     interrupts.close();
   }
 }
 
-function warn(messages: readonly string[]): void {
-  for (const message of messages) process.stderr.write(`raft-manager: ${message}\n`);
+function warnAll(messages: readonly string[]): void {
+  for (const message of messages) warn(message);
 }

@@ -9,7 +9,7 @@ import { type Column, paintFor, type TableOptions, table } from './view/table.ts
 export const OPERATOR = `cli-${process.pid}`;
 
 /** For services that open connections on behalf of a command. */
-export function identityOf({ timeout }: ReachOptions): ClientIdentity {
+export function identityOf({ timeout }: ReachOptions): Required<ClientIdentity> {
   return { name: OPERATOR, version: packageVersion(), timeoutMs: timeout };
 }
 

@@ -38,9 +38,7 @@ export async function runInTerminal(run: PlannedRun, flags: RunFlags, review?: R
     fetchStatus: () => clusterStatusOf(folder, STATUS_TIMEOUT_MS),
   });
   const interrupts = new Interrupts();
-  const interrupt = new AbortController();
   const halt = new AbortController();
-  void interrupts.first.then(() => interrupt.abort());
   const onSecondInterrupt = (): void => {
     display.close();
     warn(`stopped immediately; resume with "${ownCommand()} run --resume"`);
@@ -49,7 +47,7 @@ export async function runInTerminal(run: PlannedRun, flags: RunFlags, review?: R
   const host: RunHost = {
     version: packageVersion(),
     nodeCommand: NODE_COMMAND,
-    signal: interrupt.signal,
+    signal: interrupts.signal,
     haltSignal: halt.signal,
     removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
     onEvent(event: RunEvent): void {

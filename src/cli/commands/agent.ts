@@ -20,7 +20,7 @@ import { type CompactOptions, chooseRetention, saveRetention } from '../../swarm
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { compactOption } from '../compact-etcd.ts';
-import { EXIT, Interrupts, reportError } from '../exit.ts';
+import { EXIT, Interrupts, reportError, warn } from '../exit.ts';
 import {
   collect,
   type ExecutorOptions,
@@ -152,7 +152,7 @@ async function work(folder: SwarmFolder, name: NodeId, options: AgentOptions, in
     folder,
     id: name,
     version: packageVersion(),
-    onTrouble: (error) => process.stderr.write(`raft-manager: ${messageOf(error)}\n`),
+    onTrouble: (error) => warn(messageOf(error)),
     onRoleChanged: ({ role, term, leaderId }) => {
       const line = `${role} in term ${term}, coordinator ${leaderId ?? 'unknown'}`;
       if (line !== seen) tell({ event: 'role', role, term, coordinator: leaderId ?? null }, line);

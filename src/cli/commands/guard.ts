@@ -3,10 +3,9 @@ import { type Conflict, checkReservations, type GuardResult } from '../../integr
 import { stagedPaths } from '../../integrations/init/staged-paths.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import { EXIT, exitCodeOf } from '../exit.ts';
+import { EXIT, exitCodeOf, warn } from '../exit.ts';
 import { parseTime, type ReachOptions, withPlace } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { OPERATOR, printJson } from '../reach.ts';
+import { identityOf, printJson } from '../reach.ts';
 import { claimantName } from '../task-requests.ts';
 
 /** For git's pre-commit hook. */
@@ -43,7 +42,7 @@ async function executeGuard(given: readonly string[], options: GuardOptions): Pr
   if (options.json) {
     const refused = conflicts.map(({ path, by: { id, holder, until } }) => ({ path, reservation: id, holder, until }));
     printJson({ checked, refused });
-  } else for (const conflict of conflicts) process.stderr.write(`raft-manager: ${describe(conflict)}\n`);
+  } else for (const conflict of conflicts) warn(describe(conflict));
   if (conflicts.length > 0) process.exitCode = EXIT.failed;
 }
 
@@ -54,7 +53,7 @@ async function check(paths: readonly string[], options: GuardOptions): Promise<G
   return checkReservations(paths, {
     cwd: process.cwd(),
     project,
-    client: { name: OPERATOR, version: packageVersion(), timeoutMs: options.timeout },
+    client: identityOf(options),
     author: { name: claimantName(options.as), instance, session },
     onQueryError(error) {
       if (exitCodeOf(error) !== EXIT.unreachable) throw error;
@@ -75,7 +74,7 @@ function ownProject({ dir, staged }: GuardOptions): ProjectFolder | undefined {
 }
 
 function warnUnchecked(error: unknown): void {
-  process.stderr.write(`raft-manager: reservations were not checked: ${messageOf(error)}\n`);
+  warn(`reservations were not checked: ${messageOf(error)}`);
 }
 
 function describe({ path, by: { holder, id, mode, paths, until } }: Conflict): string {

@@ -4,7 +4,7 @@ import { loadAgentFile } from '../../agents/load.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { openTrustStore, runHooks } from '../../swarm/worker/hook-policy.ts';
-import { EXIT } from '../exit.ts';
+import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printJson, printLine, printResult, tableLines } from '../reach.ts';
 
@@ -119,5 +119,5 @@ async function runHooksByHand(file: string, phase: string, { json, task, success
   if (json) return printJson(report);
   if (definition.hooks[phase].length === 0) return printLine(`${definition.name} has no ${phase} hook`);
   if (report.outcome === 'succeeded') return;
-  process.stderr.write(`raft-manager: ${phase} hook ${report.outcome}: ${report.reason ?? ''}\n`);
+  warn(`${phase} hook ${report.outcome}: ${report.reason ?? ''}`);
 }

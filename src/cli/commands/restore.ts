@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { restoreSwarm } from '../../swarm/cluster/restore.ts';
 import { type CompactOptions, chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { compactOption } from '../compact-etcd.ts';
+import { warn } from '../exit.ts';
 import { collect, engineOption, type PlaceOptions, readGiven, withPlace } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { taskCounts } from '../view/status.ts';
@@ -49,8 +50,7 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
     read: (source) => readGiven(source, 'backup'),
     retentionOf: (planned) => chooseRetention(options, { ...planned, isNew: true }),
   });
-  if (initialState.incomplete !== undefined)
-    process.stderr.write(`raft-manager: ${path}: ${initialState.incomplete.message}\n`);
+  if (initialState.incomplete !== undefined) warn(`${path}: ${initialState.incomplete.message}`);
   const { index } = initialState.last;
   const tasks = initialState.machine.counts;
   const ids = roster.nodes.map(({ id }) => id);

@@ -5,6 +5,7 @@ import { type SecurityState, securityState } from '../../siblings/security-manag
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { LinkReport } from '../../transport/port.ts';
+import { warn } from '../exit.ts';
 import { type ReachOptions, withReach } from '../options.ts';
 import { clusterStatusOf, printJson, printLine, reachableFolder, tableLines, withClient, withSwarm } from '../reach.ts';
 import type { Column } from '../view/table.ts';
@@ -37,7 +38,7 @@ async function showSecurity(options: ReachOptions): Promise<void> {
   for (const { name, role, expiresAt } of clients) printLine(`client ${name}: ${role}, ${expiryOf(expiresAt)}`);
   const { open, used, expired } = joinTokens;
   if (secured) printLine(`join tokens: ${open} unused, ${used} used, ${expired} expired`);
-  for (const warning of warnings) process.stderr.write(`raft-manager: ${warning}\n`);
+  for (const warning of warnings) warn(warning);
 }
 
 type CertificateRow = SecurityState['certificates'][number] & { readonly cipher: string | null };

@@ -10,10 +10,11 @@ import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '..
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
-import { EXIT, Interrupts } from '../exit.ts';
+import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
 import { NODE_COMMAND } from '../own-package.ts';
 import { clusterStatusOf, printLine, printResult } from '../reach.ts';
+import { supervisorWarning } from '../view/supervisor.ts';
 
 export interface SupervisorOptions extends PlaceOptions {
   readonly standby?: true;
@@ -38,18 +39,14 @@ export function checkCanStandBy(folder: SwarmFolder): void {
 /** Takes over the instances if the supervisor dies. Returns if the supervisor shuts the swarm down cleanly. */
 export async function standBy(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
   const interrupts = new Interrupts();
-  let isInterrupted = false;
-  void interrupts.first.then(() => {
-    isInterrupted = true;
-  });
   try {
     printLine(`standing by for process ${supervisorOf(folder) ?? 'none'} in ${folder.root}`);
     notifyParent({ type: 'up' });
-    while (!isInterrupted && supervisionOf(folder) === 'held') await delay(POLL_MS);
+    while (!interrupts.signal.aborted && supervisionOf(folder) === 'held') await delay(POLL_MS);
   } finally {
     interrupts.close();
   }
-  if (isInterrupted) return;
+  if (interrupts.signal.aborted) return;
   if (!hasSupervisor(folder)) return printLine('the swarm was shut down cleanly');
   printLine('the supervisor exited unexpectedly; taking over');
   try {
@@ -120,9 +117,9 @@ export async function supervise(folder: SwarmFolder, options: SupervisorOptions)
 }
 
 async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void): Promise<LaunchedSwarm> {
-  const warn = (text: string): void => {
+  const log = (text: string): void => {
     try {
-      process.stderr.write(`raft-manager: ${text}\n`);
+      warn(text);
     } catch (error) {
       // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
       if (!isSystemError(error)) throw error;
@@ -134,12 +131,10 @@ async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void
       nodeCommand: NODE_COMMAND,
       onNeeded,
       onEvent(event) {
-        if (event.type === 'exited') warn(`instance ${event.id} exited (${event.how}); restarting it`);
-        if (event.type === 'gave-up') warn(`instance ${event.id} will not be restarted: ${event.reason}`);
-        if (event.type === 'no-log') warn(`instance ${event.id} is running without a log file: ${event.reason}`);
+        const text = supervisorWarning(event);
+        if (text !== undefined) log(text);
         if (event.type === 'quarantined')
-          warn(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
-        if (event.type === 'removed') warn(`instance ${event.id} was removed from the swarm`);
+          log(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
       },
     });
   } catch (error) {

@@ -14,7 +14,7 @@ import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
-import { EXIT, exitCodeOf, printable, warn } from '../exit.ts';
+import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
 import { RAFT_MANAGER } from '../own-package.ts';
 import { confirm } from '../prompt.ts';
@@ -158,7 +158,6 @@ function startWithOptions(
     checkUnchanged: () => checkUnchanged(standingSwarm(project), isGiven),
     retentionOf: (swarm) => chooseRetention(options, swarm),
     start,
-    isUsageError: (error) => exitCodeOf(error) === EXIT.usage,
     onWarning: warn,
   });
 }

@@ -2,11 +2,12 @@ import { systemClock } from '../../node/clock.ts';
 import type { RunEvent } from '../../runs/events.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import type { SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
+import { warn } from '../exit.ts';
 import { LiveScreen } from './live-screen.ts';
 import { runFrame } from './run-frame.ts';
 import { runLine } from './run-lines.ts';
 import { type ProgressEvent, type RunOrigin, RunProgress } from './run-progress.ts';
+import { supervisorWarning } from './supervisor.ts';
 import { displayMode, paintFor } from './table.ts';
 
 interface DisplayOptions extends RunOrigin {
@@ -32,9 +33,9 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
     if (screen !== undefined) screen.changed();
     else if (!quiet) for (const event of events) process.stdout.write(`${runLine(event)}\n`);
   };
-  const warn = (text: string | undefined): void => {
+  const showWarning = (text: string | undefined): void => {
     if (text === undefined) return;
-    if (screen === undefined) process.stderr.write(`raft-manager: ${plain(text)}\n`);
+    if (screen === undefined) warn(plain(text));
     else screen.print([plain(text)]);
   };
   const pollStatus = async (): Promise<void> => {
@@ -61,9 +62,9 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
         progress.stopping();
         return show([{ type: 'stopping' }]);
       case 'warning':
-        return warn(event.text);
+        return showWarning(event.text);
       case 'supervisor':
-        return warn(supervisorWarning(event.event));
+        return showWarning(supervisorWarning(event.event));
       case 'verify-output':
         return void process.stderr.write(event.text);
       case 'stopping':
@@ -74,21 +75,6 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
     }
   };
   return { onEvent, close };
-}
-
-function supervisorWarning(event: SupervisorEvent): string | undefined {
-  switch (event.type) {
-    case 'exited':
-      return `instance ${event.id} exited (${event.how}); restarting it`;
-    case 'gave-up':
-      return `instance ${event.id} will not be restarted: ${event.reason}`;
-    case 'no-log':
-      return `instance ${event.id} is running without a log file: ${event.reason}`;
-    case 'removed':
-      return `instance ${event.id} was removed from the swarm`;
-    default:
-      return undefined;
-  }
 }
 
 /** Undefined unless stdout is an interactive terminal. */

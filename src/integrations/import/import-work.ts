@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { hasCode, ifSwarmError, orElse, SwarmError } from '../../protocol/errors.ts';
 import { git } from '../../shell/git.ts';
-import { type ClientOptions, type ClusterClient, expectRunning, withClient } from '../../swarm/client/client.ts';
+import { type ClientIdentity, type ClusterClient, expectRunning, withClient } from '../../swarm/client/client.ts';
 import { findSwarmOrJoined } from '../../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -61,7 +61,7 @@ function hasCommits(cwd: string): boolean {
 interface SwarmImport {
   /** Selects the project whose swarm receives the tasks. */
   readonly where: Where & { readonly cwd: string };
-  readonly client: Pick<ClientOptions, 'name' | 'timeoutMs' | 'version'>;
+  readonly client: ClientIdentity;
   /** Changes nothing, and needs no running swarm. */
   readonly dryRun?: boolean;
   /** Cancels or completes the tasks of items that are done or were removed at the source. */

@@ -1,5 +1,5 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { type ClientOptions, expectRunning, withClient } from '../../swarm/client/client.ts';
+import { type ClientIdentity, expectRunning, withClient } from '../../swarm/client/client.ts';
 import { listSubagents, readHost, sessionFolder, sessionHolder } from '../../swarm/data-dir/claude-session.ts';
 import {
   findSwarmOrJoined,
@@ -18,7 +18,7 @@ export interface GuardRequest {
   readonly cwd: string;
   /** The project of `cwd`. The swarms of enclosing and nested repositories are queried too. */
   readonly project: ProjectFolder;
-  readonly client: Required<Pick<ClientOptions, 'name' | 'timeoutMs' | 'version'>>;
+  readonly client: Required<ClientIdentity>;
   /** The author of the change, whose own reservations are not conflicts. */
   readonly author: {
     readonly name: string;

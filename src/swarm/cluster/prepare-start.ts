@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, isInputError, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
@@ -18,8 +18,6 @@ export interface StartSteps {
   /** The etcd retention to store; undefined keeps the stored one. */
   retentionOf(swarm: Roster & { readonly isNew: boolean }): Millis | undefined;
   start(): Promise<unknown>;
-  /** Whether `start` failed because of the options, so that the same options would fail again. */
-  isUsageError(error: unknown): boolean;
   onWarning(message: string): void;
 }
 
@@ -51,7 +49,7 @@ export async function prepareAndStart(project: ProjectFolder, steps: StartSteps)
     restoreRetention();
     // Remove a swarm that never started, so that the next "up" is not bound to unusable options. Keep it if another
     // process started it.
-    const isUnfit = steps.isUsageError(error) || hasNoLog(folder);
+    const isUnfit = isInputError(error) || hasNoLog(folder);
     if (isNew && !hasCode(error, 'ALREADY_RUNNING') && isUnfit) {
       giveBackSecurity(project.state, folder);
       rmSync(folder.root, { recursive: true, force: true });
