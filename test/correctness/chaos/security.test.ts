@@ -86,7 +86,17 @@ function namesIn(folder: string, below = ''): readonly string[] {
 function secretsIn(folder: string): readonly string[] {
   const names = namesIn(folder);
   const read = (wanted: RegExp): readonly string[] =>
-    names.filter((name) => wanted.test(name)).map((name) => readFileSync(join(folder, name), 'utf8').trim());
+    names
+      .filter((name) => wanted.test(name))
+      .flatMap((name) => {
+        try {
+          return readFileSync(join(folder, name), 'utf8').trim();
+        } catch (error) {
+          // A rotation renames the new key after it was listed. The next call reads it under its new name.
+          if (isMissing(error)) return [];
+          throw error;
+        }
+      });
   return [...read(/\.key(\.next)?$/).flatMap(wordsOfKey), ...read(/(^|\/)token$/).flatMap(wordsOfToken)];
 }
 
