@@ -119,8 +119,10 @@ export function appendOutput(
   return { blocks: blocks.slice(surplus), hasOlder };
 }
 
+/** Prepends a page of older lines. A page that is already known, as after a double click, changes nothing. */
 export function prependOutput(output: Output, { hasOlder, lines }: OutputPage): Output {
+  if (lines.length === 0) return { ...output, hasOlder: false };
   const begin = output.blocks[0]?.[0]?.n ?? Number.POSITIVE_INFINITY;
   const older = lines.filter(({ n }) => n < begin);
-  return older.length === 0 ? { ...output, hasOlder: false } : { blocks: [older, ...output.blocks], hasOlder };
+  return older.length === 0 ? output : { blocks: [older, ...output.blocks], hasOlder };
 }

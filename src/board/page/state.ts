@@ -234,7 +234,6 @@ async function change(card: Card, part: string, body: object, done: string): Pro
   pending.value = new Set([...pending.value, card.id]);
   const changed = await attempt(request<Card>(taskPath(card.id, part), { body }), `${done}: ${card.title}`);
   pending.value = new Set([...pending.value].filter((id) => id !== card.id));
-  // The stream may already have delivered a newer state.
   if (changed !== undefined && cards.value.get(card.id) === card) put(changed);
   return changed !== undefined;
 }
@@ -253,14 +252,21 @@ function put(card: Card): void {
 
 export async function setPaused(paused: boolean): Promise<void> {
   const message = paused ? 'Paused: running tasks will finish, and no new tasks will start' : 'Resumed';
+  const before = foot.value;
   const changed = await attempt(request<Foot>('/api/swarm', { body: { paused } }), message);
-  if (changed !== undefined) foot.value = changed;
+  if (changed !== undefined && foot.value === before) foot.value = changed;
 }
 
-/** Shows `done` if the request succeeds. Otherwise shows the error and returns undefined. */
+/**
+ * Shows `done` if the request succeeds. Otherwise shows the error and returns undefined.
+ *
+ * The stream may overtake the response. Its updates are applied first, so that the caller can discard a response whose
+ * subject has changed since the request.
+ */
 async function attempt<T>(answer: Promise<T>, done: string): Promise<T | undefined> {
   try {
     const value = await answer;
+    flush();
     showSuccess(done);
     return value;
   } catch (error) {

@@ -116,4 +116,13 @@ describe('output', () => {
     expect(numbers(whole)).toEqual(range(650, 1000));
     expect(whole.hasOlder).toBe(false);
   });
+
+  test('still offers older lines after the same page arrives twice, and none after an empty page', () => {
+    const page = { lines: lines(500, 600), hasOlder: true };
+    const once = prependOutput({ blocks: [lines(600, 700)], hasOlder: true }, page);
+    const twice = prependOutput(once, page);
+    expect(numbers(twice)).toEqual(range(500, 700));
+    expect(twice.hasOlder).toBe(true);
+    expect(prependOutput(twice, { lines: [], hasOlder: false }).hasOlder).toBe(false);
+  });
 });
