@@ -8,7 +8,7 @@ import { IS_SAMPLE } from './test/support/seed.ts';
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
 /** Real processes start slowly on two cores. No test depends on these limits. */
-const timeouts = { testTimeout: 300_000, hookTimeout: 120_000 };
+const timeouts = { testTimeout: 300_000, hookTimeout: 120_000, expect: { poll: { timeout: 120_000 } } };
 
 if (process.platform !== 'linux')
   console.warn(`These test files need Linux and are left out: ${LINUX_ONLY.join(', ')}`);

@@ -127,8 +127,10 @@ describe('the keyboard', () => {
     await page.keyboard.press('Control+Enter');
     // Beside the panel there is room for one column.
     await page.locator('[data-column="at-work"] [data-task="login"]').waitFor({ state: 'attached' });
+    await expect.poll(() => focused(page)).toBe('panel');
     await page.keyboard.press('Escape');
     await page.locator('.panel').waitFor({ state: 'detached' });
+    await expect.poll(() => focused(page)).toBe('card-login');
     await cardOf(page, 'docs').locator('.face').focus();
     await page.keyboard.press('c');
     await page.getByRole('button', { name: 'Cancel task' }).waitFor();
@@ -213,6 +215,21 @@ test('the end of a run and a pause are shown', async () => {
   await page.getByText('The run has ended: 1 failed.').waitFor();
 });
 
+test('a late response does not replace a newer state', async () => {
+  const server = await serve([question]);
+  const page = await open(server.url);
+  const ended = page.getByText('The run has ended: 1 failed.');
+  await page.route('**/api/swarm', async (route) => {
+    const response = await route.fetch();
+    server.tell({ type: 'foot', foot: { ...FOOT, ended: 'The run has ended: 1 failed.' } });
+    await ended.waitFor();
+    await route.fulfill({ response });
+  });
+  await page.getByRole('button', { name: 'Pause' }).click();
+  await page.getByText('Paused: running tasks will finish').waitFor();
+  expect(await ended.count()).toBe(1);
+});
+
 test('a refusal is told in the words of the server', async () => {
   const server = await serve([question]);
   const page = await open(server.url);
@@ -270,16 +287,17 @@ test('output is followed at its end, and older lines come when they are asked fo
           return line.top >= box.top - 1 && line.bottom <= box.bottom + 1;
         }),
       );
-    await expect.poll(isInside, { timeout: 10_000 }).toBe(true);
+    await expect.poll(isInside).toBe(true);
   };
   await visible('line 699');
   server.write('login', lines(700, 900));
   await visible('line 899');
   await page.getByRole('tabpanel').focus();
   await page.keyboard.press('Home');
+  await expect.poll(() => page.getByRole('tabpanel').evaluate((view) => view.scrollTop)).toBe(0);
   await page.getByRole('button', { name: 'Load older lines' }).click();
+  await page.getByText('line 0', { exact: true }).waitFor();
   await visible('line 200');
-  expect(await page.getByText('line 0', { exact: true }).count()).toBe(1);
   await page.getByRole('button', { name: 'Jump to latest' }).click();
   await visible('line 899');
 });
