@@ -67,8 +67,9 @@ function reportFailure(cause: unknown): void {
   if (error instanceof SwarmError) notifyParent({ type: 'failed', code: error.code, message: error.message });
 }
 
+/** The parent may have exited. Without a callback, that error would be thrown as an uncaught exception. */
 function notifyParent(report: StartupMessage): void {
-  process.send?.(report);
+  process.send?.(report, () => undefined);
 }
 
 /** Ignores errors of the log file: when the disk is full or fails, the instances still need their supervisor. */

@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,7 +8,7 @@ import type { NodeJson } from '../../../src/swarm/cluster/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { allGone, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
+import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp, killEverything, killEverythingWhileSubmitting } from '../../support/process/submissions.ts';
 import {
   ask,
@@ -51,6 +53,24 @@ test('a swarm that a session has started ends by itself when nothing needs it', 
     stdout: expect.stringContaining('idle timeout reached'),
   });
   await allGone(project);
+});
+
+test('a supervisor keeps running if the process that started it exits before the first election', async () => {
+  const project = openProject();
+  const supervisor = spawn(process.execPath, [MAIN, 'up', '--foreground', '--agents', '1'], {
+    cwd: project.folder,
+    env: project.env,
+    stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
+  });
+  const exited = once(supervisor, 'exit');
+  supervisor.disconnect();
+  let stdout = '';
+  supervisor.stdout?.on('data', (chunk: Buffer) => {
+    stdout += chunk.toString();
+  });
+  await eventually('the swarm to be up', () => stdout.includes('up: '));
+  expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
+  expect(await exited).toEqual([0, null]);
 });
 
 test('no acknowledged submission is missing after all processes were killed', async () => {
