@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
@@ -45,7 +46,8 @@ describe('a session in a project without a swarm', () => {
     await session.call('task_update', { taskId: 'one', fence, action: 'complete', text: 'done' });
     await session.close();
     expect(await taskOf(project, 'one')).toMatchObject({ state: 'completed', output: 'done' });
-    expect(existsSync(standingFolder(project).temporary)).toBe(true);
+    // The supervisor writes the marker when all instances are ready, but two of them can serve the session.
+    await eventually('the swarm to be marked as temporary', () => existsSync(standingFolder(project).temporary));
     expect(await project.run(['up'])).toMatchObject({ exitCode: 0 });
     expect(existsSync(standingFolder(project).temporary)).toBe(false);
     expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
@@ -226,8 +228,10 @@ describe('without a quorum', () => {
     try {
       const refused = session.text('task_update', { taskId: 'one', action: 'cancel' });
       await eventually('the status to say so', async () => {
-        const status = await session.call('swarm_status');
-        return status.quorum === false && JSON.stringify(status.nodes).match(/down/g)?.length === 2;
+        const { nodes, quorum } = await session.call<Pick<ClusterStatus, 'nodes' | 'quorum'>>('swarm_status');
+        // The session's node is down as well if it has joined by now, because reading its URL needs a quorum.
+        const down = voters.filter((voter) => nodes.find(({ id }) => id === voter)?.role === 'down');
+        return !quorum && down.join() === voters.slice(0, 2).join();
       });
       expect(await refused).toMatch(/^(NO_QUORUM|OUTCOME_UNKNOWN|NOT_RUNNING): .*\nNext: /);
     } finally {
