@@ -43,12 +43,14 @@ test('the board follows a run through the loss of its coordinator to its end', a
   const before = await coordinatorOf(folder);
   const { ask, cards, command, seen } = await openPage(project);
   await eventually('the task at work', () => cards.get('a')?.activity === 'begun');
+  await eventually('the other task to fail', () => cards.get('b')?.column === 'needs-you');
 
   kill(before.pid, 'SIGKILL');
-  await eventually(
-    'another coordinator',
-    () => ![before.id, undefined, null].includes(seen.foot?.coordinator as never),
-  );
+  // The killed instance can win the election after its restart.
+  await eventually('the next coordinator', async () => {
+    const { id } = await coordinatorOf(folder, before);
+    return seen.foot?.coordinator === id;
+  });
   expect(cards.get('b')).toMatchObject({ column: 'needs-you', reason: 'exit code 1', choices: ['retry'] });
   project.write('mended', '');
   expect(await ask('/api/tasks/b/decide', { choice: 'retry' })).toMatchObject({ id: 'b' });
