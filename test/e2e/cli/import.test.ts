@@ -68,14 +68,15 @@ test('issues and items are marked as done when their tasks are completed, also a
   const project = openWithGh();
   const list = project.write('TODO.md', '- [ ] One\n- [ ] Two\n');
   await ok(project, ['up', '--agents', '1']);
-  await ok(project, ['task', 'import', 'github']);
+  // The next import adds the second issue, whose task shows that this import has made its plan.
+  await ok(project, ['task', 'import', 'github', '1']);
   const following = [
     project.start(['task', 'import', 'github', '--write-back', '--json']),
     project.start(['task', 'import', 'markdown', list, '--write-back']),
   ] as const;
-  await eventually('the tasks of the list', async () => {
+  await eventually('the tasks of both imports', async () => {
     const tasks = await json<readonly { readonly id: string }[]>(project, ['task', 'list']);
-    return tasks.some(({ id }) => id === 'two');
+    return ['two', 'gh-2'].every((wanted) => tasks.some(({ id }) => id === wanted));
   });
   await work(project, 'one');
   await eventually('the first tick', () => project.read('TODO.md') === '- [x] One\n- [ ] Two\n');
@@ -90,7 +91,8 @@ test('issues and items are marked as done when their tasks are completed, also a
   expect({ exitCode, ...JSON.parse(stdout) }).toMatchObject({
     exitCode: 0,
     source: 'acme/app',
-    unchanged: ['gh-1', 'gh-2'],
+    added: ['gh-2'],
+    unchanged: ['gh-1'],
     written: ['gh-1', 'gh-2'],
     unwritten: [],
   });
