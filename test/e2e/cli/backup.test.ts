@@ -2,12 +2,13 @@ import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } fro
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { SecurityState } from '../../../src/siblings/security-manager/status.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { eventually, openProject, type Project } from '../../support/process/harness.ts';
+import { eventually, json, openProject, type Project } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';
-import { allCompleted, standingFolder } from '../../support/process/swarm-view.ts';
+import { allCompleted, allReplicated, standingFolder } from '../../support/process/swarm-view.ts';
 
 const FILE = 'swarm.backup';
 const ENOUGH = 20;
@@ -69,8 +70,11 @@ describe('a backup that is made while tasks come in', () => {
     expect(await other.run(['restore', join(project.folder, FILE)])).toMatchObject({ exitCode: 0 });
     expect(await other.run(['security', 'init'])).toMatchObject({ exitCode: 0 });
     await bringUp(other);
-    const { stdout } = await other.run(['security', 'status', '--json']);
-    expect(JSON.parse(stdout)).toMatchObject({
+    const security = await eventually('the authority to be recorded in the log', async () => {
+      const state = await json<SecurityState>(other, ['security', 'status']);
+      return state.certificateLifeMs !== null && state;
+    });
+    expect(security).toMatchObject({
       secured: true,
       hasKey: true,
       clients: [],
@@ -117,6 +121,7 @@ describe('a swarm whose majority is lost', () => {
     await eventually('the first acknowledgements', () => submitters.acknowledged.length >= ENOUGH);
     await submitters.stop();
     const all = await allCompleted(folder);
+    await allReplicated(folder);
     expect(await project.run(['recover'])).toMatchObject({
       exitCode: 2,
       stderr: expect.stringContaining('ALREADY_RUNNING'),

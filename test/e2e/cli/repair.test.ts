@@ -6,7 +6,7 @@ import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';
-import { allCompleted } from '../../support/process/swarm-view.ts';
+import { allCompleted, allReplicated } from '../../support/process/swarm-view.ts';
 
 /** A bit of the oldest segment changes, in the middle of what was durable. */
 function rot(wal: string): void {
@@ -23,6 +23,7 @@ test('a log that rotted is repaired from the others, and nothing that was acknow
   const folder = await bringUp(project);
   const submitters = keepBusy(folder);
   await eventually('the first acknowledgements', () => submitters.acknowledged.length >= 20);
+  await allReplicated(folder);
   await killEverything(project);
   await submitters.stop();
   const victim = loadRoster(folder).nodes[0]?.id as NodeId;

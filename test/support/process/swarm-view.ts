@@ -81,6 +81,15 @@ export function allCompleted(folder: SwarmFolder): Promise<readonly string[]> {
   );
 }
 
+/** Waits until every node has stored all that is committed now. An acknowledgement only proves that a majority has. */
+export async function allReplicated(folder: SwarmFolder): Promise<void> {
+  const { appliedIndex } = await ask(folder, { kind: 'overview' });
+  await eventually(`every node to store entry ${appliedIndex}`, async () => {
+    const { nodes } = await clusterStatus(folder);
+    return nodes.every(({ progress, role }) => role === 'leader' || (progress?.matchIndex ?? 0) >= appliedIndex);
+  });
+}
+
 /** The endpoint of an instance after its restart: same id, another life. */
 export async function nextLife(folder: SwarmFolder, former: Found): Promise<Found> {
   return eventually(`${former.id} to come back`, () => {
