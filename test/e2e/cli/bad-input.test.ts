@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { isCode } from '../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { allGone, openProject, type Project } from '../../support/process/harness.ts';
@@ -165,16 +167,33 @@ describe('a port that is in use', () => {
 
   test('the second of the three', async () => {
     const project = openProject();
-    const port = await listenSomewhere();
+    const port = await listenAfterFreePort();
     await expectRefused(project, ['up', '--port', String(port - 1)], `port ${port} on 127.0.0.1 is in use`);
   });
 });
 
-async function listenSomewhere(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+async function listen(port: number): Promise<Server> {
+  const server = createServer().listen(port, '127.0.0.1');
+  await once(server, 'listening');
   onTestFinished(() => new Promise<void>((resolve) => server.close(() => resolve())));
-  return (server.address() as AddressInfo).port;
+  return server;
+}
+
+async function listenSomewhere(): Promise<number> {
+  return ((await listen(0)).address() as AddressInfo).port;
+}
+
+/** Occupies a port whose predecessor is free. Both are below the ephemeral ports, which any connection may take. */
+async function listenAfterFreePort(): Promise<number> {
+  for (let port = 20_001; ; port += 3) {
+    try {
+      await listen(port);
+      await once((await listen(port - 1)).close(), 'close');
+      return port;
+    } catch (error) {
+      if (!isCode(error, 'EADDRINUSE')) throw error;
+    }
+  }
 }
 
 test('a second swarm in the same folder', async () => {
