@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
-import { coordinatorOf, standingFolder, withClient } from '../../support/process/swarm-view.ts';
+import { ask, coordinatorOf, standingFolder, withClient } from '../../support/process/swarm-view.ts';
 import { openDeadEnd } from '../../support/transport/dead-end.ts';
 
 const AGENT = `---
@@ -26,6 +26,14 @@ async function joins(agent: Command): Promise<string> {
   return eventually('the agent to be a learner', () => /^learner/m.test(agent.stdout()) && idOf(agent));
 }
 
+/** A worker that is stopped before its registration is in the log warns that it cannot unregister. */
+async function registered(project: Project, id: string): Promise<void> {
+  await eventually(`${id} to be registered`, async () => {
+    const { instances } = await ask(standingFolder(project), { kind: 'overview' });
+    return instances.some((instance) => instance.id === id);
+  });
+}
+
 const idOf = (agent: Command): string => /^(\S+) is up/.exec(agent.stdout())?.[1] ?? '';
 
 test('an instance joins a running swarm, works, and comes back as the same member', async () => {
@@ -38,6 +46,7 @@ test('an instance joins a running swarm, works, and comes back as the same membe
   expect(await configurationOf(project)).toMatchObject({ learners: [id] });
   const task = ['task', 'add', 'who', '--run', 'echo $AGENT_ID', '--json'];
   expect(await project.run([...task, '--requires', 'leader_election'])).toMatchObject({ exitCode: 0 });
+  await registered(project, id);
   first.signal('SIGINT');
   expect(await first.ended).toMatchObject({ exitCode: 0, stderr: '' });
   const again = project.start(['agent', file]);
@@ -78,6 +87,7 @@ test('a swarm that is named is reached by that name, by members and by those who
   const id = await joins(agent);
   expect(agent.stdout()).toMatch(/is up at ws:\/\/localhost:/);
   expect(await configurationOf(project)).toMatchObject({ learners: [id] });
+  await registered(project, id);
   agent.signal('SIGINT');
   expect(await agent.ended).toMatchObject({ exitCode: 0, stderr: '' });
   const moved = project.start([...there, '--listen', '127.0.0.1:0']);
