@@ -1,15 +1,21 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { eventually, kill, openProject, type Project, ROOT } from './harness.ts';
 import { expectEachCompletedOnce, readHistory } from './history.ts';
-import { coordinatorOf, nextLife, runFolder, withClient } from './swarm-view.ts';
+import { ask, coordinatorOf, nextLife, runFolder, withClient } from './swarm-view.ts';
 
 const FAN_OUT = join(ROOT, 'examples/fan-out.yaml');
 const BLOCKS = Array.from({ length: 200 }, (_, at) => `block-${String(at + 1).padStart(3, '0')}`);
 
 /** One for each of the three instances, and some that wait. */
 const HELD = Array.from({ length: 5 }, (_, at) => `held-${at + 1}`);
+
+/** The line of a task that holds the run open after all `others`, until the test writes the file `go`. */
+function lastTask(others: readonly string[]): string {
+  return `  - { id: last, run: 'until [ -e go ]; do sleep 0.05; done', dependsOn: [${others.join(', ')}] }`;
+}
 
 /** Lines that the tasks of `fan-out.yaml` have left so far: task, fence, instance. */
 function ledgerOf(project: Project, folder: SwarmFolder): readonly string[] {
@@ -26,13 +32,19 @@ function ledgerOf(project: Project, folder: SwarmFolder): readonly string[] {
  */
 export async function killCoordinatorOfFanOut(after: number): Promise<void> {
   const project = openProject();
-  const run = project.start(['run', FAN_OUT, '--json', '--keep']);
+  const file = project.write('fan-out.yaml', `${readFileSync(FAN_OUT, 'utf8')}${lastTask(BLOCKS)}\n`);
+  const run = project.start(['run', file, '--json', '--keep']);
   const folder = await runFolder(project);
   await eventually(`${after} executions`, () => ledgerOf(project, folder).length >= after);
   const killed = await coordinatorOf(folder);
   kill(killed.pid, 'SIGKILL');
   await coordinatorOf(folder, killed);
   const returned = await nextLife(folder, killed);
+  await eventually(`${killed.id} to register again`, async () => {
+    const { lines } = await ask(folder, { kind: 'log', from: 1, limit: 10_000 });
+    return lines.some(({ command }) => JSON.stringify(command).includes(returned.life));
+  });
+  project.write('go', '');
 
   const { exitCode, stdout, stderr } = await run.ended;
   expect({ exitCode, stderr }).toEqual({
@@ -40,17 +52,17 @@ export async function killCoordinatorOfFanOut(after: number): Promise<void> {
     stderr: expect.stringContaining(`${killed.id} exited (signal SIGKILL)`),
   });
   const report = JSON.parse(stdout);
-  expect(report.summary).toMatchObject({ completed: BLOCKS.length, failed: 0, cancelled: 0 });
+  expect(report.summary).toMatchObject({ completed: BLOCKS.length + 1, failed: 0, cancelled: 0 });
   expect(report.elections).toBeGreaterThanOrEqual(2);
   expect(returned.pid).not.toBe(killed.pid);
   expect(project.processes()).toEqual([]);
 
   const history = await readHistory(folder);
-  expectEachCompletedOnce(history, BLOCKS);
+  expectEachCompletedOnce(history, [...BLOCKS, 'last']);
   expect(history.commands).toContainEqual(
     expect.objectContaining({ kind: 'register', instanceId: killed.id, life: returned.life }),
   );
-  expectLedgerMatches(ledgerOf(project, folder), report.tasks);
+  expectLedgerMatches(ledgerOf(project, folder), report.tasks.slice(0, BLOCKS.length));
 }
 
 /** At-least-once execution, each under a fence of its own; the recorded one is among them. */
@@ -70,9 +82,7 @@ export async function pauseCoordinator(): Promise<void> {
   const project = openProject();
   const script = 'echo "$TASK_ID $FENCE $AGENT_ID" >>begun; until [ -e go-on ]; do sleep 0.05; done';
   const tasks = HELD.map((id) => `  - { id: ${id}, run: '${script}' }`);
-  // Holds the run open until everything that is to be seen was seen.
-  const last = `  - { id: last, run: 'until [ -e go ]; do sleep 0.05; done', dependsOn: [${HELD.join(', ')}] }`;
-  const file = project.write('held.yaml', `tasks:\n${[...tasks, last].join('\n')}\n`);
+  const file = project.write('held.yaml', `tasks:\n${[...tasks, lastTask(HELD)].join('\n')}\n`);
   const run = project.start(['run', file, '--json', '--keep', '--lease', '2s']);
   const folder = await runFolder(project);
   const paused = await coordinatorOf(folder);
