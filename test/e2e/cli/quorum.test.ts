@@ -98,7 +98,9 @@ test('a plan is looked at, kept in a file, and carried out; a plan whose time is
   kill(mortal.command.pid, 'SIGKILL');
   const plan = await eventually('a plan without the dead voter', async () => {
     const made = await json<Plan>(project, 'quorum', 'plan', '--strategy', 'fault-tolerance');
-    return made.recommendedVoters.some((id) => id === mortal.id) ? undefined : made;
+    // While a live member misses heartbeats, the plan takes it for a second failure.
+    const { before, after } = made.expectedImpact.survives;
+    return before === 0 && after === 1 && !made.recommendedVoters.some((id) => id === mortal.id) && made;
   });
   expect(plan).toMatchObject({
     strategy: 'fault-tolerance',
