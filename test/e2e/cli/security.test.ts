@@ -2,18 +2,17 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
-
-interface StatusJson {
-  readonly coordinator: string;
-  readonly nodes: readonly { readonly id: string; readonly url: string; readonly role: string }[];
-}
+import { ask, standingFolder, statusOf } from '../../support/process/swarm-view.ts';
 
 test('an instance of this machine that is revoked ends, and is not started again', async () => {
   const project = openProject();
   await ok(project, ['security', 'init']);
   await ok(project, ['up']);
-  const { coordinator, nodes } = await json<StatusJson>(project, ['status']);
+  const { coordinator, nodes } = await statusOf(project);
   const id = nodes.map((node) => node.id).find((one) => one !== coordinator) ?? '';
+  await eventually('the log to know the instance', async () =>
+    (await ask(standingFolder(project), { kind: 'members' })).some((member) => member.id === id),
+  );
   await ok(project, ['security', 'revoke', id, '--keep-member']);
   const log = 'state/swarm/supervisor/supervisor.log';
   await eventually('the supervisor to leave it down', () =>
@@ -27,7 +26,7 @@ test('an instance of this machine that is revoked ends, and is not started again
   await ok(project, ['down']);
   // It knows this from its own log, and the others start without it.
   await ok(project, ['up']);
-  const again = await json<StatusJson>(project, ['status']);
+  const again = await statusOf(project);
   expect(again.nodes.find((node) => node.id === id)?.role).toBe('down');
   expect(project.read(`state/swarm/nodes/${id}/node.log`).match(/"exitCode":77/g)).toHaveLength(2);
   await ok(project, ['down']);
