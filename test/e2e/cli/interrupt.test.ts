@@ -110,7 +110,7 @@ test('"task watch" ends when no node is left that could tell of the task', async
   const project = openProject();
   await ok(project, ['up', '--agents', '1']);
   await ok(project, ['task', 'add', 'waits', '--prompt', 'x', '--requires', 'nothing-has-this']);
-  const watch = project.start(['task', 'watch', '--timeout', '3s']);
+  const watch = project.start(['task', 'watch']);
   let added = 0;
   await eventually('the watch to tell of a task', async () => {
     // It reports only what happens after it has connected.
