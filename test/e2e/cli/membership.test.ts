@@ -21,7 +21,7 @@ test('a removed instance ends for good, is not started by the next "up", and can
   watch.signal('SIGINT');
   const supervisorLog = (): string => readFileSync(join(folder.supervisor, 'supervisor.log'), 'utf8');
   await eventually('the report', () => supervisorLog().includes(`instance ${removed} was removed from the swarm`));
-  expect(supervisorLog()).not.toContain('it is restarted');
+  expect(supervisorLog()).not.toContain('restarting it');
   expect(readFileSync(folder.nodeLog(removed as NodeId), 'utf8')).toContain('removed from the swarm');
 
   expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
