@@ -1,9 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 
 interface Member {
@@ -21,13 +24,13 @@ export interface EtcdOptions {
   readonly tls?: { readonly cert: string; readonly key: string };
 }
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
-  server.close();
-  await once(server, 'close');
-  return port;
+/** The ports are held together, because the kernel may hand out a freed one again. */
+async function freePorts(count: number): Promise<readonly number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
 }
 
 /** Real members of one etcd cluster on loopback, whose program `ETCD` names (default: `etcd`). */
@@ -43,12 +46,13 @@ export class EtcdMembers {
   static async start(options: EtcdOptions = {}): Promise<EtcdMembers> {
     const cluster = new EtcdMembers(options);
     const scheme = options.tls === undefined ? 'http' : 'https';
-    for (let at = 1; at <= (options.size ?? 3); at++) {
-      const url = `${scheme}://127.0.0.1:${await freePort()}`;
+    const { size = 3 } = options;
+    const ports = await freePorts(2 * size);
+    for (let at = 0; at < size; at++) {
       cluster.members.push({
-        name: `e${at}`,
-        url,
-        peerUrl: `http://127.0.0.1:${await freePort()}`,
+        name: `e${at + 1}`,
+        url: `${scheme}://127.0.0.1:${ports[at]}`,
+        peerUrl: `http://127.0.0.1:${ports[size + at]}`,
         process: undefined,
       });
     }
@@ -98,11 +102,16 @@ export class EtcdMembers {
   }
 
   async #leads(url: string): Promise<boolean> {
-    // Their certificate is made for the test, and no other program trusts it.
-    if (this.#options.tls !== undefined) return true;
+    const { tls } = this.#options;
+    // `fetch` cannot be told to trust the self-signed certificate of a test.
+    const [request, trust] = tls === undefined ? [httpRequest, {}] : [httpsRequest, { ca: readFileSync(tls.cert) }];
     try {
-      const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' });
-      const { header, leader } = (await answer.json()) as { header: { member_id: string }; leader?: string };
+      const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+        request(`${url}/v3/maintenance/status`, { method: 'POST', agent: false, ...trust }, resolve)
+          .on('error', reject)
+          .end('{}');
+      });
+      const { header, leader } = (await json(answer)) as { header: { member_id: string }; leader?: string };
       return leader !== undefined && leader === header.member_id;
     } catch {
       return false;
