@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
+import { statusOf } from '../../support/process/swarm-view.ts';
 
 const QUOTA_BYTES = 8 * 2 ** 20;
 
@@ -23,8 +24,9 @@ async function put(etcd: EtcdMembers): Promise<string> {
 const canRead = async (etcd: EtcdMembers, revision: string): Promise<boolean> =>
   'kvs' in (await etcd.operate('kv/range', { key: OTHER, revision }));
 
+/** Only a coordinator that responds in time reports the compaction. */
 async function healthIn(project: Project): Promise<ClusterStatus['etcd']> {
-  return (JSON.parse((await project.run(['status', '--json'])).stdout) as ClusterStatus).etcd;
+  return (await statusOf(project)).etcd;
 }
 
 test('history is compacted only on request, and then keeps its retention', async () => {

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, kill, ok, openProject, type Project, ROOT } from '../../support/process/harness.ts';
+import { statusOf } from '../../support/process/swarm-view.ts';
 
 let etcd: EtcdMembers;
 beforeAll(async () => {
@@ -34,11 +34,9 @@ test('200 tasks are done once each while the leader of etcd and the coordinator 
   await eventually('the first tasks', async () => done(await tasksOf(project)) > 20);
   const leader = await etcd.ready();
   await etcd.kill(leader);
-  const { coordinator, nodes } = await eventually('a coordinator', async () => {
-    const status = await json<ClusterStatus>(project, ['status']);
-    return status.coordinator !== null && status;
-  });
-  kill(nodes.find(({ id }) => id === coordinator)?.pid ?? 0, 'SIGKILL');
+  const { coordinator, nodes } = await statusOf(project);
+  const killed = nodes.find(({ id }) => id === coordinator)?.pid ?? 0;
+  kill(killed, 'SIGKILL');
   const all = await eventually('all tasks', async () => {
     const found = await tasksOf(project);
     return done(found) === 200 && found;
@@ -52,6 +50,7 @@ test('200 tasks are done once each while the leader of etcd and the coordinator 
   const fences = new Map(all.map(({ fence, id }) => [id, fence]));
   const accepted = completions.filter(({ command }) => command.fence === fences.get(command.taskId));
   expect(new Set(accepted.map(({ command }) => command.taskId)).size).toBe(200);
+  await statusOf(project, (status) => status.nodes.every(({ pid, role }) => pid !== killed && role !== 'down'));
   expect(await ok(project, ['verify', '--full'])).toContain('3 of 3 members match');
 });
 
@@ -72,6 +71,7 @@ test('agents keep their work while etcd is away for a minute, and nothing is dec
   // What is tested is a time.
   await delay(60_000 - (performance.now() - away));
   for (const { name } of etcd.members) etcd.run(name);
+  await etcd.ready();
   const ended = await eventually('its end', async () => {
     return (await tasksOf(project)).find(({ id, state }) => id === task?.id && state === 'completed');
   });
