@@ -75,6 +75,8 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
   test('has no space for a sync: it restarts by itself once there is some', async () => {
     await strikeCoordinator('fdatasync:error=ENOSPC', async ({ folder, victim, submitters }) => {
       await moreOf(submitters);
+      // The watermark is synced after a delay, and only a later write reports that this failed.
+      await eventually('its exit', () => lastWords(folder, victim).length > 0);
       // Tasks are submitted faster than they are completed; waiting for all would take too long.
       await submitters.stop();
       await nextLife(folder, victim);
