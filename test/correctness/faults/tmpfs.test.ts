@@ -2,15 +2,17 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { isCode } from '../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { openUpdateStore, type UpdateStore } from '../../../src/siblings/crdt-synchronizer/update-store.ts';
 import { openWal } from '../../../src/storage/wal.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { allGone, eventually, moduleUrl, openProject, type Project } from '../../support/process/harness.ts';
+import { allGone, eventually, moduleUrl, openProject } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, expectAcknowledged } from '../../support/process/submissions.ts';
+import { statusOf } from '../../support/process/swarm-view.ts';
 import { sample } from '../../support/seed.ts';
 import { entries, OWNER, startWriter } from '../../support/storage/log-writes.ts';
 
@@ -39,17 +41,17 @@ if (!mayMount) {
 function fill(folder: string, freeBytes: number): string {
   const path = join(folder, 'filler');
   const { bavail, bsize } = statfsSync(folder);
-  writeFileSync(path, Buffer.alloc(Math.max(0, bavail * bsize - freeBytes)));
+  try {
+    writeFileSync(path, Buffer.alloc(Math.max(0, bavail * bsize - freeBytes)));
+  } catch (error) {
+    // A running swarm has taken some of the space meanwhile.
+    if (!isCode(error, 'ENOSPC')) throw error;
+  }
   return path;
 }
 
 const pidsOf = (folder: SwarmFolder): readonly (number | undefined)[] =>
   loadRoster(folder).nodes.map(({ id }) => findEndpoint(folder, id as NodeId)?.pid);
-
-const isUp = async (project: Project): Promise<unknown> => {
-  const { stdout } = await project.run(['status', '--json']);
-  return (JSON.parse(stdout) as { readonly quorum: unknown }).quorum;
-};
 
 describe.runIf(mayMount)('a small disk', () => {
   test.each([
@@ -69,7 +71,7 @@ describe.runIf(mayMount)('a small disk', () => {
       return exitCode === 1 && stderr.includes('[DISK_FULL]');
     });
     const pids = pidsOf(folder);
-    expect(await isUp(project)).toBe(true);
+    expect(await statusOf(project)).toMatchObject({ quorum: true });
     expect(await project.run(['task', 'list', '--json'])).toMatchObject({ exitCode: 0 });
     rmSync(filler);
     const before = submitters.acknowledged.length;
@@ -169,6 +171,8 @@ describe.runIf(mayMount)('a swarm whose file system has become read-only', () =>
     mountAt(project.state, 'size=64m,mode=700');
     await bringUp(project);
     await project.run(['down']);
+    // The remount fails while the supervisor has its log open, and `down` waits only for its lock.
+    await allGone(project);
     expect(spawnSync('mount', ['-o', 'remount,ro', project.state]).status).toBe(0);
     expect(await project.run(['up'])).toMatchObject({
       exitCode: 2,
