@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { toJson } from '../../../src/tasks/task.ts';
-import { openProject, type Project, ROOT } from '../../support/process/harness.ts';
+import { allGone, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { waitFor } from '../../support/waits.ts';
 
@@ -75,6 +75,7 @@ test(
     expect(lines.every((line) => ids.some((id) => line.startsWith(`${id} `)))).toBe(true);
     const recorded = tasks.map(({ id, fence }) => `${id} ${fence}`);
     expect(lines.filter((line) => recorded.includes(line)).sort()).toEqual(recorded.sort());
-    expect(project.processes()).toEqual([]);
+    // `down` returns when the supervisor has released its lock, which is before it exits.
+    await allGone(project);
   },
 );

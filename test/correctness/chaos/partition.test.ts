@@ -49,7 +49,10 @@ async function expectMinority(station: Station, text: string): Promise<void> {
   ]) {
     expect(await station.run(...args, '--timeout', '1s'), args.join(' ')).toMatchObject({ exitCode: 3 });
   }
-  const { blackboard } = JSON.parse((await station.run('status', '--json')).stdout);
+  // `status` leaves the blackboard out unless the instance responds within a second.
+  const blackboard = await eventually('a status with the blackboard', async () => {
+    return JSON.parse((await station.run('status', '--json')).stdout).blackboard ?? undefined;
+  });
   const notes: readonly string[] = blackboard.notes.map((note: { readonly text: string }) => note.text);
   expect(notes.filter((note) => note.startsWith(text))).toEqual([`${text} at ${station.name}`]);
 }

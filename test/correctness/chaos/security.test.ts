@@ -6,13 +6,9 @@ import { expect, test } from 'vitest';
 import { SwarmClient } from '../../../src/api/swarm-client.ts';
 import { isMissing } from '../../../src/swarm/data-dir/files.ts';
 import { type Ended, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
+import { statusOf } from '../../support/process/swarm-view.ts';
 
 const AGENT = '---\nname: guest\ndescription: joins\ncapabilities: [testing]\n---\nBody\n';
-
-interface StatusJson {
-  readonly coordinator: string;
-  readonly nodes: readonly { readonly id: string; readonly url: string; readonly role: string }[];
-}
 
 interface SecurityJson {
   readonly authorities: readonly { readonly fingerprint: string }[];
@@ -125,7 +121,7 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   };
   await ok(project, ['security', 'init']);
   await ok(project, ['up']);
-  const [node] = (await json<StatusJson>(project, ['status'])).nodes;
+  const [node] = (await statusOf(project)).nodes;
   expect(node?.url).toMatch(/^wss:/);
 
   // One joins with a token; the token is used up by that.
@@ -137,9 +133,9 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   const id = await eventually('the guest to be up', () => /(guest\.\d+) is up at wss:/.exec(agent.stdout())?.[1]);
   const again = await project.run([...joining, '--name', 'second']);
   expect(again).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(/already been used/) });
-  await eventually('the guest to learn', async () =>
-    (await json<StatusJson>(project, ['status'])).nodes.some((one) => one.id === id && one.role === 'learner'),
-  );
+  const guestLearns = () =>
+    statusOf(project, ({ nodes }) => nodes.some((one) => one.id === id && one.role === 'learner'));
+  await guestLearns();
 
   // Started anew by the same command it is who it was, though the token is used up.
   agent.signal('SIGINT');
@@ -187,13 +183,11 @@ test('a swarm under certificates: joined by token, rotated under load, a member 
   const anew = await json<{ token: string }>(project, ['security', 'token']);
   const rejoined = project.start(joining.map((word) => (word === token ? anew.token : word)));
   await eventually('the guest to be let in again', () => rejoined.stdout().includes(`${id} is up at wss:`));
-  await eventually('the guest to be heard', async () =>
-    (await json<StatusJson>(project, ['status'])).nodes.some((one) => one.id === id && one.role === 'learner'),
-  );
+  await guestLearns();
 
   // A revoked member is disconnected, and cannot connect again.
   await ok(project, ['security', 'revoke', id]);
-  const last = await json<StatusJson>(project, ['status']);
+  const last = await statusOf(project);
   expect(last.nodes.map((one) => one.id)).not.toContain(id);
   expect((await json<SecurityJson>(project, ['security', 'status'])).certificates).toContainEqual(
     expect.objectContaining({ id, isRevoked: true }),
