@@ -61,10 +61,11 @@ describe.each([CODEX, GEMINI])('$client.title', (one) => {
 });
 
 test('Codex says when its limit ends, whatever the time zone', async () => {
-  const { execute } = await setUpClient(CODEX, () => [CODEX.limit]);
+  const resetMinute = Math.floor(Date.now() / 60_000) + 120;
+  const error = { type: 'usage_limit_reached', message: 'all used', resets_at: resetMinute * 60 + 30 };
+  const { execute } = await setUpClient(CODEX, () => [{ status: 429, error }]);
   const environment = { PATH: process.env.PATH ?? '', HOME: '/', TZ: 'Asia/Tokyo' };
   const { hold } = await execute({ environment });
-  const minutes = ((hold?.until ?? 0) - Date.now()) / 60_000;
-  expect(minutes).toBeGreaterThan(118);
-  expect(minutes).toBeLessThan(122);
+  // The client omits the seconds, so the time is rounded up.
+  expect(hold?.until).toBe((resetMinute + 1) * 60_000);
 });

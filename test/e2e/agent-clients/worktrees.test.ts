@@ -53,6 +53,9 @@ const addition = (id: string): Job['edits'] => ({
   [`test/${id}.test.js`]: () => testOf(id, id, `${id}(), '${id}'`),
 });
 
+/** Must outlast the exit of the client: a reset time that has passed by then leads to a hold of 15 minutes. */
+const LIMIT_SECONDS = 20;
+
 interface Shop {
   readonly project: Project;
   readonly repository: TestRepository;
@@ -123,7 +126,7 @@ test('twelve tasks of four agents are merged once each, whatever happens meanwhi
     },
     limited: {
       edits: addition('limited'),
-      before: () => (++limits === 1 ? limitReached(Math.ceil(Date.now() / 1_000) + 3) : undefined),
+      before: () => (++limits === 1 ? limitReached(Math.ceil(Date.now() / 1_000) + LIMIT_SECONDS) : undefined),
     },
     interrupted: {
       edits: addition('interrupted'),
@@ -140,10 +143,13 @@ test('twelve tasks of four agents are merged once each, whatever happens meanwhi
   await interrupted.isOpen;
   const folder = await runFolder(project);
   const coordinator = await coordinatorOf(folder);
-  const tasks = await ask(folder, { kind: 'tasks' });
-  const others = tasks.filter(({ agent, state }) => state === 'running' && agent !== coordinator.id);
-  const other = others.find(({ id }) => id === 'interrupted') ?? others[0];
-  for (const pid of [coordinator.pid, findEndpoint(folder, other?.agent as NodeId)?.pid]) {
+  // If the coordinator has the interrupted task, all others may be between two tasks or held by the usage limit.
+  const other = await eventually('another agent to be at work', async () => {
+    const tasks = await ask(folder, { kind: 'tasks' });
+    const others = tasks.filter(({ agent, state }) => state === 'running' && agent !== coordinator.id);
+    return others.find(({ id }) => id === 'interrupted') ?? others[0];
+  });
+  for (const pid of [coordinator.pid, findEndpoint(folder, other.agent as NodeId)?.pid]) {
     expect(pid).toBeGreaterThan(0);
     kill(pid ?? 0, 'SIGKILL');
   }
