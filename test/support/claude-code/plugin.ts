@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isCode } from '../../../src/protocol/errors.ts';
 import { type Ended, type Project, ROOT } from '../process/harness.ts';
 import { waitFor } from '../waits.ts';
 
@@ -100,6 +101,8 @@ export function endOf(child: ReturnType<typeof spawn>): Promise<Ended> {
   });
   const ended = new Promise<Ended>((resolve, reject) => {
     child.once('error', reject);
+    // A process that does not read its input may exit before that is written.
+    child.stdin?.on('error', (error) => isCode(error, 'EPIPE') || reject(error));
     child.once('close', (exitCode) => resolve({ exitCode, stdout, stderr }));
   });
   return waitFor(() => `the exit of ${child.spawnargs.join(' ')}: ${stderr}`, ended);
