@@ -10,6 +10,8 @@ import { spawnSync } from './spawn.ts';
 /** First pause between checks whether a group has ended. Each is twice as long as the one before, up to `MAX_CHECK_MS`. */
 const CHECK_MS: Millis = 5;
 const MAX_CHECK_MS: Millis = 40;
+/** Limits the wait for killed processes, because one in an uninterruptible system call may never end. */
+const KILLED_MS: Millis = 2_000;
 
 type SessionListener = (pid: number, change: 'begun' | 'ended') => void;
 let listener: SessionListener | undefined;
@@ -60,11 +62,19 @@ async function endGroup(pid: number, graceMs: Millis): Promise<void> {
 
 /** Resolves when all processes of the group that `pid` leads have ended. Kills those that still run after `graceMs`. */
 export async function killAfter(pid: number, graceMs: Millis): Promise<void> {
-  const deadline = performance.now() + graceMs;
+  if (await endsWithin(pid, graceMs)) return;
+  signalGroup(pid, 'SIGKILL');
+  // A killed process ends only when it is next scheduled.
+  await endsWithin(pid, KILLED_MS);
+}
+
+async function endsWithin(pid: number, ms: Millis): Promise<boolean> {
+  const deadline = performance.now() + ms;
   for (let pauseMs = CHECK_MS; isRunning(pid); pauseMs = Math.min(2 * pauseMs, MAX_CHECK_MS)) {
-    if (performance.now() >= deadline) return void signalGroup(pid, 'SIGKILL');
+    if (performance.now() >= deadline) return false;
     await delay(pauseMs);
   }
+  return true;
 }
 
 /**

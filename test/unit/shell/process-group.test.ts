@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { killAfter } from '../../../src/shell/processes.ts';
+import { killAfter, processStart } from '../../../src/shell/processes.ts';
 import { processesWith } from '../../support/processes.ts';
 import { bash, hearing, numberIn, ownFolder, PATH, SETSID } from '../../support/shell/playground.ts';
 
@@ -105,6 +105,15 @@ test.runIf(existsSync('/proc/self'))('a group has ended when its parent never co
   const [line] = await once(parent.stdout, 'data');
   await killAfter(Number(String(line)), 1_000_000);
   expect(process.kill(Number(String(line)), 0)).toBe(true);
+});
+
+test('a group that has to be killed has ended when killAfter resolves', async () => {
+  const script = 'for _ in 1 2 3 4 5 6 7 8; do sleep 1000 & pids="$pids $!"; done; echo $$ $pids; wait';
+  const { pid = 0, stdout } = spawn('sh', ['-c', script], { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
+  const [line] = await once(stdout, 'data');
+  await killAfter(pid, 0);
+  const members = String(line).trim().split(' ').map(Number);
+  expect(members.filter((member) => processStart(member) !== undefined)).toEqual([]);
 });
 
 test('a timeout stays the reason when the script is also cancelled afterwards', async () => {
