@@ -7,7 +7,7 @@ import { PATH, SETSID } from '../../support/shell/playground.ts';
 
 /** Starts a script whose processes have the variable; resolves when it has printed a line. */
 async function begin(script: string, mark: Readonly<Record<string, string>>): Promise<void> {
-  const child = spawn('sh', ['-c', script], { env: { PATH, ...mark }, stdio: ['ignore', 'pipe', 'ignore'] });
+  const child = spawn('sh', ['-c', script], { env: { PATH, ...mark }, stdio: ['pipe', 'pipe', 'ignore'] });
   await once(child.stdout, 'data');
 }
 
@@ -15,7 +15,8 @@ test('ends what a client has left in other sessions, even if it ignores SIGTERM,
   const [ours, theirs] = [`mark-${process.pid}-1`, `mark-${process.pid}-12`];
   const deaf = `${SETSID} sh -c "trap '' TERM; echo up; while :; do sleep 1000; done" &`;
   await begin(deaf, { WORK: ours });
-  await begin('echo up; sleep 1000', { WORK: theirs });
+  // It starts no child, so that all listings have the same processes of it.
+  await begin('echo up; read -r _', { WORK: theirs });
   // A longer value that begins alike is another one.
   expect(processesWith(`${ours}`).length).toBeGreaterThan(processesWith(theirs).length);
   await endMarked({ WORK: ours });

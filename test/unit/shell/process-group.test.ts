@@ -149,9 +149,9 @@ describe('a daemon that has left the process group', () => {
 
   test('that keeps printing does not delay the end of the run', async () => {
     const cwd = ownFolder();
-    const { end } = await bash(`mkfifo up; ${SETSID} bash -c 'echo "daemon=$$" > up; exec yes' & cat up > daemon`, {
-      cwd,
-    });
+    // `yes` ends when its pipe is closed. The daemon stays, so that its pid is valid until it is killed.
+    const daemon = 'echo "daemon=$$" > up; yes || exec sleep 1000';
+    const { end } = await bash(`mkfifo up; ${SETSID} bash -c '${daemon}' & cat up > daemon`, { cwd });
     killLater(readFileSync(join(cwd, 'daemon'), 'utf8'));
     expect(end).toEqual({ kind: 'exited', exitCode: 0 });
   });

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ProgramResult, type ProgramRun, runProgram } from '../../../src/shell/program.ts';
-import { numberIn, PATH, SETSID } from '../../support/shell/playground.ts';
+import { numberIn, ownFolder, PATH, SETSID } from '../../support/shell/playground.ts';
 
 /** More than the buffer of a pipe. */
 const MUCH = 'x'.repeat(1_000_000);
@@ -37,7 +37,9 @@ describe('a program', () => {
   });
 
   test('does not wait for a daemon that inherited its input and does not read it', async () => {
-    const { end, stdout } = await sh(`${SETSID} sleep 1000 <&0 >&- 2>&- & echo pid=$!`, { input: MUCH });
+    // The program ends only after the daemon has left its process group.
+    const daemon = `${SETSID} sh -c 'echo pid=$$ > up; exec sleep 1000' <&0 >/dev/null 2>&1`;
+    const { end, stdout } = await sh(`mkfifo up; ${daemon} & cat up`, { cwd: ownFolder(), input: MUCH });
     const pid = numberIn(stdout, 'pid');
     onTestFinished(() => {
       process.kill(pid, 'SIGKILL');

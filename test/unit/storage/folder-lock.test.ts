@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { processStart } from '../../../src/shell/processes.ts';
 import { holderOf, lockFolder } from '../../../src/storage/folder-lock.ts';
+import { eventually } from '../../support/claude-code/playground.ts';
 import { Folders } from '../../support/storage/wal-folder.ts';
 
 const folders = new Folders();
@@ -104,13 +105,16 @@ describe('the lock on a folder', () => {
   test('is not held by a zombie process', async () => {
     const folder = empty();
     // The shell becomes `sleep`, which does not reap the child of the shell.
-    const parent = spawn('sh', ['-c', 'sleep 0.2 & echo $!; exec sleep 600']);
+    const parent = spawn('sh', ['-c', 'exec 3<&0; read -r _ <&3 & echo $!; exec sleep 600']);
     children.push(parent);
     const [output] = await once(parent.stdout, 'data');
     const pid = Number(String(output).trim());
     const begun = processStart(pid);
     expect(begun).toMatch(/\d/);
-    await expect.poll(() => processStart(pid)).toBeUndefined();
+    const command = (): string => execFileSync('ps', ['-o', 'comm=', '-p', String(parent.pid)], { encoding: 'utf8' });
+    await eventually('the shell to become sleep', () => command().includes('sleep'));
+    parent.stdin.end();
+    await eventually('its child to end', () => processStart(pid) === undefined);
     // A signal still reaches it.
     process.kill(pid, 0);
     writeFileSync(join(folder, 'lock-1'), JSON.stringify({ pid, begun }));
