@@ -1,4 +1,4 @@
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ClientOptions } from 'ws';
 import { nodeId } from '../../../src/protocol/ids.ts';
 import type { Authority } from '../../../src/siblings/security-manager/authority.ts';
@@ -154,6 +154,9 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
 
   test('that does so again is refused for a while', async () => {
     const { dialled, greeted } = await listening();
+    // The ban must not expire before the next connection.
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(Math.ceil(performance.now()));
+    onTestFinished(() => clock.mockRestore());
     for (let time = 0; time < 2; time++) {
       const stranger = await greeted();
       stranger.socket.send(Buffer.of(1, 99));

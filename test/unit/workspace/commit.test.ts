@@ -1,9 +1,10 @@
-import { chmodSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { watchCheckout } from '../../../src/workspace/changes.ts';
 import { commitAll } from '../../../src/workspace/commit.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
+import { eventually } from '../../support/claude-code/playground.ts';
 import { startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 
 interface Refused {
@@ -26,12 +27,6 @@ const REFUSED: readonly Refused[] = [
       hook(repository, 'if grep -q TODO a.txt; then echo "$AGENT_ID: a.txt has a TODO"; exit 1; fi'),
     refused: /^builder-1: a\.txt has a TODO$/,
     mend: (_, { path }) => write(path, { 'a.txt': 'done' }),
-  },
-  {
-    why: 'a git hook does not end',
-    prepare: (repository) => hook(repository, 'echo waiting; sleep 60'),
-    refused: /timed out after 0\.5 s(.|\n)*waiting/,
-    mend: (repository) => hook(repository, 'true'),
   },
   {
     why: 'the agent made a repository in it',
@@ -63,10 +58,29 @@ test.each(REFUSED)('the agent can mend it when $why', async ({ mend, prepare, re
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'TODO' });
   prepare(repository, worktree);
-  const options = { message: 'x', environment: { AGENT_ID: 'builder-1' }, timeoutMs: 500 };
+  const options = { message: 'x', environment: { AGENT_ID: 'builder-1' } };
   expect(await commitAll(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
   mend(repository, worktree);
-  expect(await commitAll(worktree, { ...options, timeoutMs: 60_000 })).toEqual({ commit: expect.any(String) });
+  expect(await commitAll(worktree, options)).toEqual({ commit: expect.any(String) });
+  expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
+  worktree.release();
+});
+
+test('the agent can mend it when a git hook does not end', async () => {
+  const repository = await startedRun({ 'a.txt': 'a' });
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { 'a.txt': 'b' });
+  const printed = join(repository.folder, 'printed');
+  hook(repository, `echo waiting; touch '${printed}'; sleep 1000`);
+  // The clock of the timeout stands still until the hook has printed.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  const committing = commitAll(worktree, { message: 'x', timeoutMs: 500 });
+  await eventually('the hook to print', () => existsSync(printed));
+  clock.mockRestore();
+  expect(await committing).toEqual({ refused: expect.stringMatching(/timed out after 0\.5 s(.|\n)*waiting/) });
+  hook(repository, 'true');
+  expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
   worktree.release();
 });
