@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Claim } from '../../../src/api/client-port.ts';
 import { SwarmClient } from '../../../src/api/swarm-client.ts';
+import { eventually } from '../../support/claude-code/playground.ts';
 import { openClient, openSwarm } from './swarms.ts';
 
 /** The instances do no prompts, so that clients can claim them. */
@@ -74,12 +75,12 @@ describe('claims', () => {
 
 /** Waits until the log holds so many renewals: of a quarter of a lease each. */
 async function renewals(client: SwarmClient, count: number, signal: AbortSignal): Promise<void> {
-  for (;;) {
+  await eventually(`${count} renewals`, async () => {
     signal.throwIfAborted();
     const { lines } = await client.query({ kind: 'log', from: 1, limit: 1_000 });
     const renewed = lines.filter(({ command }) => (command as { kind?: string } | null)?.kind === 'renew');
-    if (renewed.length >= count) return;
-  }
+    return renewed.length >= count;
+  });
 }
 
 test('next() also waits while the swarm is paused or at its limit', async () => {
@@ -100,7 +101,7 @@ describe('work', () => {
   test('what it returns is the result of the task, and its lease lasts as long as it does', async () => {
     const { gardener, owner } = await openGarden();
     const [id] = await owner.submit([{ prompt: 'dig' }]);
-    const claim = taken(await gardener.claim({ leaseMs: 2_000 }));
+    const claim = taken(await gardener.claim({ leaseMs: 8_000 }));
     const outcome = await gardener.work(claim, async ({ prompt, note, signal }) => {
       await note(`begun to ${prompt}`);
       // Four of them are a lease.

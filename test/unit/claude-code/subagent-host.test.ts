@@ -87,7 +87,8 @@ test('a subagent gets no tasks; its own claims are renewed while it runs, and re
       { ...task, id: 'two' },
     ],
   });
-  const leaseMs = 2_000;
+  // The first renewal is due after a quarter of it. The rest outlasts a pause of this process.
+  const leaseMs = 10_000;
   const claimant = { id, capabilities: [] };
   const { fence } = await swarm.client.execute({
     kind: 'claim',

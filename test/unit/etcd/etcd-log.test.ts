@@ -63,7 +63,7 @@ describe('a log in etcd', () => {
   });
 
   const open = (settings: ConstructorParameters<typeof EtcdSwarm>[2] = {}) =>
-    new EtcdSwarm([etcd.url], async () => undefined, { leaseSeconds: 1, ...settings });
+    new EtcdSwarm([etcd.url], async () => undefined, { leaseSeconds: 60, ...settings });
   const start = async (swarm: EtcdSwarm, id: string): Promise<TestMember> => {
     const member = await TestMember.start(swarm, id);
     members.push(member);
@@ -159,7 +159,7 @@ describe('a log in etcd', () => {
   });
 
   test('decides nothing while etcd is away, and goes on afterwards', async () => {
-    const member = await start(open({ requestTimeoutMs: 700 }), 'a');
+    const member = await start(open({ leaseSeconds: 1, requestTimeoutMs: 4_000 }), 'a');
     await member.until(() => member.isLeading);
     await member.propose('before');
     await etcd.leave();

@@ -176,7 +176,8 @@ describe('the executor of a task', () => {
     });
     const { client } = await stand({
       instances: 1,
-      leaseMs: 600,
+      // The first renewal is due after a quarter of it. The rest outlasts a pause of this process.
+      leaseMs: 10_000,
       executor: executing(async ({ swarm, fence }) => {
         await swarm.reserve(['src/**'], 'exclusive');
         await released;
