@@ -61,15 +61,16 @@ export async function connectClient(
   await client.connect(here);
   link.open();
   let isOver = false;
-  const leave = async (): Promise<void> => {
+  const leave = async (timeoutMs: number): Promise<void> => {
     if (isOver) return;
     isOver = true;
     await client.close();
-    await session.giveBack(1_000).catch(onTrouble);
+    await session.giveBack(timeoutMs).catch(onTrouble);
     await membership.close();
     await link.close();
   };
-  onTestFinished(leave);
+  // The swarm may be down by then.
+  onTestFinished(() => leave(1_000));
   const ask: TestClient['ask'] = async (name, input = {}) => {
     return (await client.callTool({ name, arguments: input })) as CallToolResult;
   };
@@ -78,7 +79,7 @@ export async function connectClient(
     session,
     troubles,
     ask,
-    leave,
+    leave: () => leave(60_000),
     async call<T>(name: string, input?: Record<string, unknown>) {
       const { content, isError, structuredContent } = await ask(name, input);
       if (isError) throw new Error(`${name} failed: ${JSON.stringify(content)}`);

@@ -108,10 +108,13 @@ describe('a task', () => {
     const clients = [setup.mcp, ...others];
     // All nodes have joined, so that the sessions compete for the task only.
     await Promise.all(clients.map(({ session }) => session.holder()));
-    const asked = clients.map(({ call }) => call<Taken>('task_next', { waitSeconds: 1 }));
+    const asked = clients.map(({ call }) => call<Taken>('task_next', { waitSeconds: 60 }));
     await submit(setup, 'one');
-    const taken = (await Promise.all(asked)).flatMap(({ task }) => task ?? []);
-    expect(taken).toMatchObject([{ taskId: 'one' }]);
+    expect(await Promise.race(asked)).toMatchObject({ task: { taskId: 'one' } });
+    // The other sessions still wait.
+    await submit(setup, 'two', 'three');
+    const taken = (await Promise.all(asked)).map(({ task }) => task?.taskId);
+    expect(taken.sort()).toEqual(['one', 'three', 'two']);
   });
 });
 

@@ -14,14 +14,14 @@ interface Waiting {
 }
 
 /** A client that waits for a task in a swarm without any, and has received a progress notification. */
-async function wait(seconds = 60): Promise<Waiting> {
+async function wait(): Promise<Waiting> {
   const play = openPlayground();
   const swarm = await startSwarm(play);
   const mcp = await connectClient(play);
   const told: string[] = [];
   const cancelling = new AbortController();
   const call = mcp.client.callTool(
-    { name: 'task_next', arguments: { waitSeconds: seconds } },
+    { name: 'task_next', arguments: { waitSeconds: 60 } },
     {
       signal: cancelling.signal,
       onprogress: ({ message, progress, total }) => told.push(`${Math.ceil(progress)}/${total} ${message}`),
@@ -66,8 +66,10 @@ describe('a client that waits for a task', () => {
   });
 
   test('receives null after the wait, without an entry in the log', async () => {
-    const { swarm, taken } = await wait(1);
-    expect(await taken).toBeNull();
+    const play = openPlayground();
+    const swarm = await startSwarm(play);
+    const mcp = await connectClient(play);
+    expect(await mcp.call('task_next', { waitSeconds: 1 })).toEqual({ task: null });
     expect(await logged(swarm, 'claim')).toBe(0);
   });
 
