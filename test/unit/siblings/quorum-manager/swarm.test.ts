@@ -55,6 +55,8 @@ describe('the quorum manager of a swarm', () => {
   test('refuses an unsafe step, whatever the plan says about it', async () => {
     const swarm = await stand({ instances: 3, executor: idle });
     const manager = quorumManager(swarm.client);
+    // Members count as unreachable until the leader has observed them.
+    await until(async () => (await manager.status()).survives === 1);
     const leader = await leaderOf(swarm);
     const [one = '', two = ''] = (await votersOf(swarm)).filter((id) => id !== leader);
     await endForGood(swarm, one);
@@ -95,6 +97,7 @@ describe('the quorum manager of a swarm', () => {
   test('promotes learners when more voters are asked for', async () => {
     const swarm = await stand({ instances: 5, executor: idle });
     const manager = quorumManager(swarm.client);
+    await until(async () => (await manager.status()).survives === 2);
     expect((await manager.apply(await manager.plan({ voters: 3 }))).voters).toHaveLength(3);
     expect(await manager.auto({ ...QUICK, auto: true, voters: 5 })).toMatchObject({
       policy: { auto: true, voters: 5, survive: 2 },
