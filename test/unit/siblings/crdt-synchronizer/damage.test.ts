@@ -111,8 +111,9 @@ describe("damage to one instance's documents", () => {
     await swarm.raise(VICTIM);
     await expectMember(swarm);
     const victim = at(swarm, VICTIM);
+    const other = at(swarm, 'raft-manager-1');
     await until(async () => {
-      const [here, there] = await Promise.all([victim.list(), at(swarm, 'raft-manager-1').list()]);
+      const [here, there] = await Promise.all([victim.list(), other.list()]);
       return here.length === 2 && JSON.stringify(here) === JSON.stringify(there);
     });
     expect((await victim.get('findings')).value).toHaveLength(20);

@@ -30,6 +30,9 @@ const valueAt = async (documents: CrdtClient, path: string): Promise<unknown> =>
   return there ? (await documents.get(path)).value : undefined;
 };
 
+const untilValue = (documents: CrdtClient, path: string, value: unknown): Promise<void> =>
+  until(async () => (await valueAt(documents, path)) === value);
+
 test('a change at one instance reaches the others, and watchers there', async () => {
   const swarm = await stand({ instances: 3, executor: idle });
   const [one, two, three] = IDS.map((id) => at(swarm, id));
@@ -71,14 +74,14 @@ test('an instance that lost its documents gets them from the others, and a swarm
   await halt(swarm, 'raft-manager-1');
   rmSync(folders[0] ?? '', { recursive: true });
   await swarm.raise('raft-manager-1');
-  await until(async () => (await valueAt(at(swarm, 'raft-manager-1'), 'open')) === 'perhaps');
+  await untilValue(at(swarm, 'raft-manager-1'), 'open', 'perhaps');
   for (const id of IDS) await halt(swarm, id);
   for (const folder of folders) {
     expect(existsSync(folder)).toBe(true);
     rmSync(folder, { recursive: true });
   }
   await Promise.all(IDS.map((id) => swarm.raise(id)));
-  await until(async () => (await valueAt(at(swarm, 'raft-manager-2'), 'settled')) === 'yes');
+  await untilValue(at(swarm, 'raft-manager-2'), 'settled', 'yes');
   // Changes on no other disk and in no checkpoint are lost.
   expect(await valueAt(at(swarm, 'raft-manager-2'), 'open')).toBeUndefined();
 });
@@ -102,7 +105,7 @@ test('a lone instance reads and writes, refuses what needs a majority, and keeps
   // A refused strong change is applied all the same: it is on this disk before the others are asked.
   expect((await at(swarm, 'raft-manager-1').get('hits')).value).toBe(3);
   await swarm.raise('raft-manager-2');
-  await until(async () => (await valueAt(at(swarm, 'raft-manager-2'), 'hits')) === 3);
+  await untilValue(at(swarm, 'raft-manager-2'), 'hits', 3);
 });
 
 test('documents are not loaded for the blackboard of a new instance, and for any other request', async () => {
