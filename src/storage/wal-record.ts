@@ -105,8 +105,10 @@ export function putEntry(to: Target, place: Placement, { kind, term, index, data
   putHeader(to, place, ENTRY_CODE[kind], length);
   putInteger(to.view, at + 16, term);
   putInteger(to.view, at + 24, index);
-  // As `seal`, without a view of the record for each entry.
-  to.view.setUint32(at, crc32(data, headerCrc(to.bytes, at)), true);
+  // As `seal`, without a view of the record for each entry. Empty data may be a null pointer, for which zlib returns 0
+  // instead of the initial value.
+  const crc = headerCrc(to.bytes, at);
+  to.view.setUint32(at, length === 0 ? crc : crc32(data, crc), true);
   place.at = body + length;
 }
 
@@ -193,7 +195,8 @@ export function decodeRecord(bytes: Buffer, offset: number): PlacedRecord | unde
   const length = bytes.readUInt32LE(offset + 4);
   const end = offset + RECORD_HEADER_BYTES + length;
   if (length > MAX_BODY_BYTES || end > bytes.length) return undefined;
-  if (crc32(bytes.subarray(offset + 4, end)) !== bytes.readUInt32LE(offset)) return undefined;
+  const isIntact = crc32(bytes.subarray(offset + 4, end)) === bytes.readUInt32LE(offset);
+  if (!isIntact && !isNoopWithoutChecksum(bytes, offset)) return undefined;
   return {
     record: readRecord(bytes, offset, end),
     group: groupAt(bytes, offset),
@@ -201,6 +204,15 @@ export function decodeRecord(bytes: Buffer, offset: number): PlacedRecord | unde
     endsGroup: (flags & END_OF_GROUP) !== 0,
     end,
   };
+}
+
+/**
+ * Release e84d1b42 could write an empty no-op with the checksum 0. The index is the last field, so it is 0 in a record
+ * that was torn before it.
+ */
+function isNoopWithoutChecksum(bytes: Buffer, offset: number): boolean {
+  const hasNoChecksumOrBody = bytes.readUInt32LE(offset) === 0 && bytes.readUInt32LE(offset + 4) === 0;
+  return hasNoChecksumOrBody && bytes[offset + 8] === ENTRY_CODE.noop && readInteger(bytes, offset + 24) > 0;
 }
 
 /** The group number that a record at `offset` would have. */

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../src/protocol/errors.ts';
@@ -77,6 +78,35 @@ let lastGroupAt: number;
 beforeAll(async () => {
   ({ crashed, closed } = await written(GROUPS));
   lastGroupAt = crashed.offsets.at(-6) ?? 0;
+});
+
+describe('an entry without data', () => {
+  const groupsWith = (data: Uint8Array): readonly WriteParts[] => [
+    { entries: [{ ...entry(1, 1, 0, 'noop'), data }] },
+    { entries: entries(2, 3) },
+  ];
+  const groups = groupsWith(Buffer.alloc(0));
+
+  test.each([
+    { why: 'a new array', data: new Uint8Array(0) },
+    { why: 'a view of an empty ArrayBuffer, whose pointer is null', data: new Uint8Array(new ArrayBuffer(0)) },
+  ])('has the checksum of its header if the data is $why', async ({ data }) => {
+    const { bytes, offsets } = (await written(groupsWith(data))).closed;
+    const [at = 0, end] = offsets.slice(3);
+    expect(bytes.readUInt32LE(at)).toBe(crc32(bytes.subarray(at + 4, end)));
+  });
+
+  test('is read with the checksum 0 that release e84d1b42 could write, unless it is torn', async () => {
+    const { bytes, offsets } = (await written(groups)).closed;
+    const [at = 0, next = 0] = offsets.slice(3);
+    const released = zeroed(bytes, at, at + 4);
+    expect(logOf(released)).toEqual(replayed(groups));
+    for (let from = at; from <= at + 24; from += 1) {
+      expect(logOf(zeroed(released, from, bytes.length)), `zeros from ${from}`).toEqual(replayed([]));
+    }
+    expect(() => replay(flipped(released, at)), 'another wrong checksum').toThrow('a synced record is corrupt');
+    expect(() => replay(zeroed(bytes, next, next + 4)), 'a command').toThrow('a synced record is corrupt');
+  });
 });
 
 describe('a torn tail', () => {
