@@ -27,7 +27,8 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
   // A full disk must neither crash nor block the instance.
   const log = pino({ base: { node: id } }, new HeldOutput(STDOUT));
   const notify = (message: ChildWord): void => {
-    process.send?.(message);
+    // The supervisor may have exited. Without a callback, that error would be an uncaught exception.
+    process.send?.(message, () => undefined);
   };
   reportSessions((pid, change) => notify({ type: 'group', pid, change }));
   const stopFor = (cause: unknown, what: string): void => {
@@ -71,8 +72,8 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
       else if (order.type === 'withdraw') void running.instance.withdraw().then(() => notify({ type: 'withdrawn' }));
       else void drain().then(() => notify({ type: 'drained' }));
     });
-    // The supervisor is gone: no process would restart or stop this one.
-    process.on('disconnect', () => {
+    // No other process would restart or stop this one.
+    onSupervisorExit(() => {
       setTimeout(() => process.exit(INSTANCE_EXIT.crashed), ORPHAN_GRACE_MS).unref();
       void leave('at-once');
     });
@@ -83,6 +84,12 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
   } catch (error) {
     stopFor(error, 'cannot start');
   }
+}
+
+/** Calls `listener` when the channel to the supervisor closes, or immediately if it is already closed. */
+function onSupervisorExit(listener: () => void): void {
+  if (process.send !== undefined && !process.connected) listener();
+  else process.on('disconnect', listener);
 }
 
 /** Reports to the supervisor whether the swarm is in use, with backoff while it is idle. */

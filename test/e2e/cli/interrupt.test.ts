@@ -1,4 +1,6 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   allGone,
@@ -10,6 +12,8 @@ import {
   type Project,
 } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
+import { idsOf } from '../../support/process/members.ts';
+import { bringUp } from '../../support/process/submissions.ts';
 import { ask, runFolder } from '../../support/process/swarm-view.ts';
 
 const IDS = ['one', 'two', 'three', 'four', 'five', 'six'];
@@ -95,7 +99,22 @@ test('instances follow a supervisor that was killed', async () => {
   await run.ended;
   await allGone(project);
   expect(linesOf(project, 'ended')).toEqual([]);
+  const folder = await runFolder(project);
+  for (const id of idsOf(folder)) expect(readFileSync(folder.nodeLog(id), 'utf8')).not.toContain('ERR_IPC');
   await expectResumeToComplete(project);
+});
+
+test('an instance stops if its supervisor exited while it was starting', async () => {
+  const project = openProject();
+  const folder = await bringUp(project, 1);
+  await ok(project, ['down']);
+  const instance = spawn(process.execPath, [MAIN, 'node', '--swarm', folder.root, '--id', 'raft-manager-1'], {
+    cwd: project.folder,
+    env: project.env,
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+  });
+  instance.disconnect();
+  expect(await once(instance, 'exit')).toEqual([0, null]);
 });
 
 test('a run completes its tasks when the program that reads its output has ended', () => {
