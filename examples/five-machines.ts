@@ -122,7 +122,7 @@ async function cutTwoOff({ cables, ids, on, status }: World, work: SteadyWork, a
   const mainland = alive.filter((name) => !island.includes(name));
   cables.partition(island, 'silent');
   tell(`the coordinator ${ids[leader]} and ${ids[learner]} are partitioned from the rest`);
-  const rotation = on.a.run('security', 'rotate', '--timeout', '60s');
+  const rotation = on.a.run('security', 'rotate', '--timeout', '5m');
   const { coordinator, term } = await until('a new coordinator', async () => {
     const now = await status();
     return now.quorum && now.coordinator !== ids[leader] && now;

@@ -103,6 +103,9 @@ function progressOf({ phase, waitingFor }: Rotation): string {
 }
 
 function rotationTimeout({ phase, waitingFor }: Rotation): SwarmError {
+  if (waitingFor.length === 0) {
+    return new SwarmError('TIMEOUT', 'timed out waiting for the rotation to finish; it continues automatically');
+  }
   const who = waitingFor.join(', ');
   const what = phase === 'overlap' ? 'to trust the new certificate authority' : 'to receive a new certificate';
   const without = waitingFor.map((id) => ` --without ${id}`).join('');
