@@ -34,7 +34,7 @@ test('an instance that holds another state is kept out, told of everywhere, and 
     stdout: expect.stringContaining(`QUARANTINED: ${THIRD} has the same state hash but a different state`),
   });
   expect(await addTask(project, 'meanwhile')).toMatchObject({ exitCode: 0 });
-  expect(supervisorLog()).not.toContain('it is restarted');
+  expect(supervisorLog()).not.toContain('restarting it');
   expect(readFileSync(folder.nodeLog(THIRD), 'utf8')).toContain('"exitCode":76');
   const examined = await project.run(['doctor']);
   expect(examined).toMatchObject({ exitCode: 1, stdout: expect.stringContaining(`quarantined ${THIRD}: `) });

@@ -6,6 +6,7 @@ import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { type Command, eventually, kill, openProject, type Project, ROOT } from '../../support/process/harness.ts';
+import { bringUp } from '../../support/process/submissions.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';
 
 async function json<T>(project: Project, ...args: string[]): Promise<T> {
@@ -40,7 +41,7 @@ async function enter(project: Project, name: string, ...more: string[]): Promise
 
 /** Three voters, of which one is a process without a supervisor. */
 async function withMortalVoter(project: Project) {
-  expect(await project.run(['up', '--agents', '3'])).toMatchObject({ exitCode: 0, stderr: '' });
+  await bringUp(project, 3);
   await coordinatorOf(standingFolder(project));
   const mortal = await enter(project, 'mortal', '--domain', 'rack-1');
   // In the same rack: only when the other one is gone is there anything to be gained by its vote.

@@ -182,7 +182,7 @@ export function logContract(name: string, create: () => Promise<LogUnderTest>): 
         settled((done) => from.log.transfer(to, done));
       await expect(transfer(next, first.id)).rejects.toMatchObject({ code: 'NOT_LEADER' });
       // Rejected, without an effect, until the target has announced itself to the leader.
-      await expect.poll(() => transfer(first, next.id), { timeout: 60_000 }).toBe(next.id);
+      await expect.poll(() => transfer(first, next.id)).toBe(next.id);
       await next.until(() => next.isLeading);
       await first.until(() => !first.isLeading);
       await first.propose('from the former leader');

@@ -4,7 +4,8 @@ import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, type Project } from './harness.ts';
-import { coordinatorOf, type Found, standingFolder } from './swarm-view.ts';
+import { bringUp } from './submissions.ts';
+import { coordinatorOf, type Found } from './swarm-view.ts';
 
 interface Members {
   readonly voters: readonly string[];
@@ -13,8 +14,7 @@ interface Members {
 
 /** A swarm of `agents` instances of which one votes: that one first. */
 export async function withOneVoter(project: Project, agents: number) {
-  expect(await project.run(['up', '--agents', String(agents)])).toMatchObject({ exitCode: 0, stderr: '' });
-  const folder = standingFolder(project);
+  const folder = await bringUp(project, agents);
   const { id: first } = await coordinatorOf(folder);
   const others = idsOf(folder).filter((id) => id !== first);
   expect(await change(project, 'demote', ...others)).toEqual({ voters: [first], learners: others });

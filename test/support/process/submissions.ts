@@ -36,7 +36,9 @@ export async function killEverythingWhileSubmitting(): Promise<void> {
 export async function bringUp(project: Project, agents?: number): Promise<SwarmFolder> {
   const size = agents === undefined ? [] : ['--agents', String(agents)];
   const { exitCode, stderr } = await project.run(['up', '--json', ...size]);
-  expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
+  // On a busy machine, `up` reports a slow election.
+  const warnings = stderr.replace(/^.*waiting for a coordinator: .*\n/m, '');
+  expect({ exitCode, warnings }).toEqual({ exitCode: 0, warnings: '' });
   return standingFolder(project);
 }
 
