@@ -3,6 +3,7 @@ import { pino } from 'pino';
 import { startInstance } from '../../compose.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
+import { sendToParent } from '../../shell/parent-channel.ts';
 import { reportSessions } from '../../shell/processes.ts';
 import { type ChildOrder, type ChildWord, INSTANCE_EXIT, instanceExitCode, named } from '../../swarm/cluster/child.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
@@ -26,10 +27,7 @@ const STDOUT = 1;
 export async function runNode({ swarm, id }: { readonly swarm: string; readonly id: string }): Promise<void> {
   // A full disk must neither crash nor block the instance.
   const log = pino({ base: { node: id } }, new HeldOutput(STDOUT));
-  const notify = (message: ChildWord): void => {
-    // The supervisor may have exited. Without a callback, that error would be an uncaught exception.
-    process.send?.(message, () => undefined);
-  };
+  const notify = (message: ChildWord): void => sendToParent(message);
   reportSessions((pid, change) => notify({ type: 'group', pid, change }));
   const stopFor = (cause: unknown, what: string): void => {
     const error = named(cause);

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { sendToParent } from '../../shell/parent-channel.ts';
 import { isTemporary, markTemporary, unmarkTemporary } from '../../swarm/cluster/background-swarm.ts';
 import { named } from '../../swarm/cluster/child.ts';
 import type { StartupMessage } from '../../swarm/cluster/detach.ts';
@@ -67,9 +68,8 @@ function reportFailure(cause: unknown): void {
   if (error instanceof SwarmError) notifyParent({ type: 'failed', code: error.code, message: error.message });
 }
 
-/** The parent may have exited. Without a callback, that error would be thrown as an uncaught exception. */
 function notifyParent(report: StartupMessage): void {
-  process.send?.(report, () => undefined);
+  sendToParent(report);
 }
 
 /** Ignores errors of the log file: when the disk is full or fails, the instances still need their supervisor. */
