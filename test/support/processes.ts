@@ -34,11 +34,14 @@ export function listFromPs(): readonly RunningProcess[] {
   });
 }
 
+/** The listing that works on this system. */
+export const listProcesses = existsSync('/proc/self') ? listFromProc : listFromPs;
+
 /**
  * Pids of the processes whose command line or environment contains `text`, and of all that they have started: macOS hides the
  * environment of its own programs. This process is never among them.
  */
-export function processesWith(text: string, list = existsSync('/proc/self') ? listFromProc : listFromPs): number[] {
+export function processesWith(text: string, list = listProcesses): number[] {
   const all = list().filter(({ pid }) => pid !== process.pid);
   const found = new Set(all.filter(({ words }) => words.includes(text)).map(({ pid }) => pid));
   // A set also visits what is added meanwhile.

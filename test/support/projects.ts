@@ -75,7 +75,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
 ];
 
 /** Tests that replace modules or clocks, or compare objects that others change, cannot share modules with others. */
-const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|message-codec/;
+const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|\bfreezeClock\(|message-codec/;
 
 /** `path` is relative to the repository; `text` is the content of that file. */
 export function projectOf(path: string, text: string): ProjectName {

@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
+import { freezeClock } from '../../support/freeze-clock.ts';
 import { bash, hearing, ownFolder, PATH } from '../../support/shell/playground.ts';
 
 describe('a script', () => {
@@ -167,14 +168,8 @@ describe('output', () => {
     expect(stdout.length).toBeLessThanOrEqual(MAX_OUTPUT_CHARS);
   });
 
-  /** Keeps the grace period of leftover processes from expiring on a busy machine. */
-  function stopClock(): void {
-    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
-    onTestFinished(() => clock.mockRestore());
-  }
-
   test('of a process that ends just after the script is complete', async () => {
-    stopClock();
+    freezeClock();
     // It prints only after the script has ended, so killing it with the script would lose the line.
     const { stdout } = await bash(
       'exec > >(while kill -0 $$ 2> /dev/null; do :; done; read -r line; echo "late: $line"); echo hello',
@@ -183,7 +178,7 @@ describe('output', () => {
   });
 
   test('of a `tee` that the script does not wait for is complete', async () => {
-    stopClock();
+    freezeClock();
     const cwd = ownFolder();
     const { stdout } = await bash('exec > >(tee log); seq 1 5000', { cwd });
     const expected = Array.from({ length: 5000 }, (_, at) => `${at + 1}\n`).join('');

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { processStart } from '../../../src/shell/processes.ts';
 import { holderOf, lockFolder } from '../../../src/storage/folder-lock.ts';
 import { eventually } from '../../support/claude-code/playground.ts';
+import { listProcesses } from '../../support/processes.ts';
 import { Folders } from '../../support/storage/wal-folder.ts';
 
 const folders = new Folders();
@@ -111,8 +112,9 @@ describe('the lock on a folder', () => {
     const pid = Number(String(output).trim());
     const begun = processStart(pid);
     expect(begun).toMatch(/\d/);
-    const command = (): string => execFileSync('ps', ['-o', 'comm=', '-p', String(parent.pid)], { encoding: 'utf8' });
-    await eventually('the shell to become sleep', () => command().includes('sleep'));
+    await eventually('the shell to become sleep', () =>
+      listProcesses().some((one) => one.pid === parent.pid && one.words.startsWith('sleep')),
+    );
     parent.stdin.end();
     await eventually('its child to end', () => processStart(pid) === undefined);
     // A signal still reaches it.

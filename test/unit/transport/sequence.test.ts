@@ -1,4 +1,4 @@
-import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { ClientOptions } from 'ws';
 import { nodeId } from '../../../src/protocol/ids.ts';
 import type { Authority } from '../../../src/siblings/security-manager/authority.ts';
@@ -9,6 +9,7 @@ import type { ClientHandlers } from '../../../src/transport/client-connection.ts
 import { encodeHello, type Identity } from '../../../src/transport/hello.ts';
 import { encodeMessages } from '../../../src/transport/message-codec.ts';
 import { type Sequences, sequencesOf, takeNumber } from '../../../src/transport/sequence.ts';
+import { freezeClock } from '../../support/freeze-clock.ts';
 import { authority, certify, trustIn } from '../../support/siblings/security-manager/pki.ts';
 import { heartbeat } from '../../support/transport/messages.ts';
 import { Recorder, TransportRecorder } from '../../support/transport/recorder.ts';
@@ -155,8 +156,7 @@ describe.each(WIRES)('a peer $wire', ({ speak }) => {
   test('that does so again is refused for a while', async () => {
     const { dialled, greeted } = await listening();
     // The ban must not expire before the next connection.
-    const clock = vi.spyOn(performance, 'now').mockReturnValue(Math.ceil(performance.now()));
-    onTestFinished(() => clock.mockRestore());
+    freezeClock();
     for (let time = 0; time < 2; time++) {
       const stranger = await greeted();
       stranger.socket.send(Buffer.of(1, 99));

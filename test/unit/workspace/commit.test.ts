@@ -1,10 +1,11 @@
 import { chmodSync, existsSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { watchCheckout } from '../../../src/workspace/changes.ts';
 import { commitAll } from '../../../src/workspace/commit.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 import { eventually } from '../../support/claude-code/playground.ts';
+import { freezeClock } from '../../support/freeze-clock.ts';
 import { startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 
 interface Refused {
@@ -12,7 +13,7 @@ interface Refused {
   prepare(repository: TestRepository, worktree: TaskWorktree): void;
   readonly refused: RegExp;
   /** What an agent does about it. */
-  mend(repository: TestRepository, worktree: TaskWorktree): void;
+  fix(repository: TestRepository, worktree: TaskWorktree): void;
 }
 
 function hook({ top }: TestRepository, text: string): void {
@@ -26,7 +27,7 @@ const REFUSED: readonly Refused[] = [
     prepare: (repository) =>
       hook(repository, 'if grep -q TODO a.txt; then echo "$AGENT_ID: a.txt has a TODO"; exit 1; fi'),
     refused: /^builder-1: a\.txt has a TODO$/,
-    mend: (_, { path }) => write(path, { 'a.txt': 'done' }),
+    fix: (_, { path }) => write(path, { 'a.txt': 'done' }),
   },
   {
     why: 'the agent made a repository in it',
@@ -37,47 +38,46 @@ const REFUSED: readonly Refused[] = [
       git(join(path, 'app'), 'commit', '--quiet', '-m', 'x');
     },
     refused: /^app: cannot commit the files of a nested git repository/,
-    mend: (_, { path }) => rmSync(join(path, 'app/.git'), { recursive: true }),
+    fix: (_, { path }) => rmSync(join(path, 'app/.git'), { recursive: true }),
   },
   {
     why: 'the agent left the branch',
     prepare: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', '-b', 'feature'),
     refused: /on branch feature.*git switch raft\/r1\/task\/t/,
-    mend: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', 'raft/r1/task/t'),
+    fix: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', 'raft/r1/task/t'),
   },
   {
     why: 'a rebase has not ended',
     prepare: ({ top }) => mkdirSync(join(top, '.git/worktrees/t/rebase-merge')),
     refused: /git rebase --continue/,
-    mend: ({ top }) => rmdirSync(join(top, '.git/worktrees/t/rebase-merge')),
+    fix: ({ top }) => rmdirSync(join(top, '.git/worktrees/t/rebase-merge')),
   },
 ];
 
-test.each(REFUSED)('the agent can mend it when $why', async ({ mend, prepare, refused }) => {
+test.each(REFUSED)('the agent can fix it when $why', async ({ fix, prepare, refused }) => {
   const repository = await startedRun({ 'a.txt': 'a' });
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'TODO' });
   prepare(repository, worktree);
   const options = { message: 'x', environment: { AGENT_ID: 'builder-1' } };
   expect(await commitAll(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
-  mend(repository, worktree);
+  fix(repository, worktree);
   expect(await commitAll(worktree, options)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
   worktree.release();
 });
 
-test('the agent can mend it when a git hook does not end', async () => {
+test('the agent can fix it when a git hook does not end', async () => {
   const repository = await startedRun({ 'a.txt': 'a' });
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'b' });
   const printed = join(repository.folder, 'printed');
   hook(repository, `echo waiting; touch '${printed}'; sleep 1000`);
   // The clock of the timeout stands still until the hook has printed.
-  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
-  onTestFinished(() => clock.mockRestore());
+  const resumeClock = freezeClock();
   const committing = commitAll(worktree, { message: 'x', timeoutMs: 500 });
   await eventually('the hook to print', () => existsSync(printed));
-  clock.mockRestore();
+  resumeClock();
   expect(await committing).toEqual({ refused: expect.stringMatching(/timed out after 0\.5 s(.|\n)*waiting/) });
   hook(repository, 'true');
   expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: expect.any(String) });
@@ -90,12 +90,12 @@ test('commits as the person, or under a made-up name where git knows none', asyn
   const worktree = await openWorktree(repository.place, 't');
   const author = async (text: string): Promise<string> => {
     write(worktree.path, { 'a.txt': text });
-    await commitAll(worktree, { message: '#1 is mended\n\nBecause.' });
+    await commitAll(worktree, { message: '#1 is fixed\n\nBecause.' });
     return repository.in(worktree.path, 'log', '-1', '--format=%an <%ae> %s');
   };
-  expect(await author('b')).toBe('Ann <ann@example.com> #1 is mended');
+  expect(await author('b')).toBe('Ann <ann@example.com> #1 is fixed');
   write(repository.folder, { '.gitconfig': '[user]\n\tuseConfigOnly = true\n' });
-  expect(await author('c')).toBe('raft-manager <raft-manager@localhost> #1 is mended');
+  expect(await author('c')).toBe('raft-manager <raft-manager@localhost> #1 is fixed');
   worktree.release();
 });
 
