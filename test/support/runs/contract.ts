@@ -114,7 +114,7 @@ async function openStory(openDriver: OpenDriver, tasks: readonly ContractTask[])
 }
 
 function statesOf({ state, tasks }: ObservedRun) {
-  return { state, tasks: Object.fromEntries(tasks.map(({ id, state }) => [id, state])) };
+  return { state, tasks: Object.fromEntries(tasks.map((one) => [one.id, one.state])) };
 }
 
 export function runContract(name: string, openDriver: OpenDriver): void {
