@@ -42,6 +42,8 @@ export interface SwarmGlance {
     readonly agent: string;
     readonly capabilities: readonly string[];
     readonly busy: number;
+    /** How many tasks it may be assigned at a time; 0: it only claims. Absent in answers of older releases. */
+    readonly capacity?: number;
   }[];
   readonly reservations: readonly HeldPaths[];
   /** Total of all tasks, including those that are no longer retained. */

@@ -111,7 +111,7 @@ export async function findPullRequestTarget(
 }
 
 /** `plan-1223-1405` for `plan.yaml` on 23 December at 14:05. */
-function runName(file: string, now: Date): string {
+export function runName(file: string, now: Date): string {
   const stem = basename(file, extname(file))
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
@@ -123,7 +123,7 @@ function runName(file: string, now: Date): string {
 }
 
 /** `name`, `name-2`, `name-3`, …: the first that has no result branch. */
-async function unusedRunName(repository: string, name: string): Promise<string> {
+export async function unusedRunName(repository: string, name: string): Promise<string> {
   for (let number = 1; ; number += 1) {
     const run = number === 1 ? name : `${name}-${number}`;
     if ((await commitOf({ repository }, `refs/heads/${resultBranch(run)}`)) === undefined) return run;

@@ -1,21 +1,12 @@
-import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import {
-  checkNoWorktrees,
-  planSingleWorktree,
-  planWorktrees,
-  taskDefaults,
-  type WorktreeOptions,
-} from '../../runs/worktree-plan.ts';
-import { isLarge, keyOf } from '../../swarm/client/large-submission.ts';
-import { buildTask, recordOf } from '../../swarm/client/task-requests.ts';
-import type { SubmitCommand, TaskSpec } from '../../tasks/command.ts';
-import { parseCommand } from '../../tasks/schema.ts';
-import { secretWarning } from '../../tasks/secrets.ts';
+import type { SubmitContext } from '../../runs/submit-target.ts';
+import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
+import type { InlineTask } from '../../swarm/task-file/inline-tasks.ts';
+import type { TaskSpec } from '../../tasks/command.ts';
 import { warn } from '../exit.ts';
 import {
   collect,
@@ -27,7 +18,7 @@ import {
   withExamples,
   withReach,
 } from '../options.ts';
-import { printJson, printLine, withSwarm } from '../reach.ts';
+import { identityOf, printJson, printLine } from '../reach.ts';
 import { textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
 import { controlCommands } from './task-change.ts';
@@ -105,58 +96,40 @@ interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions>
   readonly key?: string;
 }
 
-async function addTask(id: string | undefined, options: AddOptions): Promise<void> {
-  const tasks = options.file === undefined ? [await singleTask(id, options)] : await tasksOfFile(options.file, options);
-  if (options.file !== undefined && id !== undefined) {
+async function addTask(name: string | undefined, options: AddOptions): Promise<void> {
+  const { file, key, remote, retries, setup, verify, workspace } = options;
+  if (file !== undefined && name !== undefined) {
     throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
-  const submission = parseCommand({ kind: 'submit', key: options.key ?? randomUUID(), tasks }) as SubmitCommand;
-  const isContinued = options.key === undefined && isLarge(submission);
-  const command = isContinued ? { ...submission, key: keyOf(submission.tasks) } : submission;
-  const warning = secretWarning(tasks);
-  if (warning !== undefined) warn(warning);
-  await withSwarm(options, async (client) => {
-    const { taskIds, repeated } = await client.execute(command);
-    if (!options.json) {
-      for (const taskId of taskIds) printLine(repeated ? `${taskId} (already submitted)` : taskId);
-      return;
-    }
-    const records = await Promise.all(taskIds.map((taskId) => recordOf(client, taskId)));
-    printJson(options.file === undefined ? records[0] : records);
-  });
+  const tasks = file === undefined ? [await singleTask(name, options)] : { path: file };
+  const request = { tasks, ...present({ withRecords: options.json, key, remote, retries, setup, verify, workspace }) };
+  const { submitTasks } = await import('../../runs/submit.ts');
+  const { records, repeated, taskIds, warnings } = await submitTasks(await submitContext(options), request);
+  for (const warning of warnings) warn(warning);
+  if (records !== undefined) printJson(file === undefined ? records[0] : records);
+  else for (const taskId of taskIds) printLine(repeated ? `${taskId} (already submitted)` : taskId);
 }
 
-async function tasksOfFile(path: string, options: AddOptions): Promise<readonly TaskSpec[]> {
-  // Single tasks do not need the YAML parser.
-  const { readTaskFile } = await import('../../swarm/task-file/task-file.ts');
-  const file = await readTaskFile(path, { given: taskDefaults(options) });
-  const { taskFile, worktrees } = await planWorktrees(file, { cwd: process.cwd(), agents: 1, options, warn });
-  if (worktrees?.into !== undefined) {
-    warn(`results will not be merged into ${worktrees.into}; only "run" does that`);
-  }
-  return taskFile.tasks;
+async function submitContext(options: ReachOptions): Promise<SubmitContext> {
+  const { openProject } = await import('../../swarm/data-dir/state-folder.ts');
+  const project = openProject({ dir: options.dir });
+  return { project, cwd: process.cwd(), environment: process.env, identity: identityOf(options) };
 }
 
-async function singleTask(id: string | undefined, options: AddOptions): Promise<Partial<TaskSpec>> {
-  const { dir, file, json, key, timeout, env, envFrom, taskTimeout, maxCostUsd, ...more } = options;
-  const { remote, setup, verify, workspace, ...spec } = more;
-  if (workspace !== 'worktree') checkNoWorktrees(options);
-  if (spec.run === undefined && spec.prompt === undefined) {
+async function singleTask(id: string | undefined, options: AddOptions): Promise<InlineTask> {
+  const { dependsOn, env, envFrom, gate, maxTokens, maxTurns, model, priority, prompt, requires, run, title } = options;
+  if (run === undefined && prompt === undefined) {
     throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
   }
-  const task = buildTask(
-    present({
-      ...spec,
-      run: spec.run && (await textOf(spec.run)),
-      prompt: spec.prompt && (await textOf(spec.prompt)),
-      id,
-      env: env && Object.fromEntries(env.map(parseVariable)),
-      envFrom: envFrom?.map(checkedName),
-      timeoutMs: taskTimeout,
-      maxCostMicros: maxCostUsd,
-    }),
-  );
-  return workspace === 'worktree' ? { ...task, worktree: await planSingleWorktree(process.cwd(), options) } : task;
+  return present({
+    ...{ id, title, requires, priority, dependsOn, gate, model, maxTurns, maxTokens },
+    run: run && (await textOf(run)),
+    prompt: prompt && (await textOf(prompt)),
+    env: env && Object.fromEntries(env.map(parseVariable)),
+    envFrom: envFrom?.map(checkedName),
+    timeoutMs: options.taskTimeout,
+    maxCostMicros: options.maxCostUsd,
+  });
 }
 
 function parseVariable(text: string): [string, string] {

@@ -101,8 +101,8 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
   return {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
-    instances: [...machine.instances.values()].map(({ id, agent, capabilities }) => {
-      return { id, agent, capabilities, busy: machine.heldBy(id).size };
+    instances: [...machine.instances.values()].map(({ id, agent, capabilities, capacity }) => {
+      return { id, agent, capabilities, capacity, busy: machine.heldBy(id).size };
     }),
     usage: machine.usage,
     budget: {

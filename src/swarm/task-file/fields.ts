@@ -96,6 +96,8 @@ interface FileContent {
 export interface Besides {
   readonly given?: TaskDefaults;
   readonly otherwise?: TaskDefaults;
+  /** Ids of tasks outside the file that its tasks may depend on. `any`: they are not known yet. */
+  readonly known?: readonly string[] | 'any';
 }
 
 export function readContent(root: YamlValue, problems: Problem[], { given, otherwise }: Besides = {}): FileContent {
@@ -135,7 +137,8 @@ function readTasks(
   return Array.from(whileFew(problems, items ?? []), (item) => readTask(item, problems, defaults) ?? []).flat();
 }
 
-function readTask(value: YamlValue, problems: Problem[], defaults: TaskDefaults): PlacedTask | undefined {
+/** Undefined if `value` is not a map. */
+export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDefaults): PlacedTask | undefined {
   const entries = entriesOf(value, { what: 'a task', keys: TASK_KEYS }, problems);
   if (entries === undefined) return undefined;
   const id = readId(entries, value.at, problems);
@@ -231,8 +234,9 @@ function readText(
     problems.push({
       at: keyAt,
       message: `\`${key}\` must be a string, got ${came}; write it after the colon, or use \`${key}: |\` for multiple lines`,
+      ...(value.kind === 'scalar' ? { onlyInFiles: true } : {}),
     });
-    return undefined;
+    return value.kind === 'scalar' ? value.text : undefined;
   }
   checkText(value, { key, max }, problems);
   return value.text;
@@ -350,7 +354,8 @@ function readEnvFrom(entries: YamlEntries, problems: Problem[]): readonly string
   for (const { text, at } of names) {
     checkVariableName({ text, at }, problems);
     if (own.has(text)) {
-      problems.push({ at, message: `${quoted(text)} is in both \`env\` and \`envFrom\`; remove it from one of them` });
+      const message = `${quoted(text)} is in both \`env\` and \`envFrom\`; remove it from one of them`;
+      problems.push({ at, message, onlyInFiles: true });
     }
   }
   return names.map(({ text }) => text);

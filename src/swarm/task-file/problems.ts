@@ -4,6 +4,8 @@ import { MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
 export interface Problem {
   readonly at: number;
   readonly message: string;
+  /** A likely slip in a file, but valid in the log, so programs may submit it. */
+  readonly onlyInFiles?: true;
 }
 
 /** Yields `items` until the maximum number of problems is reached. */

@@ -35,11 +35,16 @@ const MAX_TOLD = 20;
  *   `details.problems` has them as objects.
  */
 export async function readTaskFile(path: string, besides?: Besides): Promise<TaskFile> {
+  return parseTaskFile(path, await readTaskText(path), besides);
+}
+
+/** The text of a task file, as `readTaskFile` reads it. @throws SwarmError `BAD_INPUT` */
+export async function readTaskText(path: string): Promise<string> {
   const bytes = await readBounded(path);
   if (bytes.byteLength > MAX_TASK_FILE_BYTES) {
     throw unreadable(path, `file exceeds the maximum size of ${MAX_TASK_FILE_BYTES} bytes; split it into several runs`);
   }
-  return parseTaskFile(path, decoded(path, bytes), besides);
+  return decoded(path, bytes);
 }
 
 /**
@@ -60,7 +65,7 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
   const { tasks, ...rest } = isBroken ? { tasks: [] } : readContent(root, problems, besides);
-  checkGraph(tasks, place, problems);
+  checkGraph(tasks, { place, known: besides?.known ?? [] }, problems);
   const origin: Origin = { name, tasks, place };
   refuse(origin, problems);
   return { tasks: tasks.map(({ spec }) => spec), ...rest, origin };
@@ -205,7 +210,11 @@ function unreadable(path: string, reason: string): SwarmError {
 type Tasks = ReadonlyMap<string, PlacedTask>;
 
 /** Adds duplicate ids, unknown dependencies and cycles to `problems`. */
-function checkGraph(tasks: readonly PlacedTask[], place: (at: number) => Place, problems: Problem[]): void {
+function checkGraph(
+  tasks: readonly PlacedTask[],
+  { known, place }: Pick<Origin, 'place'> & Required<Pick<Besides, 'known'>>,
+  problems: Problem[],
+): void {
   const first = new Map<string, PlacedTask>();
   for (const task of whileFew(problems, tasks)) {
     if (task.spec.id === '') continue;
@@ -219,15 +228,15 @@ function checkGraph(tasks: readonly PlacedTask[], place: (at: number) => Place, 
       });
     }
   }
-  findUnknown(first, problems);
+  if (known !== 'any') findUnknown(first, new Set(known), problems);
   findCycles(first, problems);
 }
 
-function findUnknown(tasks: Tasks, problems: Problem[]): void {
+function findUnknown(tasks: Tasks, known: ReadonlySet<string>, problems: Problem[]): void {
   for (const { dependsOn, spec } of whileFew(problems, tasks.values())) {
-    const unknown = dependsOn.filter(({ text }) => !tasks.has(text));
+    const unknown = dependsOn.filter(({ text }) => !tasks.has(text) && !known.has(text));
     for (const { at, text } of whileFew(problems, unknown)) {
-      const others = [...tasks.keys()].filter((other) => other !== spec.id);
+      const others = [...tasks.keys(), ...known].filter((other) => other !== spec.id);
       const message = `task ${quoted(spec.id)} depends on ${quoted(text)}, which does not exist; ${suggestion(text, others)}`;
       problems.push({ at, message });
     }

@@ -1,0 +1,60 @@
+/** Chooses the branches of submitted tasks that work in worktrees. */
+import { present } from '../protocol/present.ts';
+import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
+import type { WorktreeSpec } from '../tasks/command.ts';
+import { checkRepository } from '../workspace/check.ts';
+import { pushResult } from '../workspace/remote.ts';
+import type { Target } from './submit-target.ts';
+import { planSingleWorktree, runName, unusedRunName } from './worktree-plan.ts';
+
+export interface Branches {
+  readonly place: Pick<WorktreeSpec, 'base' | 'remote' | 'run'>;
+  /** What the user should know about the repository, such as uncommitted changes. */
+  readonly notes: readonly string[];
+}
+
+interface BranchRequest {
+  readonly cwd: string;
+  readonly tasks: readonly UnplacedTask[];
+  /** The name of the task file, if the tasks are from one. */
+  readonly file?: string;
+  readonly remote?: string;
+}
+
+/**
+ * Tasks of a run use its branches. In the default run a file gets a result branch of its own, unless it continues the
+ * work of earlier tasks, and all other tasks share one.
+ *
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ */
+export async function planBranches(target: Target, { cwd, file, remote, tasks }: BranchRequest): Promise<Branches> {
+  if (file === undefined) return { place: await planSingleWorktree(cwd, present({ remote })), notes: [] };
+  const continued = await worktreeOfDependency(target, tasks);
+  if (continued === undefined) return planFileBranches(cwd, { file, remote });
+  const { base, run } = continued;
+  return { place: { run, base, ...present({ remote: remote ?? continued.remote }) }, notes: [] };
+}
+
+async function planFileBranches(
+  cwd: string,
+  { file, remote }: { readonly file: string; readonly remote: string | undefined },
+): Promise<Branches> {
+  // The second worktree is for merging.
+  const { base, notes, repository, root } = await checkRepository(cwd, { count: 2 });
+  const run = await unusedRunName(repository, runName(file, new Date()));
+  if (remote !== undefined) await pushResult({ repository, root, run }, remote, { commit: base });
+  return { place: { run, base, ...present({ remote }) }, notes };
+}
+
+/** A task sees the changes of its dependencies only if both are merged into the same result branch. */
+async function worktreeOfDependency(
+  { client }: Target,
+  tasks: readonly UnplacedTask[],
+): Promise<WorktreeSpec | undefined> {
+  const own = new Set(tasks.map(({ spec }) => spec.id));
+  for (const id of new Set(tasks.flatMap(({ spec }) => spec.dependsOn))) {
+    const worktree = own.has(id) ? undefined : (await client.query({ kind: 'task', id }))?.worktree;
+    if (worktree !== undefined && worktree !== null) return worktree;
+  }
+  return undefined;
+}

@@ -1,0 +1,136 @@
+/** Adds tasks to the default run or to a run, for every surface. */
+import { randomUUID } from 'node:crypto';
+import { hasCode } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { isLarge, keyOf } from '../swarm/client/large-submission.ts';
+import { recordOf } from '../swarm/client/task-requests.ts';
+import type { Besides } from '../swarm/task-file/fields.ts';
+import { type InlineTask, readInlineTasks, type UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
+import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
+import { parseCommand } from '../tasks/schema.ts';
+import { secretWarning } from '../tasks/secrets.ts';
+import type { TaskDetail } from '../tasks/task.ts';
+import { type SubmitContext, type Target, type TargetChoice, withTarget } from './submit-target.ts';
+import { workerWarnings } from './submit-workers.ts';
+import { planBranches } from './submit-worktrees.ts';
+import { checkNoWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
+
+/** A task file: its path (`-` is standard input), or its YAML or JSON text with a name for messages. */
+type TaskSource = { readonly path: string } | { readonly name: string; readonly text: string };
+
+export interface SubmitRequest
+  extends TargetChoice,
+    Pick<WorktreeOptions, 'remote' | 'setup' | 'verify' | 'workspace'> {
+  /** `workspace`, `setup`, `verify` and `retries` of the request apply to tasks without their own. */
+  readonly tasks: readonly InlineTask[] | TaskSource;
+  readonly retries?: number;
+  /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
+  readonly key?: string;
+  /** Also return the `records` of the tasks, at the cost of a query each. */
+  readonly withRecords?: boolean;
+}
+
+export interface Submission {
+  /** As in the log, in the order of the request: `RUN/TASK` in a run. */
+  readonly taskIds: readonly string[];
+  /** Null: the default run. */
+  readonly runId: string | null;
+  /** The key had been used before, so nothing was added. */
+  readonly repeated: boolean;
+  /** What the user should know, such as why no worker can take a task. Surfaces must show them. */
+  readonly warnings: readonly string[];
+  /** Present with `withRecords`. */
+  readonly records?: readonly TaskDetail[];
+}
+
+/**
+ * Adds all tasks or none. They may depend on each other and on tasks in the log.
+ *
+ * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
+ *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED.
+ */
+export async function submitTasks(context: SubmitContext, request: SubmitRequest): Promise<Submission> {
+  const read = await openTasks(request.tasks);
+  try {
+    return await withTarget(context, request, (target) => submitTo(target, { context, read, request }));
+  } catch (error) {
+    // Invalid tasks are reported first, because starting a swarm would not help.
+    if (hasCode(error, 'NOT_RUNNING'))
+      commandOf(readFor(read, request, { known: 'any' }).tasks.map(({ spec }) => spec));
+    throw error;
+  }
+}
+
+interface ReadTasks {
+  readonly tasks: readonly UnplacedTask[];
+  /** The name of the task file, if there is one; also `into`. */
+  readonly file?: string;
+  readonly into?: string;
+}
+
+/** Validation depends on the run and the log, but standard input can be read only once. */
+type Reader = (besides: Besides) => ReadTasks;
+
+async function openTasks(source: SubmitRequest['tasks']): Promise<Reader> {
+  if (isInline(source))
+    return ({ given, otherwise }) => ({ tasks: readInlineTasks(source, { ...otherwise, ...given }) });
+  // Inline tasks do not need the YAML parser.
+  const { parseTaskFile, readTaskText } = await import('../swarm/task-file/task-file.ts');
+  const { name, text } = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
+  return (besides) => {
+    const { into, origin } = parseTaskFile(name, text, besides);
+    return { tasks: origin.tasks, file: name, ...present({ into }) };
+  };
+}
+
+function isInline(source: SubmitRequest['tasks']): source is readonly InlineTask[] {
+  return Array.isArray(source);
+}
+
+function readFor(read: Reader, request: SubmitRequest, besides: Besides): ReadTasks {
+  const result = read({ ...besides, given: taskDefaults(request) });
+  if (result.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
+  return result;
+}
+
+async function submitTo(
+  target: Target,
+  {
+    context,
+    read,
+    request,
+  }: { readonly context: SubmitContext; readonly read: Reader; readonly request: SubmitRequest },
+): Promise<Submission> {
+  const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
+  const known = existing.map(({ id }) => id);
+  const { file, into, tasks } = readFor(read, request, { otherwise: target.defaults, known });
+  const branches = tasks.some(({ steps }) => steps !== undefined)
+    ? await planBranches(target, { cwd: context.cwd, tasks, ...present({ file, remote: request.remote }) })
+    : undefined;
+  const specs = tasks.map(({ spec, steps }) =>
+    branches === undefined || steps === undefined ? spec : { ...spec, worktree: { ...branches.place, ...steps } },
+  );
+  const command = commandOf(specs, request.key);
+  const { repeated, taskIds } = await target.client.execute(command);
+  const warnings = [
+    ...(branches?.notes ?? []),
+    ...(into === undefined ? [] : [`results will not be merged into ${into}; only "run" does that`]),
+    ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
+  ];
+  const records = request.withRecords ? await Promise.all(taskIds.map((id) => recordOf(target.client, id))) : undefined;
+  return { taskIds, runId: null, repeated, warnings, ...present({ records }) };
+}
+
+function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {
+  const command = parseCommand({ kind: 'submit', key: key ?? randomUUID(), tasks }) as SubmitCommand;
+  return key === undefined && isLarge(command) ? { ...command, key: keyOf(command.tasks) } : command;
+}
+
+/** What the user should know about tasks that were just added to `target`. */
+async function warningsAbout(
+  tasks: readonly TaskSpec[],
+  target: Target,
+  context: SubmitContext,
+): Promise<readonly string[]> {
+  return [secretWarning(tasks) ?? [], await workerWarnings(tasks, target, context)].flat();
+}
