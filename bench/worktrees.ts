@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { WorktreeAttempt } from '../src/swarm/worker/worktree-attempt.ts';
-import type { TaskRecord } from '../src/tasks/task.ts';
 import { watchCheckout } from '../src/workspace/changes.ts';
 import { checkRepository, ensureResult } from '../src/workspace/check.ts';
 import { closeWorktree, sizesOf } from '../src/workspace/clean-up.ts';
@@ -83,8 +82,10 @@ async function finish(
   const { work } = await new WorktreeAttempt({
     worktree,
     spec: { run: worktree.place.run, base },
-    agent: { run, takeComments: () => undefined },
-    record: { id, spec: { title: id, prompt: id } } as unknown as TaskRecord,
+    task: { id, title: id, isPrompt: true, approvedCommit: undefined },
+    lastOutput: '',
+    runAgent: run,
+    takeComments: async () => undefined,
     mergeLock: { take, waitForFiles: async () => undefined },
     environment: {},
     measure: (_part, merge) => merge(),

@@ -352,7 +352,9 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
 }
 
 function workOf(last: Attempt | undefined): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified'> {
-  const { branch = null, commit = null, merged = false, verified = false } = last?.work ?? {};
+  // A task that was completed without changes has nothing on its branch.
+  const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
+  const { branch = null, commit = null, merged = false, verified = false } = isUnchanged ? {} : (last?.work ?? {});
   return { branch, commit, merged, verified };
 }
 

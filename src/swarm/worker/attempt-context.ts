@@ -21,10 +21,12 @@ export type AttemptContextOptions = SwarmToolsOptions & TaskCheckpointOptions & 
 export function openAttempt(options: AttemptContextOptions, task: TaskFence): AttemptContext {
   const feed = new ProgressFeed(options, task);
   const swarm = createSwarmTools(options, task);
+  const { instanceId: holder, machine } = options;
+  const reservations = async () => [...machine.reservations.values()];
   return {
     checkpoint: new TaskCheckpoint(options, task),
     swarm,
-    mergeLock: new MergeLock({ ...options, swarm, taskId: task.taskId }),
+    mergeLock: new MergeLock({ holder, machine, reservations, swarm, taskId: task.taskId }),
     reportProgress: (text) => feed.add(text),
     close: (end) => feed.close(end),
   };

@@ -5,9 +5,7 @@ import {
   hookEnvironment,
   inheritedEnvironment,
   lackingVariable,
-  mayBeSet,
   raftVariables,
-  takenVariables,
 } from '../../hooks/environment.ts';
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
 import type { NodeStatus } from '../../node/port.ts';
@@ -18,11 +16,11 @@ import type { TaskMachine } from '../../tasks/machine.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
-import { agentEnvironment } from '../../workspace/place.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
+import { taskEnvironment } from './task-environment.ts';
 import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
 
 /** How one attempt ended, for the log. `lost`: the lease is over, and nothing is reported. */
@@ -92,9 +90,6 @@ export interface AttemptOptions {
 }
 
 const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
-
-/** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
-export const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];
 
 export function createAttemptRunner(options: AttemptOptions): AttemptRunner {
   // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.
@@ -216,8 +211,15 @@ class AttemptRun {
       const { worktree: spec } = record.spec;
       if (this.#worktree === undefined || spec === undefined) return await agent.run();
       return await new WorktreeAttempt({
-        agent,
-        record,
+        task: {
+          id: record.id,
+          title: record.spec.title,
+          isPrompt: isPrompt(record.spec),
+          approvedCommit: record.approvedCommit,
+        },
+        lastOutput: record.last?.output ?? '',
+        runAgent: (message) => agent.run(message),
+        takeComments: async () => agent.takeComments(),
         signal,
         spec,
         worktree: this.#worktree,
@@ -263,7 +265,6 @@ class AttemptRun {
     const { record, fence, signal, context: attempt } = this.#attempt;
     const { spec, usage = NO_USAGE, usageBefore = NO_USAGE } = record;
     const { TASK: _text, ...context } = this.#context();
-    const own = Object.fromEntries(Object.entries(spec.env).filter(([name]) => mayBeSet(name)));
     return {
       taskId: record.id,
       title: spec.title,
@@ -286,10 +287,7 @@ class AttemptRun {
       checkpoint: attempt.checkpoint,
       swarm: attempt.swarm,
       environment: {
-        ...inheritedEnvironment(environment, TASK_VARIABLES),
-        ...(this.#worktree === undefined ? {} : agentEnvironment(this.#worktree)),
-        ...takenVariables(environment, spec.envFrom ?? []),
-        ...own,
+        ...taskEnvironment(spec, environment, this.#worktree),
         ...context,
         TASK_ATTEMPT: String(record.attempts),
       },
@@ -359,12 +357,12 @@ class AttemptRun {
 }
 
 /** What people have said since the last attempt. */
-function followUpOf({ notes }: TaskRecord): Pick<Execution, 'followUp'> {
+export function followUpOf({ notes }: Pick<TaskRecord, 'notes'>): Pick<Execution, 'followUp'> {
   const followUp = commentsIn(notes.slice(notes.findLastIndex(({ isAnswer }) => isAnswer !== true) + 1));
   return followUp === undefined ? {} : { followUp };
 }
 
-function commentsIn(notes: TaskRecord['notes']): string | undefined {
+export function commentsIn(notes: TaskRecord['notes']): string | undefined {
   const said = notes
     .filter(({ isAnswer }) => isAnswer === true)
     .map(({ agent, text }) => `Comment from ${agent}: ${text}`);

@@ -1,19 +1,21 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { SwarmTools } from '../../executors/port.ts';
+import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MERGE, mayMean } from '../../tasks/glob.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
-import type { Reservation } from '../../tasks/state.ts';
 
 interface MergeLockOptions {
   readonly taskId: string;
-  readonly machine: Pick<TaskMachine, 'reservations'>;
+  /** The instance or claimant that works on the task. */
+  readonly holder: string;
   readonly swarm: Pick<SwarmTools, 'reserve' | 'release'>;
-  readonly instanceId: string;
+  reservations(): Promise<readonly HeldPaths[]>;
+  /** The state machine of the holder's instance, for `waitingForMerge`. A claimant has none. */
+  readonly machine?: Pick<TaskMachine, 'reservations'>;
 }
 
-/** Interval for polling this node's copy of the reservations. */
+/** Interval for polling the reservations. */
 const POLL_INTERVAL_MS = 100;
 
 /** Waiting tasks, keyed by their instance's state machine, because plugins have access to that. */
@@ -39,14 +41,15 @@ export class MergeLock {
    */
   async take(signal: AbortSignal): Promise<{ release(): Promise<void> }> {
     const { machine, taskId } = this.#options;
+    if (machine === undefined) return this.#take(signal);
     const waiting = WAITING.get(machine) ?? new Set();
     WAITING.set(machine, waiting.add(taskId));
     return this.#take(signal).finally(() => waiting.delete(taskId));
   }
 
   async #take(signal: AbortSignal): Promise<{ release(): Promise<void> }> {
-    const { swarm } = this.#options;
-    const isFree = (): boolean => !this.#reservations.some(({ paths }) => paths.includes(MERGE));
+    const { reservations, swarm } = this.#options;
+    const isFree = async (): Promise<boolean> => !(await reservations()).some(({ paths }) => paths.includes(MERGE));
     for (;;) {
       await waitUntil(isFree, signal);
       try {
@@ -67,24 +70,20 @@ export class MergeLock {
   async waitForFiles(
     files: readonly string[],
     { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: Millis },
-  ): Promise<Reservation | undefined> {
+  ): Promise<HeldPaths | undefined> {
     const deadline = performance.now() + timeoutMs;
-    const find = (): Reservation | undefined => {
-      return this.#reservations.find(({ holder, mode, paths }) => {
-        if (holder === this.#options.instanceId || mode === 'shared') return false;
+    const find = async (): Promise<HeldPaths | undefined> => {
+      return (await this.#options.reservations()).find(({ holder, mode, paths }) => {
+        if (holder === this.#options.holder || mode === 'shared') return false;
         return paths.some((pattern) => files.some((file) => mayMean(pattern, file)));
       });
     };
-    await waitUntil(() => find() === undefined || performance.now() > deadline, signal);
+    await waitUntil(async () => (await find()) === undefined || performance.now() > deadline, signal);
     return find();
-  }
-
-  get #reservations(): readonly Reservation[] {
-    return [...this.#options.machine.reservations.values()];
   }
 }
 
-async function waitUntil(isTrue: () => boolean, signal: AbortSignal): Promise<void> {
+async function waitUntil(isTrue: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
-  while (!isTrue()) await delay(POLL_INTERVAL_MS, undefined, { signal });
+  while (!(await isTrue())) await delay(POLL_INTERVAL_MS, undefined, { signal });
 }

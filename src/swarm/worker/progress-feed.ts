@@ -10,7 +10,7 @@ import { tolerate } from '../client/retry.ts';
 import type { CommandSession } from '../client/session.ts';
 
 export interface ProgressFeedOptions {
-  readonly machine: TaskMachine;
+  readonly machine: Pick<TaskMachine, 'level'>;
   readonly session: Pick<CommandSession, 'execute'>;
   /** Minimum time between two progress commands. Default 1 s. */
   readonly intervalMs?: Millis;

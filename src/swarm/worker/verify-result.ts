@@ -1,11 +1,10 @@
-import { inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { isVerified, makeClean, markVerified } from '../../workspace/clean-checkout.ts';
-import { agentEnvironment, type RunPlace } from '../../workspace/place.ts';
+import type { RunPlace } from '../../workspace/place.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { MERGE_FOLDER, openFolder } from '../../workspace/worktree.ts';
-import { TASK_VARIABLES } from './attempt.ts';
+import { taskEnvironment } from './task-environment.ts';
 import { firstLine } from './worktree-feedback.ts';
 
 interface ResultCheck {
@@ -31,13 +30,7 @@ export async function verifyResult(
   const worktree = await openFolder(place, { name: MERGE_FOLDER, branch: undefined, signal });
   try {
     await makeClean(worktree, commit, { signal });
-    const environment = {
-      ...inheritedEnvironment(process.env, TASK_VARIABLES),
-      ...agentEnvironment(worktree),
-      ...takenVariables(process.env, task.envFrom ?? []),
-      ...Object.fromEntries(Object.entries(task.env).filter(([name]) => mayBeSet(name))),
-      TASK_ID: task.id,
-    };
+    const environment = { ...taskEnvironment(task, process.env, worktree), TASK_ID: task.id };
     for (const [name, run] of [
       ['setup', runSetup],
       ['verify', runVerify],

@@ -1,0 +1,20 @@
+import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
+import type { TaskSpec } from '../../tasks/command.ts';
+import { agentEnvironment, type Worktree } from '../../workspace/place.ts';
+
+/** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
+const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];
+
+/** The environment of a task's commands, without the variables that describe the attempt. */
+export function taskEnvironment(
+  { env, envFrom = [] }: Pick<TaskSpec, 'env' | 'envFrom'>,
+  from: Environment,
+  worktree: Pick<Worktree, 'slot'> | undefined,
+): Record<string, string> {
+  return {
+    ...inheritedEnvironment(from, TASK_VARIABLES),
+    ...(worktree === undefined ? {} : agentEnvironment(worktree)),
+    ...takenVariables(from, envFrom),
+    ...Object.fromEntries(Object.entries(env).filter(([name]) => mayBeSet(name))),
+  };
+}
