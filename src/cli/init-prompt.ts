@@ -3,6 +3,7 @@ import { askText, type Terminal } from './prompt.ts';
 
 const OFFER = `init lets Claude Code work in a swarm in this repository. It adds:
   .claude/agents/raft-manager.md   an agent that coordinates other agents
+  .claude/skills/                  skills that start runs and show their status
   .mcp.json                        tools for tasks, files and swarm status
   .claude/settings.json            hooks that report status and guard edits
 

@@ -5,7 +5,7 @@ import { askExtent } from '../init-prompt.ts';
 import { jsonOption } from '../options.ts';
 import { ownCommand, packageVersion } from '../own-package.ts';
 import { printJson, printLine } from '../reach.ts';
-import { diffOf, initJson, keptLines, nextSteps, outcomeLines, warningLines } from '../view/init.ts';
+import { diffOf, initJson, keptLines, nextSteps, outcomeLines, remainsLines, warningLines } from '../view/init.ts';
 
 /** Sets up a repository for Claude Code. */
 export function defineInit(command: Command): void {
@@ -13,16 +13,16 @@ export function defineInit(command: Command): void {
     .option('--all', 'install all agents and tools without prompting')
     .option('--yes', 'install the raft-manager agent and the basic tools without prompting')
     .option('--dry-run', 'print the changes as a diff without writing them')
-    .option('--undo', 'remove what init installed, except files and entries that you modified')
+    .option('--undo', 'remove what init installed, except what you modified, and list what else remains')
     .option('--force', 'overwrite existing and modified files and entries; --undo restores them')
     .option('--pre-commit', 'install a git hook that rejects commits of files reserved by others')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       `
-Writes .claude/agents/*.md, .mcp.json and .claude/settings.json, and preserves
-their other content. Running it again changes nothing. Prompts for confirmation
-in a terminal; otherwise installs all agents and tools.
+Writes .claude/agents/*.md, .claude/skills, .mcp.json and .claude/settings.json,
+and preserves their other content. Running it again changes nothing. Prompts for
+confirmation in a terminal; otherwise installs all agents and tools.
 
 Example:
   raft-manager init --dry-run`,
@@ -56,7 +56,7 @@ async function executeInit(options: InitOptions): Promise<void> {
   if (isUnchanged) printLine('nothing to change');
   else if (!undo) writeLines(process.stdout, nextSteps(ownCommand(), extent));
   // Without a change, scripts expect one line on standard output.
-  writeLines(isUnchanged ? process.stderr : process.stdout, warningLines(result));
+  writeLines(isUnchanged ? process.stderr : process.stdout, [...warningLines(result), ...remainsLines(result)]);
 }
 
 /** Undefined if the user declines. */

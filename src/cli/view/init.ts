@@ -2,14 +2,15 @@ import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import type { Extent } from '../../integrations/init/desired-state.ts';
 import type { Change } from '../../integrations/init/plan.ts';
 import type { InitResult } from '../../integrations/init/setup.ts';
+import { plain } from '../../shell/plain-text.ts';
 
 /** The output of `init --json`. */
 export function initJson(
-  { changes, kept, top, warnings }: InitResult,
+  { changes, kept, remains, top, warnings }: InitResult,
   { dryRun }: { readonly dryRun: boolean },
 ): unknown {
   const files = changes.map((change) => ({ path: change.path, action: actionOf(change) }));
-  return { root: top, dryRun, changes: files, kept, warnings };
+  return { root: top, dryRun, changes: files, kept, warnings, remains };
 }
 
 /** The changes as a unified diff. */
@@ -38,6 +39,13 @@ export function outcomeLines({ changes, kept }: InitResult): readonly string[] {
 
 export function warningLines({ warnings }: InitResult): readonly string[] {
   return warnings.map((warning) => labelled('warning', warning));
+}
+
+/** What undo does not remove, each with the command that does. */
+export function remainsLines({ remains }: InitResult): readonly string[] {
+  if (remains.length === 0) return [];
+  const lines = remains.flatMap(({ remove, what }) => [`  ${plain(what)}`, `    ${plain(remove)}`]);
+  return ['', 'These remain. To remove them, run the commands in this order:', ...lines];
 }
 
 /** `command`: how the user invokes this program. */

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../agents/places.ts';
 import { type Entry, matcherOf } from './entries.ts';
 import { isObject, type Json, JsonDocument } from './json-document.ts';
-import { MANIFEST_PATH } from './manifest.ts';
+import { fingerprintOf, MANIFEST_PATH } from './manifest.ts';
 import type { DesiredState, OwnFile } from './plan.ts';
 
 /** The commands with which Claude Code starts this program: `hook` through a shell, `server` directly. */
@@ -62,7 +62,7 @@ export function desiredStateForClaudeCode({
 }: DesiredStateOptions): DesiredState {
   return {
     version,
-    files: new Map(agentFiles().filter(([path]) => extent === 'all' || path === MAIN_AGENT)),
+    files: new Map([...agentFiles().filter(([path]) => extent === 'all' || path === MAIN_AGENT), ...skillFiles()]),
     entries: new Map([
       [
         '.mcp.json',
@@ -91,6 +91,28 @@ function agentFiles(): (readonly [string, OwnFile])[] {
   });
 }
 
+/** Where Claude Code looks for the skills of a project. */
+export const SKILLS = '.claude/skills';
+
+const PACKAGE_SKILLS = join(PACKAGE_AGENTS, '../skills');
+
+/**
+ * The fingerprints of the texts that `init` has installed as skills, by their path in `skills/`. Only such texts are
+ * updated and removed. Add a line when a skill changes, and keep the released ones.
+ */
+export const RELEASED_SKILLS: Readonly<Record<string, readonly string[]>> = {};
+
+function skillFiles(): (readonly [string, OwnFile])[] {
+  const names = readdirSync(PACKAGE_SKILLS, { recursive: true, encoding: 'utf8' });
+  return names
+    .filter((name) => name.endsWith('.md'))
+    .sort()
+    .map((name) => {
+      const text = readFileSync(join(PACKAGE_SKILLS, name), 'utf8');
+      return [`${SKILLS}/${name}`, { text, released: [...(RELEASED_SKILLS[name] ?? []), fingerprintOf(text)] }];
+    });
+}
+
 function hookEntries({ hook: command }: Invocation): Entry[] {
   const { hooks: table } = JSON.parse(readFileSync(HOOK_TABLE, 'utf8')) as { readonly hooks: HookTable };
   return Object.entries(table).flatMap(([event, groups]) =>
@@ -111,7 +133,7 @@ function isOurHook(item: Json, { value }: Entry): boolean {
   return matcherOf(item) === matcherOf(value) && JSON.stringify(item).includes(ON_PATH.hook);
 }
 
-/** `some`: one agent, and the tools for tasks, files and the status. `all`: every agent and tool. */
+/** `some`: one agent, and the tools for tasks, files and the status. `all`: every agent and tool. Both have the skills. */
 export type Extent = 'some' | 'all';
 
 /** The server's arguments by extent. Every tool definition costs tokens in each model request. */

@@ -61,7 +61,7 @@ export function safePathIn(root: string, path: string): string {
 }
 
 /** The first symbolic link among the components of `path` below `directory`; undefined if there is none. */
-function firstSymlink(directory: string, path: string): string | undefined {
+export function firstSymlink(directory: string, path: string): string | undefined {
   const names = relative(directory, path).split(sep);
   const prefixes = names.map((_, index) => join(directory, ...names.slice(0, index + 1)));
   return prefixes.find((location) => lstatSync(location, { throwIfNoEntry: false })?.isSymbolicLink() === true);

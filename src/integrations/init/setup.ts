@@ -1,5 +1,5 @@
 import { realpathSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { absolutePath, runProgram } from '../../shell/program.ts';
 import {
@@ -10,14 +10,17 @@ import {
   type Invocation,
   ON_PATH,
   PROJECT_BIN,
+  SKILLS,
 } from './desired-state.ts';
 import { JsonDocument } from './json-document.ts';
 import { draftOf } from './manifest.ts';
-import { type Change, type Plan, planInit, planUndo } from './plan.ts';
+import { type Change, type DesiredState, type Plan, planInit, planUndo } from './plan.ts';
 import { withGuard, withoutGuard } from './pre-commit.ts';
+import { findRemains, type Remainder } from './remains.ts';
 import {
   applyAll,
   type FileChange,
+  firstSymlink,
   preCommitOf,
   rememberReplaced,
   removeEmptyDirectories,
@@ -52,6 +55,8 @@ export interface InitResult extends Pick<Plan, 'kept'> {
   readonly changes: readonly Change[];
   /** Reasons why Claude Code cannot use what was installed. */
   readonly warnings: readonly string[];
+  /** After `undo`: what swarms and runs have left, in the order in which to remove it. */
+  readonly remains: readonly Remainder[];
 }
 
 /**
@@ -62,7 +67,8 @@ export interface InitResult extends Pick<Plan, 'kept'> {
 export async function initRepository(directory: string, options: InitOptions): Promise<InitResult> {
   const { invocation, changes, plan, top } = changeRepository(directory, options);
   const warnings = options.undo || options.dryRun ? [] : [...ignoredFiles(top), ...(await checkHook(invocation, top))];
-  return { top, changes, kept: plan.kept, warnings };
+  const remains = options.undo && !options.dryRun ? await findRemains(top, process.env) : [];
+  return { top, changes, kept: plan.kept, warnings, remains };
 }
 
 /** The extent installed in the repository that contains `directory`; undefined if it was never set up. */
@@ -72,7 +78,21 @@ export function currentExtent(directory: string): Extent | undefined {
 }
 
 /** The directories that undo removes if they are empty, innermost first. */
-const DIRECTORIES = ['.claude/agents', '.claude'];
+function directoriesOf({ files }: DesiredState): readonly string[] {
+  const around = (path: string): string[] => (dirname(path) === '.' ? [] : [dirname(path), ...around(dirname(path))]);
+  return [...new Set([...files.keys()].flatMap(around))].sort((left, right) => right.length - left.length);
+}
+
+/** Many projects link their skills to a directory that other tools share. That must not prevent the rest of the setup. */
+function withoutLinkedSkills(top: string, all: DesiredState): { desired: DesiredState; skipped: Plan['kept'] } {
+  const isLinked = (path: string): boolean =>
+    path.startsWith(`${SKILLS}/`) && firstSymlink(top, join(top, path)) !== undefined;
+  const why = 'is behind a symbolic link, which init does not follow; copy the skill there manually';
+  return {
+    desired: { ...all, files: new Map([...all.files].filter(([path]) => !isLinked(path))) },
+    skipped: [...all.files.keys()].filter(isLinked).map((path) => ({ path, why })),
+  };
+}
 
 /** Uses the project's executable only if it is the running program, because a repository can put anything there. */
 function invocationFor(top: string, { executable }: InitOptions): Invocation {
@@ -128,8 +148,9 @@ export function changeRepository(directory: string, options: InitOptions) {
   const invocation = invocationFor(top, options);
   const readText = (path: string): string | undefined => textOf(safePathIn(top, path));
   const mayRestore = (path: string, text: string): boolean => force || wasReplacedHere(join(top, path), text);
-  const desired = desiredStateForClaudeCode({ invocation, extent, version });
-  const plan = undo ? planUndo(desired, readText, mayRestore) : planInit(desired, readText, { force });
+  const { desired, skipped } = withoutLinkedSkills(top, desiredStateForClaudeCode({ invocation, extent, version }));
+  const planned = undo ? planUndo(desired, readText, mayRestore) : planInit(desired, readText, { force });
+  const plan: Plan = undo ? planned : { ...planned, kept: [...planned.kept, ...skipped] };
   const guard = guardChange(top, options);
   const guards = guard === undefined ? [] : [guard];
   if (!dryRun) {
@@ -138,7 +159,7 @@ export function changeRepository(directory: string, options: InitOptions) {
       for (const { path, before } of plan.changes) rememberReplaced(join(top, path), before);
     }
     applyAll([...files, ...guards.map((change) => absoluteChange(top, change))]);
-    if (undo && files.length > 0) removeEmptyDirectories(DIRECTORIES.map((name) => join(top, name)));
+    if (undo && files.length > 0) removeEmptyDirectories(directoriesOf(desired).map((name) => join(top, name)));
   }
   const changes: readonly Change[] = [
     ...plan.changes,

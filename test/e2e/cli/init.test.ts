@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MAIN, openProject, type Project } from '../../support/process/harness.ts';
+import { trustFolder } from '../../../src/hooks/user-folder.ts';
+import { MAIN, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 
 /** A repository whose shells find `raft-manager`. */
 function openRepository(more: NodeJS.ProcessEnv = {}): Project & {
@@ -71,6 +72,38 @@ test('init makes a repository ready, again changes nothing, and undo leaves no t
   expect(git('status', '--porcelain', '--untracked-files=all').said).toBe('');
   expect(existsSync(join(folder, '.git/hooks/pre-commit'))).toBe(false);
   expect(await run(['init', '--undo'])).toMatchObject({ exitCode: 0, stdout: 'nothing to change\n' });
+});
+
+test('init installs the skills, and undo lists what remains with commands that remove it', async () => {
+  const { env, folder, git, read, run, state } = openRepository();
+  git('commit', '--allow-empty', '-m', 'base');
+  await run(['init', '--yes']);
+  expect(read('.claude/skills/swarm-run/SKILL.md')).toBe(readFileSync(join(ROOT, 'skills/swarm-run/SKILL.md'), 'utf8'));
+  git('branch', 'raft/r1/result');
+  expect(await run(['up', '--agents', '1'])).toMatchObject({ exitCode: 0 });
+
+  const { stdout } = await run(['init', '--undo']);
+  expect(existsSync(join(folder, '.claude'))).toBe(false);
+  expect(stdout).toContain('  the running swarm\n    raft-manager down\n');
+  expect(JSON.parse((await run(['init', '--undo', '--json'])).stdout).remains).toMatchObject([
+    { kind: 'swarm', remove: 'raft-manager down' },
+    { kind: 'branches', what: expect.stringContaining('r1'), remove: 'raft-manager worktrees clean' },
+    { kind: 'state', remove: `rm -r ${state}` },
+    { kind: 'trust', remove: `rm -r ${trustFolder(env)}` },
+  ]);
+  await run(['down']);
+});
+
+test('init skips skills behind a symbolic link, and installs the rest', async () => {
+  const { folder, run } = openRepository();
+  for (const name of ['.claude', 'shared']) mkdirSync(join(folder, name));
+  symlinkSync('../shared', join(folder, '.claude/skills'));
+  expect(await run(['init'])).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringMatching(/created {2}\.mcp\.json.*kept +\.claude\/skills\/swarm-run\/SKILL\.md: is behind/s),
+  });
+  expect(await run(['init', '--undo'])).toMatchObject({ exitCode: 0 });
+  expect([readdirSync(join(folder, '.claude')), readdirSync(join(folder, 'shared'))]).toEqual([['skills'], []]);
 });
 
 test('git refuses to commit what another one has reserved, and lets all through without a swarm', async () => {

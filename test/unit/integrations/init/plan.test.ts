@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { draftOf, fingerprintOf } from '../../../../src/integrations/init/manifest.ts';
@@ -22,7 +22,7 @@ const THEIRS = `{
 const parsed = (text: string | undefined) => JSON.parse(text ?? '');
 
 describe('init', () => {
-  test('writes five agents, the server and all hooks of the plugin', () => {
+  test('writes five agents, the skills, the server and all hooks of the plugin', () => {
     const { files, plan } = init({});
     expect(Object.keys(files).sort()).toEqual([
       ...['crdt-synchronizer', 'performance-benchmarker', 'quorum-manager', 'raft-manager', 'security-manager'].map(
@@ -30,6 +30,9 @@ describe('init', () => {
       ),
       MANIFEST,
       SETTINGS,
+      ...readdirSync('skills')
+        .sort()
+        .map((name) => `.claude/skills/${name}/SKILL.md`),
       SERVERS,
     ]);
     expect(plan.kept).toEqual([]);

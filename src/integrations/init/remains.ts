@@ -1,0 +1,73 @@
+/** Lists what swarms and runs have left of a project, which `init --undo` does not remove. */
+import { existsSync } from 'node:fs';
+import { trustFolder } from '../../hooks/user-folder.ts';
+import { ifSwarmError, orElse } from '../../protocol/errors.ts';
+import { shellWord } from '../../shell/processes.ts';
+import { holderOf } from '../../storage/folder-lock.ts';
+import { hasLiveProcess, listRuns, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';
+
+export interface Remainder {
+  readonly kind: 'runs' | 'swarm' | 'worktrees' | 'branches' | 'state' | 'trust';
+  readonly what: string;
+  /** The shell command that removes it. */
+  readonly remove: string;
+}
+
+/** In the order in which to remove it: cleaning up requires that nothing runs, and reads the state directory. */
+export async function findRemains(top: string, environment: NodeJS.ProcessEnv): Promise<readonly Remainder[]> {
+  const { state } = placeOf({ cwd: top, environment });
+  const directories = [
+    { kind: 'state', path: state, what: 'the state directory, with the task log and the history of runs' },
+    {
+      kind: 'trust',
+      path: trustFolder(environment),
+      what: 'your allowed hooks and state key, for all projects; keep it if you use raft-manager elsewhere',
+    },
+  ] as const;
+  return [
+    ...(existsSync(state) ? processesOf(top, environment) : []),
+    ...(await workOf(top)),
+    ...directories
+      .filter(({ path }) => existsSync(path))
+      .map(({ kind, path, what }) => ({ kind, what, remove: `rm -r ${shellWord(path)}` })),
+  ];
+}
+
+function processesOf(top: string, environment: NodeJS.ProcessEnv): readonly Remainder[] {
+  // Nothing runs in a state directory that is refused.
+  const project = orElse(() => openProject({ cwd: top, environment }), ifSwarmError);
+  if (project === undefined) return [];
+  const runs = listRuns(project).filter((run) => holderOf(run.root) !== undefined || hasLiveProcess(run)).length;
+  const remains: Remainder[] = [];
+  if (runs > 0) {
+    const what = `${counted(runs, 'run', 'runs')} in progress; "raft-manager runs list" shows the names`;
+    remains.push({ kind: 'runs', what, remove: 'raft-manager runs cancel RUN' });
+  }
+  if (hasLiveProcess(standingSwarm(project))) {
+    remains.push({ kind: 'swarm', what: 'the running swarm', remove: 'raft-manager down' });
+  }
+  return remains;
+}
+
+async function workOf(top: string): Promise<readonly Remainder[]> {
+  const { listWorktrees } = await import('../../workspace/clean-up.ts');
+  // There is no repository, or no git.
+  const entries = (await listWorktrees(top).catch(ifSwarmError)) ?? [];
+  const worktrees = entries.filter(({ path }) => path !== null).length;
+  const runs = [...new Set(entries.map(({ run }) => run))];
+  const remains: Remainder[] = [];
+  if (worktrees > 0) {
+    const what = `${counted(worktrees, 'worktree', 'worktrees')}; "raft-manager worktrees list" shows the paths`;
+    remains.push({ kind: 'worktrees', what, remove: 'raft-manager worktrees clean' });
+  }
+  if (runs.length > 0) {
+    const what = `the raft/* branches of ${runs.join(', ')}; to discard work that has not landed, add --run RUN --force`;
+    remains.push({ kind: 'branches', what, remove: 'raft-manager worktrees clean' });
+  }
+  return remains;
+}
+
+function counted(count: number, one: string, several: string): string {
+  return `${count} ${count === 1 ? one : several}`;
+}
