@@ -18,6 +18,8 @@ export interface HookContext {
   readonly FENCE: string;
   /** The swarm's folder, so that a hook's commands use the swarm that runs it. */
   readonly RAFT_MANAGER_DIR: string;
+  /** The run that the task belongs to. */
+  readonly RAFT_MANAGER_RUN?: string;
   /** The attempt in the trace of its task, as W3C Trace Context. Absent while no traces are sent. */
   readonly TRACEPARENT?: string;
   /** `true` or `false`; only around a `post` hook. */

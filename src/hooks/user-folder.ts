@@ -29,7 +29,7 @@ export function trustFolder(environment: Readonly<Record<string, string | undefi
 
 /** The state folder that holds the folder of a swarm, or its draft; a swarm that lies in none is its own. */
 export function stateAround(swarm: string): string {
-  const inside = /\/(?:swarm(?:\.[^/]+)?|(?:runs|joined)\/[^/]+|sessions\/[^/]+\/nodes\/[^/]+)$/;
+  const inside = /\/(?:swarm(?:\.[^/]+|\/workers\/[^/]+)?|(?:runs|joined)\/[^/]+|sessions\/[^/]+\/nodes\/[^/]+)$/;
   return swarm.replace(inside, '') || '/';
 }
 

@@ -30,6 +30,7 @@ export const RETRY_SAFETY = {
   TIMEOUT: 'if-idempotent',
   // Tasks
   UNKNOWN_TASK: 'useless',
+  UNKNOWN_RUN: 'useless',
   DUPLICATE_TASK: 'useless',
   UNKNOWN_DEPENDENCY: 'useless',
   CYCLIC_DEPENDENCY: 'useless',
@@ -187,6 +188,7 @@ const INPUT_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'UNAUTHORIZED',
   'REVOKED',
   'HOOK_DENIED',
+  'UNKNOWN_RUN',
   'NO_AGENT_FILE',
 ]);
 

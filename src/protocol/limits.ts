@@ -148,6 +148,17 @@ export const MAX_SESSION_RESULTS = 1_024;
 /** Remembered idempotency keys, answered claims and closed sessions; the oldest are dropped first. */
 export const MAX_REMEMBERED = 10_000;
 
+/** Runs that have not finished or been cancelled. They are never dropped. */
+export const MAX_UNFINISHED_RUNS = 1_000;
+
+/** The history of ended runs, which every worker of a new run has to load. The runs that ended first are dropped. */
+export const MAX_ENDED_RUNS = 200;
+export const MAX_ENDED_RUN_TASKS = 5_000;
+export const MAX_ENDED_RUN_CHARS = 16 * MIB;
+
+/** The settings of a run's workers, as JSON. */
+export const MAX_RUN_SETTINGS_CHARS = 768 * KIB;
+
 /** Lost workers before a task is parked, since the task itself may be crashing them. */
 export const MAX_LOSSES = 5;
 

@@ -6,10 +6,10 @@ import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
 import type { RunOrder } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
 import type { TaskSpec } from '../tasks/command.ts';
+import { canProgress, isActive } from '../tasks/completion.ts';
 import { commandFor, type Decisions } from '../tasks/decision.ts';
 import type { TaskJson, TaskState } from '../tasks/task.ts';
 import { hasLimits, type UsageLimits } from '../tasks/usage.ts';
-import { canProgress, isActive } from './completion.ts';
 import type { RunListener } from './events.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from './leadership.ts';
 

@@ -4,11 +4,11 @@ import { toolNamed } from '../integrations/import/tool.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import type { TaskSpec } from '../tasks/command.ts';
+import { isFinal } from '../tasks/completion.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { takeResult } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { type RunPlace, resultBranch } from '../workspace/place.ts';
-import { isFinal } from './completion.ts';
 import type { RunListener } from './events.ts';
 
 /** Where the merged work of a run is. */

@@ -4,9 +4,9 @@ import { elapsed } from '../protocol/duration.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
+import { allCompleted, isActive } from '../tasks/completion.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../tasks/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '../tasks/usage.ts';
-import { allCompleted, isActive } from './completion.ts';
 import { costUsdOf } from './cost-rows.ts';
 import type { Landing } from './landing.ts';
 

@@ -1,17 +1,24 @@
 import type { SwarmGlance } from '../executors/port.ts';
 import type { NodeStatus } from '../node/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
-import type { AccountHold, ResultValues, TaskCommand } from '../tasks/command.ts';
+import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '../tasks/command.ts';
+import type { RunJson } from '../tasks/run.ts';
 import type { Reservation, StoredRecord } from '../tasks/state.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import type { Usage } from '../tasks/usage.ts';
 import type { Brief, BriefQuery } from './worker/brief.ts';
 
 /** Queries. All but `status` are linearizable: the answer includes everything that was acknowledged before. */
 export type Query =
   | { readonly kind: 'status' }
   | { readonly kind: 'overview' }
-  | { readonly kind: 'tasks' }
+  /** Since level 6, as are `runId` and `spec`. Default: all runs. */
+  | { readonly kind: 'runs'; readonly runId?: string }
+  /** Default: all tasks, with and without a run. */
+  | { readonly kind: 'tasks'; readonly runId?: string }
+  /** `id` may be the bare id of a run's task. Rejected with UNKNOWN_TASK if it is ambiguous. */
   | { readonly kind: 'task'; readonly id: string }
+  | { readonly kind: 'spec'; readonly id: string }
   | { readonly kind: 'reservations' }
   | { readonly kind: 'members' }
   | BriefQuery
@@ -21,7 +28,13 @@ export type Query =
   | { readonly kind: 'log'; readonly from: number; readonly limit: number; readonly task?: string };
 
 /** The replicated state at one log index, in short. */
-export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'instances' | 'usage'> {
+export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage'> {
+  readonly instances: readonly (SwarmGlance['instances'][number] & {
+    /** The key of the run whose tasks it takes. Absent: it takes the tasks without a run. */
+    readonly runKey?: string;
+  })[];
+  /** The part of `usage` that counts against `budget`. Absent before level 6, where it is all of `usage`. */
+  readonly usageWithoutRuns?: Usage;
   readonly budget: {
     readonly maxTokens: number | null;
     readonly maxCostUsd: number | null;
@@ -66,8 +79,11 @@ interface CheckpointJson {
 export interface Answers {
   readonly status: NodeStatus;
   readonly overview: Overview;
+  /** Oldest first. */
+  readonly runs: readonly RunJson[];
   readonly tasks: readonly TaskJson[];
   readonly task: TaskDetail | null;
+  readonly spec: TaskSpec | null;
   readonly reservations: readonly ReservationJson[];
   readonly members: readonly MemberJson[];
   /** Records of one namespace, in the order of their creation. */

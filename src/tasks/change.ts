@@ -1,7 +1,9 @@
 import type { ErrorCode } from '../protocol/errors.ts';
 import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import type { AccountHold, Refusal, TaskFence } from './command.ts';
 import type { RunningHash } from './hash.ts';
+import type { RunPhase, RunRecord } from './run.ts';
 import type { Instance, MachineState, Reservation } from './state.ts';
 import { type Lease, leaseOf, type TaskRecord, type TaskState } from './task.ts';
 
@@ -42,15 +44,23 @@ export type TaskEvent =
       readonly fence: number;
       readonly text: string;
     }
-  /** The swarm's budget is used up, with the reason; undefined: it is available again. */
-  | { readonly type: 'budget'; readonly exhausted: string | undefined }
+  /** The budget of the swarm or of a run is used up, with the reason; undefined: it is available again. */
+  | { readonly type: 'budget'; readonly exhausted: string | undefined; readonly runId?: string }
   /** Removed from the history. */
   | { readonly type: 'task-forgotten'; readonly taskId: string }
-  | { readonly type: 'instance'; readonly instanceId: string; readonly change: 'registered' | 'gone' }
+  | {
+      readonly type: 'instance';
+      readonly instanceId: string;
+      readonly change: 'registered' | 'gone';
+      /** The key of the run whose tasks it takes. */
+      readonly runKey?: string;
+    }
+  /** `change`: the new phase, or what else has changed. */
+  | { readonly type: 'run'; readonly runId: string; readonly change: RunPhase | 'landed' | 'deleted' }
   /** An account cannot work for now; undefined: it may again, earlier than expected. */
   | { readonly type: 'account'; readonly account: string; readonly hold: AccountHold | undefined }
-  | { readonly type: 'paused'; readonly reason: string }
-  | { readonly type: 'resumed' }
+  | { readonly type: 'paused'; readonly reason: string; readonly runId?: string }
+  | { readonly type: 'resumed'; readonly runId?: string }
   | { readonly type: 'configured' }
   | {
       readonly type: 'member';
@@ -134,10 +144,10 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
 }
 
-/** Enforces the limits of the history. Tasks that an open one depends on are kept. */
+/** Enforces the limits of the history. Tasks that an open one depends on are kept, and so are those of runs. */
 export function forgetOldest(change: Change): void {
   const { index } = change.state;
-  while (index.finished > MAX_FINISHED_TASKS || index.historyChars > MAX_HISTORY_CHARS) {
+  while (index.finishedWithoutRun > MAX_FINISHED_TASKS || index.historyChars > MAX_HISTORY_CHARS) {
     const oldest = index.forgettable.first();
     if (oldest === undefined || !forgetTask(change, oldest.id)) return;
   }
@@ -154,16 +164,31 @@ export function forgetTask({ state, hash, events }: Change, id: string): boolean
   return true;
 }
 
+/** Stores a run, and notifies watchers if `changed` is given. */
+export function putRun({ state, hash, events }: Change, run: RunRecord, changed?: RunPhase | 'landed'): void {
+  const { plan, ...rest } = run;
+  if (state.runs.get(run.id)?.plan !== plan) hash.value(plan);
+  hash.value(rest);
+  state.runs.set(run.id, run);
+  if (changed !== undefined) events.push({ type: 'run', runId: run.id, change: changed });
+}
+
 export function putInstance({ state, hash, events }: Change, instance: Instance): void {
   state.instances.set(instance.id, instance);
   hash.value(instance);
-  events.push({ type: 'instance', instanceId: instance.id, change: 'registered' });
+  events.push({
+    type: 'instance',
+    instanceId: instance.id,
+    change: 'registered',
+    ...present({ runKey: instance.runKey }),
+  });
 }
 
 export function dropInstance({ state, hash, events }: Change, id: string): void {
+  const runKey = state.instances.get(id)?.runKey;
   state.instances.delete(id);
   hash.value(id);
-  events.push({ type: 'instance', instanceId: id, change: 'gone' });
+  events.push({ type: 'instance', instanceId: id, change: 'gone', ...present({ runKey }) });
 }
 
 /** Stores a reservation. A renewal is no event for watchers. */
@@ -219,4 +244,8 @@ export function findHeld(state: MachineState, { taskId, fence }: TaskFence): Hel
 
 export function unknownTask(taskId: string): Refusal {
   return refuse('UNKNOWN_TASK', `there is no task ${taskId}: never submitted, or gone from history`);
+}
+
+export function unknownRun(runId: string): Refusal {
+  return refuse('UNKNOWN_RUN', `run ${runId} does not exist; see "raft-manager runs list"`);
 }

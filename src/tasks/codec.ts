@@ -146,13 +146,18 @@ const work = record<command.WorktreeResult>({ branch: text, merged: truth, verif
 const measured = { exitCode: integer, usage, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 
+const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive) };
+const runFence = { runId: text, fence: positive };
+const runPlan = record<command.RunPlan>({ settings: text }, { file: text, base: text, into: text, leaseMs: positive });
+const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text });
+
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */
 const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<command.CommandFields[Kind]> } = {
   submit: [{ key: text, tasks: list(taskSpec) }],
   assign: [{ assignments: list(record({ taskId: text, instanceId: text })) }],
   claim: [
     { requestId: text, claimant: record({ id: text, capabilities: texts }) },
-    { taskId: text, leaseMs: positive },
+    { taskId: text, runId: text, leaseMs: positive },
   ],
   start: [fenced],
   renew: [{ tasks: list(taskFence), reservations: list(record(reservationFence)) }],
@@ -181,20 +186,14 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   comment: [{ taskId: text, by: text, text }],
   approve: [{ taskId: text, by: text }],
   expire: [{ ...fenced, renewedAt: positive }],
-  register: [{ instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text }, { account: text }],
-  unregister: [{ instanceId: text, life: text, cause: oneOf('stopped', 'lost') }],
-  pause: [{ reason: text }],
-  resume: [{}],
-  configure: [
-    {},
-    {
-      maxActive: positive,
-      attempts: positive,
-      leaseMs: positive,
-      maxTokens: orNull(positive),
-      maxCostMicros: orNull(positive),
-    },
+  register: [
+    { instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text },
+    { account: text, runKey: text },
   ],
+  unregister: [{ instanceId: text, life: text, cause: oneOf('stopped', 'lost') }],
+  pause: [{ reason: text }, { runId: text }],
+  resume: [{}, { runId: text }],
+  configure: [{}, { runId: text, maxActive: positive, attempts: positive, leaseMs: positive, ...limits }],
   reserve: [
     { reservationId: text, holder: text, paths: texts, mode: oneOf('exclusive', 'shared') },
     { task: taskFence, leaseMs: positive },
@@ -211,6 +210,16 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
     { writes: list(record<command.RecordWrite>({ namespace: text, key: text }, { value: text, expect: natural })) },
   ],
   'raise-level': [{ level: positive }],
+  'start-run': [
+    { key: text, name: text, taken: texts, plan: runPlan },
+    { adopt: truth, ...limits },
+  ],
+  'close-run': [runFence],
+  'stop-run': [runFence],
+  'finish-run': [runFence],
+  'cancel-run': [{ runId: text, reason: text }],
+  'land-run': [{ runId: text, result: runResult }],
+  'delete-run': [{ runId: text }],
 };
 
 const shapeOf = record as (...shapes: readonly object[]) => Shape<command.TaskCommand>;

@@ -13,6 +13,7 @@ export type Priority = (typeof PRIORITIES)[number];
 
 /** A submitted task. Defaults are filled in before it enters the log. */
 export interface TaskSpec {
+  /** `RUN/TASK` for a task of a run, as in `dependsOn`. */
   readonly id: string;
   readonly title: string;
   /** The item that it was imported from, such as `specs/001-albums/tasks.md#T012` or `owner/repository#12`. */
@@ -115,6 +116,36 @@ export interface NextTask {
   readonly capabilities?: readonly string[];
 }
 
+/** What a run was started with. */
+export interface RunPlan {
+  /** The task file. Absent: the tasks were given inline. */
+  readonly file?: string;
+  /** The commit at which its branches start. Absent: no task uses a worktree. */
+  readonly base?: string;
+  /** The branch to merge the result into. */
+  readonly into?: string;
+  /** The lease of its tasks. Default: that of the swarm. */
+  readonly leaseMs?: number;
+  /** How its workers are started, as JSON that only `runs/settings.ts` reads. */
+  readonly settings: string;
+}
+
+/** The outcome of an attempt to land a run. */
+export interface RunResult {
+  /** The branch that now contains the result. */
+  readonly into?: string;
+  /** The URL of the pull request. */
+  readonly pullRequest?: string;
+  /** Why the result did not land. */
+  readonly error?: string;
+}
+
+/** Identifies the host of a run. The fence is the log index of its `start-run`. */
+export interface RunFence {
+  readonly runId: string;
+  readonly fence: number;
+}
+
 interface ReservationFence {
   readonly reservationId: string;
   readonly fence: number;
@@ -132,6 +163,8 @@ export interface CommandFields {
     readonly claimant: { readonly id: string; readonly capabilities: readonly string[] };
     /** Default: the best ready task that matches the capabilities. */
     readonly taskId?: string;
+    /** The run to choose a task from. Default: the tasks without a run. */
+    readonly runId?: string;
     readonly leaseMs?: number;
   };
   readonly start: TaskFence;
@@ -208,6 +241,8 @@ export interface CommandFields {
     readonly life: string;
     /** Names the account that its executor works with. Limits of the account apply to all instances with that name. */
     readonly account?: string;
+    /** It takes only the tasks of the run with this key. Absent: only tasks without a run. */
+    readonly runKey?: string;
   };
   readonly unregister: {
     readonly instanceId: string;
@@ -215,10 +250,13 @@ export interface CommandFields {
     /** `stopped`: it returns its tasks. `lost`: its process was seen to end, which counts as a loss for each task. */
     readonly cause: 'stopped' | 'lost';
   };
-  readonly pause: { readonly reason: string };
-  readonly resume: unknown;
+  /** Without `runId`, `pause` and `resume` apply to the tasks without a run and to every run that is running. */
+  readonly pause: { readonly reason: string; readonly runId?: string };
+  readonly resume: { readonly runId?: string };
   /** Absent settings do not change; null removes a limit. */
   readonly configure: UsageLimits & {
+    /** The run whose budget the limits are. Default: that of the tasks without a run. */
+    readonly runId?: string;
     /** Maximum number of assigned and running tasks. */
     readonly maxActive?: number;
     /** Attempts of a task without `retries`. */
@@ -255,6 +293,26 @@ export interface CommandFields {
   readonly checkpoint: { readonly full: boolean };
   /** Writes records of plugins, all or none; each only if its version is as expected. */
   readonly record: { readonly writes: readonly RecordWrite[] };
+  /** Creates a run, or resumes the one with this `key`. An absent limit keeps its value. */
+  readonly 'start-run': UsageLimits & {
+    readonly key: string;
+    /** The id of a new run, with a number appended if it is in use or in `taken`. */
+    readonly name: string;
+    readonly taken: readonly string[];
+    readonly plan: RunPlan;
+    /** A new run takes over the tasks without a run, and their usage and budget. */
+    readonly adopt?: boolean;
+  };
+  /** No task can progress: the run stops, or starts to land if no task is left. */
+  readonly 'close-run': RunFence;
+  /** The run was interrupted. Also proposed by the coordinator for a run that has lost all its workers. */
+  readonly 'stop-run': RunFence;
+  readonly 'finish-run': RunFence;
+  readonly 'cancel-run': { readonly runId: string; readonly reason: string };
+  /** Records an attempt to land. */
+  readonly 'land-run': { readonly runId: string; readonly result: RunResult };
+  /** Removes a run that is not running, with its tasks. */
+  readonly 'delete-run': { readonly runId: string };
 }
 
 type Kinds = keyof CommandFields;
@@ -344,6 +402,13 @@ export interface ResultValues {
   readonly checkpoint: { readonly index: number };
   /** Log index of the command, the version of all records it wrote. */
   readonly record: { readonly version: number };
+  readonly 'start-run': RunFence;
+  readonly 'close-run': { readonly runId: string; readonly phase: 'landing' | 'stopped' };
+  readonly 'stop-run': { readonly runId: string };
+  readonly 'finish-run': { readonly runId: string };
+  readonly 'cancel-run': { readonly runId: string };
+  readonly 'land-run': { readonly runId: string };
+  readonly 'delete-run': { readonly runId: string };
 }
 
 export interface Refusal {

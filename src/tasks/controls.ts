@@ -1,14 +1,23 @@
-import { accept, type Change } from './change.ts';
-import type { AccountHold, CommandOf, TaskResult } from './command.ts';
+import { present } from '../protocol/present.ts';
+import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
+import type { AccountHold, CommandOf, Refusal, TaskResult } from './command.ts';
 import { queueTask } from './dependencies.ts';
-import type { MachineState, Settings } from './state.ts';
+import { type RunRecord, runExhaustion } from './run.ts';
+import type { MachineState } from './state.ts';
 import type { TaskRecord } from './task.ts';
-import { addUsage, exhaustion, furthest, NO_USAGE, type Usage, usageSince } from './usage.ts';
+import { addUsage, exhaustion, furthest, NO_USAGE, type Usage, type UsageLimits, usageSince } from './usage.ts';
 
 // What holds back new work: a pause, budgets, and accounts on hold.
 
 /** Starts no new work until `resume`; running attempts continue. If already paused, replaces the reason. */
-export function pause({ state, hash, events }: Change, { reason }: CommandOf<'pause'>): TaskResult<'pause'> {
+export function pause(change: Change, { reason, runId }: CommandOf<'pause'>): TaskResult<'pause'> {
+  const { state, hash, events } = change;
+  if (runId !== undefined && !state.runs.has(runId)) return unknownRun(runId);
+  for (const run of affectedRuns(state, runId)) {
+    if (run.paused !== reason) events.push({ type: 'paused', reason, runId: run.id });
+    putRun(change, { ...run, paused: reason });
+  }
+  if (runId !== undefined) return accept({ paused: true });
   if (state.paused !== reason) events.push({ type: 'paused', reason });
   state.paused = reason;
   hash.value(reason);
@@ -16,43 +25,77 @@ export function pause({ state, hash, events }: Change, { reason }: CommandOf<'pa
 }
 
 /** Also lets accounts work again that were on hold. */
-export function resume(change: Change): TaskResult<'resume'> {
+export function resume(change: Change, { runId }: CommandOf<'resume'>): TaskResult<'resume'> {
   const { state, hash, events } = change;
-  if (state.paused !== undefined) events.push({ type: 'resumed' });
-  state.paused = undefined;
-  hash.value(undefined);
+  if (runId !== undefined && !state.runs.has(runId)) return unknownRun(runId);
+  for (const { paused, ...run } of affectedRuns(state, runId)) {
+    if (paused !== undefined) events.push({ type: 'resumed', runId: run.id });
+    putRun(change, run);
+  }
+  if (runId === undefined) {
+    if (state.paused !== undefined) events.push({ type: 'resumed' });
+    state.paused = undefined;
+    hash.value(undefined);
+  }
   endHolds(change);
   return accept({ paused: false });
 }
 
+function affectedRuns({ runs }: MachineState, runId: string | undefined): readonly RunRecord[] {
+  return [...runs.values()].filter(({ id, phase }) => (runId === undefined ? phase === 'running' : id === runId));
+}
+
 export function configure(change: Change, command: CommandOf<'configure'>): TaskResult<'configure'> {
   const { state, hash, events } = change;
+  const { runId } = command;
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (runId !== undefined && run === undefined) return unknownRun(runId);
   const { maxActive, attempts, leaseMs } = state.settings;
-  const before = swarmExhaustion(state) === undefined ? 'open' : 'exhausted';
-  state.settings = {
+  const before = exhaustionOf(state, runId) === undefined ? 'open' : 'exhausted';
+  const shared = {
     maxActive: command.maxActive ?? maxActive,
     attempts: command.attempts ?? attempts,
     leaseMs: command.leaseMs ?? leaseMs,
-    ...limitsAfter(state.settings, command),
   };
+  const budget = limitsAfter(run?.budget ?? state.settings, command);
+  state.settings = { ...shared, ...(run === undefined ? budget : limitsAfter(state.settings, {})) };
+  if (run !== undefined) putRun(change, { ...run, budget });
   hash.value(state.settings);
   events.push({ type: 'configured' });
-  emitBudgetEvent(change, before);
-  return accept(state.settings);
+  emitBudgetEvent(change, runId, before);
+  return accept({ ...shared, ...budget });
 }
 
 /** The state contains no null: a removed limit is stored as 0. */
-function limitsAfter(before: Settings, command: CommandOf<'configure'>): Pick<Settings, 'maxTokens' | 'maxCostMicros'> {
-  const { maxTokens = before.maxTokens, maxCostMicros = before.maxCostMicros } = command;
+export function limitsAfter(before: RunRecord['budget'], changed: UsageLimits): RunRecord['budget'] {
+  const { maxTokens = before.maxTokens, maxCostMicros = before.maxCostMicros } = changed;
   return {
     ...(maxTokens === undefined ? {} : { maxTokens: maxTokens ?? 0 }),
     ...(maxCostMicros === undefined ? {} : { maxCostMicros: maxCostMicros ?? 0 }),
   };
 }
 
-/** Why the swarm's budget allows no new work; undefined while some is left. */
-export function swarmExhaustion({ usage = NO_USAGE, settings }: MachineState): string | undefined {
-  return exhaustion(usage, settings);
+/** What the tasks without a run have used, including those that were removed from the history. */
+export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): Usage {
+  return runUsage === undefined ? usage : usageSince(runUsage, usage);
+}
+
+/** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
+export function exhaustionOf(state: MachineState, runId: string | undefined): string | undefined {
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(run);
+}
+
+/** Why no task of a run, or no task without a run, may start now; undefined if one may. */
+export function whyHeldBack(state: MachineState, runId: string | undefined): Refusal | undefined {
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (runId !== undefined && run?.phase !== 'running') return refuse('NOT_CLAIMABLE', `run ${runId} is not running`);
+  const name = run === undefined ? 'the swarm' : `run ${runId}`;
+  const paused = run === undefined ? state.paused : run.paused;
+  if (paused !== undefined) return refuse('PAUSED', `${name} is paused (${paused}); claim again once it is resumed`);
+  const exhausted = exhaustionOf(state, runId);
+  if (exhausted === undefined) return undefined;
+  return refuse('BUDGET_EXHAUSTED', `${name}'s budget is used up (${exhausted}); claim again once it is raised`);
 }
 
 /** Why the task's budget allows no further attempt. Usage before the last `retry` does not count. */
@@ -74,9 +117,15 @@ export function countUsage(
   const after = furthest(before, usage);
   const added = usageSince(before, after);
   const { state } = change;
-  const wasExhausted = swarmExhaustion(state) !== undefined;
+  const { runId } = record;
+  const wasExhausted = exhaustionOf(state, runId) !== undefined;
   state.usage = addUsage(state.usage ?? NO_USAGE, added);
-  emitBudgetEvent(change, wasExhausted ? 'exhausted' : 'open');
+  const run = runId === undefined ? undefined : state.runs.get(runId);
+  if (run !== undefined) {
+    state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
+    putRun(change, { ...run, usage: addUsage(run.usage, added) });
+  }
+  emitBudgetEvent(change, runId, wasExhausted ? 'exhausted' : 'open');
   return {
     ...record,
     usage: addUsage(record.usage ?? NO_USAGE, added),
@@ -84,10 +133,11 @@ export function countUsage(
   };
 }
 
-/** Notifies watchers when the swarm's budget is used up, or available again. */
-function emitBudgetEvent({ state, events }: Change, before: 'open' | 'exhausted'): void {
-  const reason = swarmExhaustion(state);
-  if ((reason !== undefined) !== (before === 'exhausted')) events.push({ type: 'budget', exhausted: reason });
+/** Notifies watchers when a budget is used up, or available again. */
+function emitBudgetEvent({ state, events }: Change, runId: string | undefined, before: 'open' | 'exhausted'): void {
+  const reason = exhaustionOf(state, runId);
+  if ((reason !== undefined) !== (before === 'exhausted'))
+    events.push({ type: 'budget', exhausted: reason, ...present({ runId }) });
 }
 
 // Accounts that cannot work for now: a usage limit is reached, or a login has expired.
@@ -111,7 +161,7 @@ export function holdAccount({ state, at, hash, events }: Change, instanceId: str
 }
 
 /** Ends all holds, and the pauses of tasks that were released because of them. */
-function endHolds(change: Change): void {
+export function endHolds(change: Change): void {
   const { state, hash, events } = change;
   for (const account of [...state.holds.keys()]) {
     state.holds.delete(account);

@@ -1,6 +1,7 @@
 import { type Change, putTask } from './change.ts';
 import type { MachineState } from './state.ts';
 import type { TaskPhase, TaskRecord } from './task.ts';
+import { bareId } from './task-id.ts';
 
 /**
  * Moves a task without a lease to the state that its dependencies and its gate require: `blocked`, `parked` or
@@ -9,7 +10,7 @@ import type { TaskPhase, TaskRecord } from './task.ts';
 export function queueTask(change: Change, record: TaskRecord, queue: { notBefore: number; reason: string }): void {
   const by = record.spec.dependsOn.find((id) => blocksDependents(change.state, id));
   if (by !== undefined) {
-    const reason = `its dependency ${by} is ${change.state.tasks.get(by)?.phase.state}`;
+    const reason = `its dependency ${record.runId === undefined ? by : bareId(by)} is ${change.state.tasks.get(by)?.phase.state}`;
     putTask(change, { ...record, phase: { state: 'blocked', by }, reason });
     return;
   }

@@ -3,6 +3,7 @@ import { accept, type Change } from './change.ts';
 import type { CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
 import { RETRY_PAUSED_LEVEL } from './lifecycle.ts';
 import { RECORD_LEVEL } from './records.ts';
+import { RUN_LEVEL } from './run.ts';
 import { EXACTLY_ONCE_LEVEL } from './session.ts';
 import type { Usage } from './usage.ts';
 
@@ -30,6 +31,13 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   revise: REVISE_LEVEL,
   prioritize: REVISE_LEVEL,
   comment: REVISE_LEVEL,
+  'start-run': RUN_LEVEL,
+  'close-run': RUN_LEVEL,
+  'stop-run': RUN_LEVEL,
+  'finish-run': RUN_LEVEL,
+  'cancel-run': RUN_LEVEL,
+  'land-run': RUN_LEVEL,
+  'delete-run': RUN_LEVEL,
 };
 
 /** First level with worktrees, holds on accounts, and answers of people. */
@@ -47,10 +55,10 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Everything new since level 4 belongs to level 5: add new commands
+ * The highest level that this release understands. Everything new since level 5 belongs to level 6: add new commands
  * to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as `session.ts` does.
  */
-export const LATEST_LEVEL = EXACTLY_ONCE_LEVEL;
+export const LATEST_LEVEL = RUN_LEVEL;
 
 /**
  * Whether a command is valid at `level`. Otherwise some member may not know it, so all members ignore it and reach
@@ -62,6 +70,14 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  return usesRunFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+}
+
+function usesRunFields(command: TaskCommand): boolean {
+  return 'runId' in command || 'runKey' in command;
+}
+
+function levelBeforeRuns(command: TaskCommand): number {
   if (command.kind === 'submit' && command.tasks.some(({ source }) => source !== undefined)) return SOURCE_LEVEL;
   if (command.kind === 'register' && command.capacity === 0) return USAGE_LEVEL;
   if (command.kind === 'retry' && command.pausedUntil !== undefined) return RETRY_PAUSED_LEVEL;

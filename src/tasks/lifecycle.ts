@@ -56,7 +56,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   if (!held.ok) return held;
   const ended = endLease(change, held, { outcome: 'completed', result: command });
   finishTask(change, ended, { state: 'completed', reason: '' });
-  const next = command.claimNext === undefined ? undefined : grantNext(change, held.lease, command.claimNext);
+  const next = command.claimNext === undefined ? undefined : grantNext(change, held, command.claimNext);
   return accept(next === undefined ? done : { ...done, next });
 }
 

@@ -3,7 +3,7 @@ import type { Entry } from '../protocol/state.ts';
 import { accept, type Change, forgetOldest, refuse, type TaskEvent } from './change.ts';
 import { decodeEnvelope } from './codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from './command.ts';
-import { configure, pause, resume, swarmExhaustion } from './controls.ts';
+import { configure, exhaustionOf, pause, resume, usageWithoutRuns } from './controls.ts';
 import { RunningHash } from './hash.ts';
 import { expire, renew } from './lease.ts';
 import { isKnownAt, raiseLevel } from './level.ts';
@@ -25,6 +25,8 @@ import {
 import { announce, enrol, register, retire, unregister } from './member.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
+import { type RunJson, type RunRecord, tasksOfRun, toRunJson } from './run.ts';
+import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
 import { assign, claim, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';
@@ -39,6 +41,7 @@ import {
 } from './state.ts';
 import { type IncompleteSubmission, incompleteSubmission, submit } from './submission.ts';
 import type { TaskRecord, TaskState } from './task.ts';
+import { resolveTasks, tasksNamed } from './task-lookup.ts';
 import { NO_USAGE, type Usage } from './usage.ts';
 
 export interface ApplyResult {
@@ -109,6 +112,27 @@ export class TaskMachine {
     return this.#state.tasks;
   }
 
+  /** By id, in order of creation. */
+  get runs(): ReadonlyMap<string, RunRecord> {
+    return this.#state.runs;
+  }
+
+  /** All runs, oldest first, or only the one with this id. */
+  describeRuns(runId?: string): readonly RunJson[] {
+    const runs = [...this.#state.runs.values()].filter(({ id }) => runId === undefined || id === runId);
+    return runs.map((run) => toRunJson(this.#state, run));
+  }
+
+  /** In order of submission. */
+  tasksOfRun(runId: string): readonly TaskRecord[] {
+    return tasksOfRun(this.#state, runId);
+  }
+
+  /** The ids of the tasks that a full or bare id may mean; several if it is ambiguous. */
+  tasksNamed(name: string): readonly string[] {
+    return tasksNamed(this.#state, name);
+  }
+
   get instances(): ReadonlyMap<string, Instance> {
     return this.#state.instances;
   }
@@ -156,9 +180,14 @@ export class TaskMachine {
     return this.#state.usage ?? NO_USAGE;
   }
 
+  /** The part of `usage` that counts against the swarm's budget. */
+  get usageWithoutRuns(): Usage {
+    return usageWithoutRuns(this.#state);
+  }
+
   /** Why the swarm's budget allows no new work; undefined while some is left. */
   get exhausted(): string | undefined {
-    return swarmExhaustion(this.#state);
+    return exhaustionOf(this.#state, undefined);
   }
 
   /** SHA-256 of the blobs that hold the saved state of open tasks. */
@@ -180,7 +209,7 @@ export class TaskMachine {
     return [...this.#state.index.leased()].flatMap((id) => this.#state.tasks.get(id) ?? []);
   }
 
-  /** Ids of the tasks that are ready at wall clock `at`, best first. */
+  /** Ids of the tasks without a run that are ready at wall clock `at`, best first. */
   readyTasks(at: number): readonly string[] {
     return readyTasks(this.#state, at);
   }
@@ -270,7 +299,8 @@ export class TaskMachine {
 function perform(change: Change, command: TaskCommand): TaskResult {
   change.state.index.setClock(change.at);
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
-  const result = handle(change, command);
+  const resolved = resolveTasks(change.state, command);
+  const result = 'ok' in resolved ? resolved : handle(change, resolved);
   forgetOldest(change);
   return result;
 }
@@ -309,5 +339,12 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   retire,
   'raise-level': raiseLevel,
   record: writeRecords,
+  'start-run': startRun,
+  'close-run': closeRun,
+  'stop-run': stopRun,
+  'finish-run': finishRun,
+  'cancel-run': cancelRun,
+  'land-run': landRun,
+  'delete-run': deleteRun,
   checkpoint: ({ index }) => accept({ index }),
 };

@@ -1,4 +1,5 @@
 import { MAX_INSTANCES } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
 import type { CommandOf, TaskResult } from './command.ts';
 import { loseLease, returnLease } from './lease.ts';
@@ -48,7 +49,7 @@ function putMember({ state, hash, events }: Change, member: Member, change: 'enr
  */
 export function register(change: Change, command: CommandOf<'register'>): TaskResult<'register'> {
   const { state, index } = change;
-  const { instanceId, agent, capabilities, capacity, life, account } = command;
+  const { instanceId, agent, capabilities, capacity, life, account, runKey } = command;
   const known = state.instances.get(instanceId);
   if (known === undefined && state.instances.size >= MAX_INSTANCES) {
     return refuse('LIMIT_EXCEEDED', `${MAX_INSTANCES} instances are registered, which is the most there may be`);
@@ -59,7 +60,7 @@ export function register(change: Change, command: CommandOf<'register'>): TaskRe
     : [];
   const registeredIndex = known === undefined || isNewLife ? index : known.registeredIndex;
   const instance = { id: instanceId, agent, capabilities, capacity, life, registeredIndex };
-  putInstance(change, { ...instance, ...(account === undefined ? {} : { account }) });
+  putInstance(change, { ...instance, ...present({ account, runKey }) });
   return accept({ instanceId, returned });
 }
 

@@ -1,18 +1,18 @@
 import { MAX_BATCH } from '../protocol/limits.ts';
-import { accept, type Change, refuse, unknownTask } from './change.ts';
+import { accept, type Change, type Held, refuse, unknownTask } from './change.ts';
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from './command.ts';
-import { nextRoomAt, roomOf, swarmExhaustion } from './controls.ts';
+import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { grantLease } from './lease.ts';
 import { compareSlots, type Slot } from './ordered-set.ts';
 import type { Instance, MachineState } from './state.ts';
-import { isPrompt, type Lease, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task.ts';
+import { isPrompt, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task.ts';
 
 // Planning only reads the state. The coordinator proposes the plan, and `assign` applies it.
 
-/** Ids of all tasks that are ready at `at`, by priority and then order of submission. */
+/** Ids of the tasks without a run that are ready at `at`, by priority and then order of submission. */
 export function readyTasks(state: MachineState, at: number): readonly string[] {
   state.index.setClock(at);
-  const slots = [...state.index.ready.values()].flatMap((group) => [...group.slots]);
+  const slots = [...state.index.ready.values()].flatMap((group) => (group.runId === undefined ? [...group.slots] : []));
   return slots.sort(compareSlots).map((slot) => slot.id);
 }
 
@@ -33,11 +33,15 @@ function whyNotReady(state: MachineState, record: TaskRecord, at: number): strin
   return phase.notBefore > at ? `${id} pauses after a failure for ${phase.notBefore - at} ms more` : undefined;
 }
 
-/** The best ready task for these capabilities. Exact only after `setClock`. */
-function bestReady(state: MachineState, capabilities: readonly string[]): string | undefined {
+/** The best ready task of a run for these capabilities. Exact only after `setClock`. */
+function bestReady(
+  state: MachineState,
+  capabilities: readonly string[],
+  runId: string | undefined,
+): string | undefined {
   let best: Slot | undefined;
-  for (const { requires, slots } of state.index.ready.values()) {
-    const first = slots.first();
+  for (const { requires, slots, runId: theirs } of state.index.ready.values()) {
+    const first = theirs === runId ? slots.first() : undefined;
     if (first === undefined || (best !== undefined && compareSlots(best, first) <= 0)) continue;
     if (isCapable(capabilities, requires)) best = first;
   }
@@ -46,6 +50,15 @@ function bestReady(state: MachineState, capabilities: readonly string[]): string
 
 function isCapable(capabilities: readonly string[], requires: readonly string[]): boolean {
   return requires.every((capability) => capabilities.includes(capability));
+}
+
+/** An instance takes the tasks of one run, or those without a run. */
+function worksFor({ runs }: MachineState, { runKey }: Pick<Instance, 'runKey'>, runId: string | undefined): boolean {
+  return runKey === (runId === undefined ? undefined : runs.get(runId)?.key);
+}
+
+function leaseMsOf({ runs, settings }: MachineState, { runId }: TaskRecord): number {
+  return (runId === undefined ? undefined : runs.get(runId)?.plan.leaseMs) ?? settings.leaseMs;
 }
 
 /** Whether the instance has free capacity. Its own claims count too. */
@@ -57,7 +70,6 @@ const NO_INSTANCES: ReadonlySet<string> = new Set();
 
 /** The best tasks first, each for the least loaded capable instance that is not `absent`; as many as a command fits. */
 export function plan(state: MachineState, at: number, absent = NO_INSTANCES): CommandOf<'assign'>['assignments'] {
-  if (state.paused !== undefined || swarmExhaustion(state) !== undefined) return [];
   state.index.setClock(at);
   const room = Math.min(MAX_BATCH, state.settings.maxActive - state.index.active);
   const queues = openQueues(state, at, absent);
@@ -106,14 +118,18 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
   );
   const open = [...state.instances.values()]
     .filter((instance) => hasRoom(state, instance) && !absent.has(instance.id))
-    .map(({ account = '', id, capacity, capabilities }) => {
+    .map((instance) => {
+      const { account = '', id, capacity } = instance;
       const worker: Worker = { id, capacity, account: accounts.get(account), load: state.index.heldBy(id).size };
-      return { worker, capabilities };
+      return { worker, instance };
     });
   const queues = new Set<Queue>();
   if (open.length === 0) return queues;
-  for (const { requires, slots } of state.index.ready.values()) {
-    const able = open.filter(({ capabilities }) => isCapable(capabilities, requires));
+  for (const { requires, runId, slots } of state.index.ready.values()) {
+    if (whyHeldBack(state, runId) !== undefined) continue;
+    const able = open.filter(
+      ({ instance }) => worksFor(state, instance, runId) && isCapable(instance.capabilities, requires),
+    );
     const rest = slots[Symbol.iterator]();
     const head = able.length === 0 ? undefined : rest.next();
     if (head === undefined || head.done === true) continue;
@@ -156,22 +172,25 @@ export function assign(change: Change, { assignments }: CommandOf<'assign'>): Ta
 /** Why the assignment is not possible; undefined if it was granted. */
 function assignOne(change: Change, taskId: string, instanceId: string): string | undefined {
   const { state, at } = change;
-  if (state.paused !== undefined) return 'the swarm is paused';
-  const exhausted = swarmExhaustion(state);
-  if (exhausted !== undefined) return `the swarm's budget is used up: ${exhausted}`;
-  if (isFull(change)) return `${state.settings.maxActive} tasks are active, which is the cap`;
   const record = state.tasks.get(taskId);
+  const heldBack = whyHeldBack(state, record?.runId);
+  if (heldBack !== undefined && record?.runId !== undefined) return heldBack.message;
+  // These two texts are part of the state hash of earlier levels.
+  if (heldBack?.code === 'PAUSED') return 'the swarm is paused';
+  if (heldBack !== undefined) return `the swarm's budget is used up: ${exhaustionOf(state, undefined)}`;
+  if (isFull(change)) return `${state.settings.maxActive} tasks are active, which is the cap`;
   if (record === undefined) return 'there is no such task';
   const instance = state.instances.get(instanceId);
   if (instance === undefined) return `there is no instance ${instanceId}`;
   const notReady = whyNotReady(state, record, at);
   if (notReady !== undefined) return notReady;
+  if (!worksFor(state, instance, record.runId)) return `${instanceId} works for another run`;
   if (!isCapable(instance.capabilities, needsOf(record.spec))) return lacking(instanceId, record);
   if (!hasRoom(state, instance)) return `${instanceId} works on ${instance.capacity} already`;
   if (isPrompt(record.spec) && roomOf(state, instance.account, at) === 0) {
     return `${instance.account} is on hold: ${state.holds.get(instance.account ?? '')?.reason}`;
   }
-  grantLease(change, record, { holder: instanceId, durationMs: state.settings.leaseMs, as: 'assigned' });
+  grantLease(change, record, { holder: instanceId, durationMs: leaseMsOf(state, record), as: 'assigned' });
   return undefined;
 }
 
@@ -181,19 +200,17 @@ export function claim(change: Change, command: CommandOf<'claim'>): TaskResult<'
   const key = `${command.claimant.id}\n${command.requestId}`;
   const first = state.claims.get(key);
   if (first !== undefined) return accept(first);
-  if (state.paused !== undefined) {
-    return refuse('PAUSED', `the swarm is paused (${state.paused}); claim again once it is resumed`);
-  }
-  const exhausted = swarmExhaustion(state);
-  if (exhausted !== undefined) {
-    return refuse('BUDGET_EXHAUSTED', `the swarm's budget is used up (${exhausted}); claim again once it is raised`);
-  }
+  const heldBack = whyHeldBack(
+    state,
+    command.taskId === undefined ? command.runId : state.tasks.get(command.taskId)?.runId,
+  );
+  if (heldBack !== undefined) return heldBack;
   if (isFull(change)) {
     return refuse('LIMIT_EXCEEDED', `${state.settings.maxActive} tasks are active, which is the cap`);
   }
   const chosen = choose(change, command);
   if ('ok' in chosen) return chosen;
-  const leaseMs = command.leaseMs ?? state.settings.leaseMs;
+  const leaseMs = command.leaseMs ?? leaseMsOf(state, chosen);
   grantLease(change, chosen, { holder: command.claimant.id, durationMs: leaseMs, as: 'running' });
   const value = { taskId: chosen.id, fence: index, leaseMs };
   state.claims.set(key, value);
@@ -201,42 +218,45 @@ export function claim(change: Change, command: CommandOf<'claim'>): TaskResult<'
 }
 
 /**
- * Gives the holder of a task that has just ended the best ready one, in the same log entry. An instance gets only what the
+ * Gives the holder of a task that has just ended the best ready one of the same run, in the same log entry. An instance gets only what the
  * coordinator would assign to it now.
  */
 export function grantNext(
   change: Change,
-  { holder, durationMs }: Lease,
+  { lease: { holder, durationMs }, record: { runId } }: Held,
   { capabilities }: NextTask,
 ): ResultValues['claim'] | undefined {
-  const { state, at, index: fence } = change;
-  if (state.paused !== undefined || swarmExhaustion(state) !== undefined || isFull(change)) return undefined;
+  const { state, index: fence } = change;
+  if (whyHeldBack(state, runId) !== undefined || isFull(change)) return undefined;
   const instance = state.instances.get(holder);
   const able = capabilities === undefined ? instance?.capabilities : [...capabilities, PROMPT_WORK];
-  const record = state.tasks.get((able && bestReady(state, able)) ?? '');
+  const record = state.tasks.get((able && bestReady(state, able, runId)) ?? '');
   if (record === undefined) return undefined;
-  if (capabilities === undefined) {
-    if (instance === undefined || !hasRoom(state, instance) || hasFreerInstance(state, record, instance))
-      return undefined;
-    if (isPrompt(record.spec) && roomOf(state, instance.account, at) === 0) return undefined;
-  }
-  const leaseMs = capabilities === undefined ? state.settings.leaseMs : durationMs;
+  if (capabilities === undefined && (instance === undefined || !wouldAssign(change, record, instance)))
+    return undefined;
+  const leaseMs = capabilities === undefined ? leaseMsOf(state, record) : durationMs;
   grantLease(change, record, { holder, durationMs: leaseMs, as: 'running' });
   return { taskId: record.id, fence, leaseMs };
+}
+
+function wouldAssign({ at, state }: Change, record: TaskRecord, instance: Instance): boolean {
+  if (!worksFor(state, instance, record.runId) || !hasRoom(state, instance)) return false;
+  if (hasFreerInstance(state, record, instance)) return false;
+  return !isPrompt(record.spec) || roomOf(state, instance.account, at) !== 0;
 }
 
 /** True if another capable instance uses a smaller share of its capacity. */
 function hasFreerInstance(
   { index, instances }: MachineState,
   { spec }: TaskRecord,
-  { capacity, id }: Instance,
+  { capacity, id, runKey }: Instance,
 ): boolean {
   const load = index.heldBy(id).size;
   if (load === 0) return false;
   const needs = needsOf(spec);
   for (const other of instances.values()) {
     const isFreer = index.heldBy(other.id).size * capacity < load * other.capacity;
-    if (isFreer && isCapable(other.capabilities, needs)) return true;
+    if (isFreer && other.runKey === runKey && isCapable(other.capabilities, needs)) return true;
   }
   return false;
 }
@@ -257,8 +277,8 @@ export function grantedBefore(
   return {};
 }
 
-function choose({ state, at }: Change, { taskId, claimant }: CommandOf<'claim'>): TaskRecord | Refusal {
-  const id = taskId ?? bestReady(state, [...claimant.capabilities, PROMPT_WORK]);
+function choose({ state, at }: Change, { taskId, claimant, runId }: CommandOf<'claim'>): TaskRecord | Refusal {
+  const id = taskId ?? bestReady(state, [...claimant.capabilities, PROMPT_WORK], runId);
   if (id === undefined) return refuse('NOTHING_READY', `no ready task that ${claimant.id} is able to do`);
   const record = state.tasks.get(id);
   if (record === undefined) return unknownTask(id);

@@ -5,12 +5,14 @@ import * as limits from '../protocol/limits.ts';
 import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
 import { normalisePattern } from './glob.ts';
 import { LATEST_LEVEL } from './level.ts';
+import { bareId, TASK_ID_PATTERN } from './task-id.ts';
 import { clip } from './text.ts';
 
 /** Validates client input completely, once. Commands from the log only get the cheap type checks of `codec.ts`. */
 
 const ID_RULE = 'expected 1 to 64 characters from A-Z a-z 0-9 . _ -';
 const id = z.string().regex(ID_PATTERN, ID_RULE);
+const taskId = z.string().regex(TASK_ID_PATTERN, ID_RULE);
 
 /** A single printable line: capabilities, reasons, titles. */
 const line = z.string().max(limits.MAX_LINE_CHARS);
@@ -68,14 +70,14 @@ const pattern = z
 
 const taskSpec = z
   .strictObject({
-    id,
+    id: taskId,
     title: line.exactOptional(),
     source: line.min(1).exactOptional(),
     prompt: work.exactOptional(),
     run: work.exactOptional(),
     requires: capabilities.default([]),
     priority: z.enum(PRIORITIES).default('normal'),
-    dependsOn: z.array(id).max(limits.MAX_DEPENDENCIES).default([]),
+    dependsOn: z.array(taskId).max(limits.MAX_DEPENDENCIES).default([]),
     timeoutMs: z.int().positive().exactOptional(),
     retries: z
       .int()
@@ -99,7 +101,7 @@ const taskSpec = z
       })
       .exactOptional(),
   })
-  .transform((spec) => ({ ...spec, title: spec.title ?? spec.id }));
+  .transform((spec) => ({ ...spec, title: spec.title ?? bareId(spec.id) }));
 
 const hookRecord = z.strictObject({
   hook: z.enum(['pre', 'post']),
@@ -110,7 +112,7 @@ const hookRecord = z.strictObject({
   stderr: output,
 });
 
-const fenced = { taskId: id, fence: index };
+const fenced = { taskId, fence: index };
 const fencedReservation = { reservationId: id, fence: index };
 const attemptResult = {
   exitCode: z.int().exactOptional(),
@@ -138,6 +140,24 @@ const recordWrite = z.strictObject({
   expect: count.exactOptional(),
 });
 
+const budget = {
+  maxTokens: amount.positive().nullable().exactOptional(),
+  maxCostMicros: amount.positive().nullable().exactOptional(),
+};
+const fencedRun = { runId: id, fence: index };
+const runPlan = z.strictObject({
+  file: work.exactOptional(),
+  base: commitId.exactOptional(),
+  into: line.min(1).exactOptional(),
+  leaseMs: leaseMs.exactOptional(),
+  settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
+});
+const runResult = z.strictObject({
+  into: line.exactOptional(),
+  pullRequest: line.exactOptional(),
+  error: output.exactOptional(),
+});
+
 const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('submit'),
@@ -146,13 +166,14 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   }),
   z.strictObject({
     kind: z.literal('assign'),
-    assignments: z.array(z.strictObject({ taskId: id, instanceId: id })).max(limits.MAX_BATCH),
+    assignments: z.array(z.strictObject({ taskId, instanceId: id })).max(limits.MAX_BATCH),
   }),
   z.strictObject({
     kind: z.literal('claim'),
     requestId: key,
     claimant: z.strictObject({ id, capabilities }),
-    taskId: id.exactOptional(),
+    taskId: taskId.exactOptional(),
+    runId: id.exactOptional(),
     leaseMs: leaseMs.exactOptional(),
   }),
   z.strictObject({ kind: z.literal('start'), ...fenced }),
@@ -199,22 +220,22 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     usage: usage.exactOptional(),
     hold: accountHold.exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('cancel'), taskId: id, reason: line.default('') }),
+  z.strictObject({ kind: z.literal('cancel'), taskId, reason: line.default('') }),
   z.strictObject({
     kind: z.literal('retry'),
-    taskId: id,
+    taskId,
     pausedUntil: count.exactOptional(),
     answer: z.strictObject({ by: line.min(1), text: z.string().min(1).max(limits.MAX_NOTE_CHARS) }).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('revise'), task: taskSpec }),
-  z.strictObject({ kind: z.literal('prioritize'), taskId: id, priority: z.enum(PRIORITIES) }),
+  z.strictObject({ kind: z.literal('prioritize'), taskId, priority: z.enum(PRIORITIES) }),
   z.strictObject({
     kind: z.literal('comment'),
-    taskId: id,
+    taskId,
     by: line.min(1),
     text: z.string().min(1).max(limits.MAX_NOTE_CHARS),
   }),
-  z.strictObject({ kind: z.literal('approve'), taskId: id, by: line.min(1) }),
+  z.strictObject({ kind: z.literal('approve'), taskId, by: line.min(1) }),
   z.strictObject({ kind: z.literal('expire'), ...fenced, renewedAt: index }),
   z.strictObject({
     kind: z.literal('register'),
@@ -224,6 +245,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     capacity: z.int().min(0).max(limits.MAX_CAPACITY),
     life: key,
     account: key.exactOptional(),
+    runKey: id.exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('unregister'),
@@ -231,15 +253,15 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     life: key,
     cause: z.enum(['stopped', 'lost']),
   }),
-  z.strictObject({ kind: z.literal('pause'), reason: line.default('') }),
-  z.strictObject({ kind: z.literal('resume') }),
+  z.strictObject({ kind: z.literal('pause'), reason: line.default(''), runId: id.exactOptional() }),
+  z.strictObject({ kind: z.literal('resume'), runId: id.exactOptional() }),
   z.strictObject({
     kind: z.literal('configure'),
     maxActive: z.int().positive().max(limits.MAX_LIVE_TASKS).exactOptional(),
     attempts: z.int().positive().max(limits.MAX_ATTEMPTS).exactOptional(),
     leaseMs: leaseMs.exactOptional(),
-    maxTokens: amount.positive().nullable().exactOptional(),
-    maxCostMicros: amount.positive().nullable().exactOptional(),
+    runId: id.exactOptional(),
+    ...budget,
   }),
   z.strictObject({
     kind: z.literal('reserve'),
@@ -263,6 +285,22 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     writes: z.array(recordWrite).min(1).max(limits.MAX_RECORD_WRITES),
   }),
   z.strictObject({ kind: z.literal('checkpoint'), full: z.boolean().default(false) }),
+  z.strictObject({
+    kind: z.literal('start-run'),
+    key: id,
+    // Leaves room for a number.
+    name: id.max(56),
+    taken: z.array(id).default([]),
+    plan: runPlan,
+    adopt: z.boolean().exactOptional(),
+    ...budget,
+  }),
+  z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('finish-run'), ...fencedRun }),
+  z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
+  z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),
+  z.strictObject({ kind: z.literal('delete-run'), runId: id }),
 ]);
 
 /**

@@ -1,12 +1,14 @@
 import { Packr } from 'msgpackr/pack';
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_SNAPSHOT_PIECE_BYTES } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { checkFormat } from '../protocol/stored-format.ts';
 import { isWellFormed } from './codec.ts';
 import type { AccountHold, ResultValues, TaskResult } from './command.ts';
 import { RunningHash } from './hash.ts';
 import { checkLevel } from './level.ts';
 import { storeRecord } from './records.ts';
+import type { RunRecord } from './run.ts';
 import {
   emptyState,
   type Instance,
@@ -38,6 +40,7 @@ interface Header {
   readonly level: number;
   /** Absent until the log contains usage, so that releases without it create the same image. */
   readonly usage?: Usage;
+  readonly runUsage?: Usage;
   readonly counts: Readonly<Partial<Record<Section, number>>>;
 }
 
@@ -59,6 +62,8 @@ interface Sections {
   readonly records: StoredRecord;
   /** Omitted if empty, for the same reason. */
   readonly holds: AccountHold & { readonly account: string };
+  /** Omitted if empty, for the same reason. */
+  readonly runs: RunRecord;
 }
 
 type Section = keyof Sections;
@@ -95,12 +100,13 @@ export function captureImage({ state, hash, appliedIndex }: MachineImage): Itera
     claims: [...state.claims],
     ...(state.records.size === 0 ? {} : { records: [...state.records.values()] }),
     ...(state.holds.size === 0 ? {} : { holds: [...state.holds.values()] }),
+    ...(state.runs.size === 0 ? {} : { runs: [...state.runs.values()] }),
   };
   const counts = Object.fromEntries(
     Object.entries(sections).map(([name, items]) => [name, items.length]),
   ) as Header['counts'];
-  const { nextOrder, paused, settings, level, usage } = state;
-  const scalars = { nextOrder, paused, settings, level, ...(usage === undefined ? {} : { usage }) };
+  const { nextOrder, paused, settings, level, usage, runUsage } = state;
+  const scalars = { nextOrder, paused, settings, level, ...present({ usage, runUsage }) };
   return pieces({ format: FORMAT, appliedIndex, hash: hash.hex, ...scalars, counts }, sections);
 }
 
@@ -169,13 +175,13 @@ export class ImageReader {
       if (found !== count) throw damaged(`expected ${count} ${name}, found ${found}`);
     }
     for (const record of this.#early) this.#state.index.refresh(record);
-    const { nextOrder, paused, settings, level, usage, hash, appliedIndex } = header;
+    const { nextOrder, paused, settings, level, usage, runUsage, hash, appliedIndex } = header;
     Object.assign(this.#state, {
       nextOrder,
       paused,
       settings,
       level,
-      ...(usage === undefined ? {} : { usage }),
+      ...present({ usage, runUsage }),
     });
     return { state: this.#state, hash: RunningHash.from(hash), appliedIndex };
   }
@@ -201,6 +207,7 @@ export class ImageReader {
       this.#state.recordChars += stored.value.length;
     },
     holds: (hold) => this.#state.holds.set(hold.account, hold),
+    runs: (run) => this.#state.runs.set(run.id, run),
   };
 
   /** Indexed one by one: a hundred thousand records at the end would block the event loop. */

@@ -1,5 +1,6 @@
 import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '../protocol/limits.ts';
 import type { AccountHold, ResultValues, TaskResult } from './command.ts';
+import type { RunRecord } from './run.ts';
 import type { TaskRecord } from './task.ts';
 import { TaskIndex } from './task-index.ts';
 import type { Usage } from './usage.ts';
@@ -15,6 +16,8 @@ export interface Instance {
   readonly life: string;
   readonly registeredIndex: number;
   readonly account?: string;
+  /** The key of the run whose tasks it takes. Absent: it takes the tasks without a run. */
+  readonly runKey?: string;
 }
 
 export interface Reservation {
@@ -68,10 +71,14 @@ export interface MachineState {
   settings: Settings;
   /** Total of all tasks, including removed ones. Absent until the log contains usage. */
   usage?: Usage;
+  /** The part of `usage` that runs have used. It does not count against the budget in `settings`. */
+  runUsage?: Usage;
   /** Commands of higher levels are ignored, since some member does not know them. */
   level: number;
   readonly members: Map<string, Member>;
   readonly tasks: Map<string, TaskRecord>;
+  /** By id, in order of creation. */
+  readonly runs: Map<string, RunRecord>;
   readonly instances: Map<string, Instance>;
   readonly reservations: Map<string, Reservation>;
   /** The one idle longest is first. */
@@ -103,6 +110,7 @@ export function emptyState(): MachineState {
     level: FIRST_LEVEL,
     members: new Map(),
     tasks,
+    runs: new Map(),
     instances: new Map(),
     reservations: new Map(),
     sessions: new Map(),

@@ -1,9 +1,13 @@
 import { MAX_LIVE_TASKS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { accept, type Change, forgetTask, refuse } from './change.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from './command.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
+import { RUN_LEVEL } from './run.ts';
+import { whySealed } from './run-lifecycle.ts';
 import type { MachineState } from './state.ts';
 import { isFinished, type TaskRecord } from './task.ts';
+import { splitTaskId } from './task-id.ts';
 
 /** Adds all tasks of a submission, or none. */
 export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): TaskResult<'submit'> {
@@ -12,7 +16,7 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
   if (first !== undefined && !first.some((id) => isAbandoned(state, id))) {
     return accept({ taskIds: first, repeated: true });
   }
-  const fault = findFault(state, tasks);
+  const fault = findRunFault(state, tasks) ?? findFault(state, tasks);
   if (fault !== undefined) return fault;
   const replaced = new Set(tasks.flatMap(({ id }) => (forgetTask(change, id) ? [id] : [])));
   for (const spec of tasks) {
@@ -26,6 +30,7 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
 }
 
 function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRecord {
+  const runId = state.level < RUN_LEVEL ? undefined : splitTaskId(spec.id).run;
   return {
     id: spec.id,
     spec,
@@ -40,7 +45,23 @@ function newRecord({ state, index, at }: Change, spec: TaskSpec): TaskRecord {
     reason: '',
     notes: [],
     last: undefined,
+    ...present({ runId }),
   };
+}
+
+/** A run must accept tasks, and dependencies stay within it, so that it can be removed as a whole. */
+function findRunFault(state: MachineState, tasks: readonly TaskSpec[]): Refusal | undefined {
+  if (state.level < RUN_LEVEL) return undefined;
+  for (const { dependsOn, id } of tasks) {
+    const { run } = splitTaskId(id);
+    const sealed = run === undefined ? undefined : whySealed(state, run);
+    if (sealed !== undefined) return sealed;
+    const foreign = dependsOn.find((other) => splitTaskId(other).run !== run);
+    if (foreign !== undefined) {
+      return refuse('UNKNOWN_DEPENDENCY', `${id} cannot depend on ${foreign}: they are not in the same run`);
+    }
+  }
+  return undefined;
 }
 
 function findFault(state: MachineState, tasks: readonly TaskSpec[]): Refusal | undefined {

@@ -1,10 +1,21 @@
 import { invariant } from '../protocol/errors.ts';
 import type { Priority } from './command.ts';
 import { OrderedSet, type Slot } from './ordered-set.ts';
-import { isFinished, leaseOf, needsOf, noTasks, type TaskRecord } from './task.ts';
+import { isFinished, leaseOf, needsOf, noTasks, type TaskRecord, type TaskState } from './task.ts';
+import { bareId } from './task-id.ts';
 
-/** Ready tasks with the same required capabilities, best first. */
+/** The tasks of one run. */
+interface RunTasks {
+  /** In order of submission. */
+  readonly ids: Set<string>;
+  readonly counts: Record<TaskState, number>;
+  /** Text of its finished tasks. */
+  chars: number;
+}
+
+/** Ready tasks of the same run with the same required capabilities, best first. */
 interface ReadyGroup {
+  readonly runId: string | undefined;
   readonly requires: readonly string[];
   readonly slots: OrderedSet;
 }
@@ -21,7 +32,8 @@ export class TaskIndex {
   readonly delayed = new OrderedSet();
   /** Finished tasks that may be removed, oldest first: no open task depends on them. */
   readonly forgettable = new OrderedSet();
-  /** Output and notes of finished tasks. */
+  /** The number of finished tasks that belong to no run, and the length of their output and notes. */
+  finishedWithoutRun = 0;
   historyChars = 0;
 
   /** Saved executor state of open tasks, in the log and in blobs. */
@@ -31,6 +43,9 @@ export class TaskIndex {
   /** Ready tasks that were delayed before, by `notBefore`. */
   readonly #due = new OrderedSet();
   readonly #tasks: ReadonlyMap<string, TaskRecord>;
+  readonly #runs = new Map<string, RunTasks>();
+  /** Tasks of runs by bare id. */
+  readonly #named = new Map<string, Set<string>>();
   readonly #held = new Map<string, Set<string>>();
   readonly #dependents = new Map<string, Set<string>>();
   /** Number of unfinished dependents, by dependency. */
@@ -46,6 +61,15 @@ export class TaskIndex {
 
   get finished(): number {
     return this.counts.completed + this.counts.failed + this.counts.cancelled;
+  }
+
+  ofRun(runId: string): Readonly<RunTasks> {
+    return this.#runs.get(runId) ?? noRunTasks();
+  }
+
+  /** The tasks of runs that have this bare id, in order of submission. */
+  named(id: string): ReadonlySet<string> {
+    return this.#named.get(id) ?? NO_IDS;
   }
 
   /** Tasks leased to `holder`. */
@@ -114,10 +138,8 @@ export class TaskIndex {
     this.namedBlobBytes += record.saved?.blob?.bytes ?? 0;
     const lease = leaseOf(record);
     if (lease !== undefined) insert(this.#held, lease.holder, record.id);
-    if (isFinished(phase.state)) {
-      this.historyChars += charsOf(record);
-      if (!this.#open.has(record.id)) this.forgettable.add(finishedSlot(record));
-    }
+    this.#count(record, 1);
+    if (isForgettable(record) && !this.#open.has(record.id)) this.forgettable.add(finishedSlot(record));
     this.#enterQueue(record);
   }
 
@@ -128,11 +150,21 @@ export class TaskIndex {
     this.namedBlobBytes -= record.saved?.blob?.bytes ?? 0;
     const lease = leaseOf(record);
     if (lease !== undefined) remove(this.#held, lease.holder, record.id);
-    if (isFinished(phase.state)) {
-      this.historyChars -= charsOf(record);
-      this.forgettable.delete(finishedSlot(record));
-    }
+    this.#count(record, -1);
+    if (isForgettable(record)) this.forgettable.delete(finishedSlot(record));
     this.#leaveQueue(record);
+  }
+
+  #count(record: TaskRecord, sign: 1 | -1): void {
+    const { state } = record.phase;
+    const run = record.runId === undefined ? undefined : this.#runs.get(record.runId);
+    if (run !== undefined) {
+      run.counts[state] += sign;
+      if (isFinished(state)) run.chars += sign * charsOf(record);
+    } else if (isFinished(state)) {
+      this.finishedWithoutRun += sign;
+      this.historyChars += sign * charsOf(record);
+    }
   }
 
   #enterQueue(record: TaskRecord): void {
@@ -153,29 +185,35 @@ export class TaskIndex {
   }
 
   #removeReady(record: TaskRecord): void {
-    const key = groupKey(needsOf(record.spec));
+    const key = groupKey(record);
     const group = this.ready.get(key);
     group?.slots.delete(readySlot(record));
     if (group?.slots.size === 0) this.ready.delete(key);
   }
 
   #addReady(record: TaskRecord): void {
-    const key = groupKey(needsOf(record.spec));
+    const key = groupKey(record);
     let group = this.ready.get(key);
     if (group === undefined) {
-      group = { requires: needsOf(record.spec), slots: new OrderedSet() };
+      group = { runId: record.runId, requires: needsOf(record.spec), slots: new OrderedSet() };
       this.ready.set(key, group);
     }
     group.slots.add(readySlot(record));
   }
 
   #link(record: TaskRecord): void {
+    if (record.runId !== undefined) {
+      const run = this.#runs.get(record.runId) ?? noRunTasks();
+      this.#runs.set(record.runId, run);
+      run.ids.add(record.id);
+      insert(this.#named, bareId(record.id), record.id);
+    }
     for (const id of new Set(record.spec.dependsOn)) {
       insert(this.#dependents, id, record.id);
       if (record.phase.state === 'completed') continue;
       this.#open.set(id, (this.#open.get(id) ?? 0) + 1);
       const dependency = this.#tasks.get(id);
-      if (dependency !== undefined && isFinished(dependency.phase.state)) {
+      if (dependency !== undefined && isForgettable(dependency)) {
         this.forgettable.delete(finishedSlot(dependency));
       }
     }
@@ -183,6 +221,11 @@ export class TaskIndex {
 
   #unlink(record: TaskRecord): void {
     for (const id of new Set(record.spec.dependsOn)) remove(this.#dependents, id, record.id);
+    if (record.runId === undefined) return;
+    remove(this.#named, bareId(record.id), record.id);
+    const { ids } = this.ofRun(record.runId);
+    ids.delete(record.id);
+    if (ids.size === 0) this.#runs.delete(record.runId);
   }
 
   /** `record` no longer needs its dependencies. */
@@ -195,7 +238,7 @@ export class TaskIndex {
       }
       this.#open.delete(id);
       const dependency = this.#tasks.get(id);
-      if (dependency !== undefined && isFinished(dependency.phase.state)) {
+      if (dependency !== undefined && isForgettable(dependency)) {
         this.forgettable.add(finishedSlot(dependency));
       }
     }
@@ -215,8 +258,18 @@ function finishedSlot(record: TaskRecord): Slot {
   return { major, minor: record.order, id: record.id };
 }
 
-function groupKey(requires: readonly string[]): string {
-  return requires.length === 0 ? '' : JSON.stringify([...new Set(requires)].sort());
+function noRunTasks(): RunTasks {
+  return { ids: new Set(), counts: noTasks(), chars: 0 };
+}
+
+/** Tasks of a run are removed only together with it. */
+function isForgettable({ phase, runId }: TaskRecord): boolean {
+  return runId === undefined && isFinished(phase.state);
+}
+
+function groupKey({ runId = '', spec }: TaskRecord): string {
+  const requires = needsOf(spec);
+  return requires.length === 0 ? runId : runId + JSON.stringify([...new Set(requires)].sort());
 }
 
 function charsOf(record: TaskRecord): number {

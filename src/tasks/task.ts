@@ -118,6 +118,8 @@ export interface TaskRecord {
   readonly saved?: SavedState;
   /** The commit that a person has approved for merging. */
   readonly approvedCommit?: string;
+  /** Absent: it belongs to no run. */
+  readonly runId?: string;
 }
 
 /** One attempt at a task. `null`: not known (yet). */
@@ -138,6 +140,8 @@ export interface AttemptJson {
 /** A task as printed by `--json`. `null`: not known (yet). */
 export interface TaskJson {
   readonly id: string;
+  /** The run that it belongs to; null: none. Absent in responses of releases before log level 6. */
+  readonly runId?: string | null;
   readonly title: string;
   /** The item that it was imported from. */
   readonly source: string | null;
@@ -267,12 +271,13 @@ export function isFinished(state: TaskState): boolean {
  * attempt, otherwise of the latest one.
  */
 export function toJson(record: TaskRecord): TaskJson {
-  const { spec, phase } = record;
+  const { spec, phase, runId = null } = record;
   const lease = leaseOf(record);
   const last = lease === undefined ? record.last : undefined;
   const startedAt = phase.state === 'running' ? phase.startedAt : last?.startedAt;
   return {
     id: record.id,
+    runId,
     title: spec.title,
     source: spec.source ?? null,
     state: phase.state,

@@ -1,8 +1,8 @@
 import { elapsed } from '../../protocol/duration.ts';
-import { allCompleted } from '../../runs/completion.ts';
 import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
 import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
 import { dayOf, momentOf } from '../../shell/local-time.ts';
+import { allCompleted } from '../../tasks/completion.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';

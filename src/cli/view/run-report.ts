@@ -1,6 +1,6 @@
-import { allCompleted, canProgress } from '../../runs/completion.ts';
 import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
+import { allCompleted, canProgress } from '../../tasks/completion.ts';
 import { isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
 import { usageWords } from './status.ts';

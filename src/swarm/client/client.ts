@@ -14,9 +14,10 @@ import { joinedSwarmEndpoints, knownAddresses, localEndpoints } from '../data-di
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { credentialsFor } from '../data-dir/link-credentials.ts';
 import { loadRoster, loadToken } from '../data-dir/roster.ts';
-import type { Answers, ExecuteOptions, Notice, Query, Swarm } from '../port.ts';
+import type { Answers, ExecuteOptions, Notice, Overview, Query, Swarm } from '../port.ts';
 import { isLarge, submitLarge } from './large-submission.ts';
 import { isRefusedForNow, type RetryOptions, retry } from './retry.ts';
+import { commandInRun, noticeOfRun, overviewOfRun, queryInRun, withBareIds } from './run-view.ts';
 import { CommandSession } from './session.ts';
 import {
   type Control,
@@ -94,7 +95,10 @@ function folderDialler({ except, folder, name, only, version }: ClientOptions): 
   const token = loadToken(folder);
   return {
     addresses() {
-      const near = [...localEndpoints(folder).filter((one) => one.name !== except), ...joinedSwarmEndpoints(folder)]
+      const own = localEndpoints(folder).filter((one) => one.name !== except);
+      const joined = joinedSwarmEndpoints(folder);
+      // Instances that join together cannot serve each other until they are members.
+      const near = (nodes.length > 1 ? [...joined, ...own] : [...own, ...joined])
         .filter(({ memberId }) => only === undefined || memberId === only)
         .map(({ url }) => url);
       if (seeds.length === 0 || only !== undefined) return near;
@@ -150,6 +154,7 @@ export class ClusterClient implements Swarm {
   /** URLs of nodes that did not answer or sent invalid frames, the latest last. They are dialled after all others. */
   readonly #unreliable = new Set<string>();
   #closed = false;
+  #runId: string | undefined;
 
   constructor(options: ClientOptions) {
     this.#options = options;
@@ -159,8 +164,30 @@ export class ClusterClient implements Swarm {
     this.#session = new CommandSession(send, options);
   }
 
-  async execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
-    if (isLarge(command)) return (await submitLarge(this, command, options)) as ResultValues[C['kind']];
+  /**
+   * From now on this client sees one run as if it were the whole swarm: its tasks under their bare ids, its notices, and its
+   * counts, budget and pause. Tasks that it submits are added to the run.
+   */
+  scopeTo(runId: string): void {
+    this.#runId = runId;
+  }
+
+  /** The run of `scopeTo`. */
+  get runId(): string | undefined {
+    return this.#runId;
+  }
+
+  execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
+    const runId = this.#runId;
+    if (runId === undefined) return this.#execute(command, options);
+    return this.#execute(commandInRun(runId, command) as C, options).then((result) => withBareIds(runId, result));
+  }
+
+  async #execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
+    if (isLarge(command)) {
+      const unscoped = { execute: this.#execute.bind(this), query: this.#query.bind(this) };
+      return (await submitLarge(unscoped, command, options)) as ResultValues[C['kind']];
+    }
     const deadline = this.#clock.now() + (options.timeoutMs ?? this.#timeoutMs);
     const leftMs = (): Millis => deadline - this.#clock.now();
     // Without a link nothing is sent, so the outcome is known.
@@ -180,11 +207,20 @@ export class ClusterClient implements Swarm {
   }
 
   async query<Q extends Query>(query: Q, options: ExecuteOptions = {}): Promise<Answers[Q['kind']]> {
+    const runId = this.#runId;
+    if (runId === undefined) return this.#query(query, options);
+    const answer = await this.#query(queryInRun(runId, query) as Q, options);
+    if (query.kind !== 'overview') return withBareIds(runId, answer);
+    const [run] = await this.#query({ kind: 'runs', runId }, options);
+    return run === undefined ? answer : (overviewOfRun(answer as Overview, run) as Answers[Q['kind']]);
+  }
+
+  async #query<Q extends Query>(query: Q, options: ExecuteOptions = {}): Promise<Answers[Q['kind']]> {
     const deadline = this.#clock.now() + (options.timeoutMs ?? this.#timeoutMs);
     if (query.kind !== 'tasks') return (await this.#ask(query, deadline)) as Answers[Q['kind']];
     const tasks: TaskJson[] = [];
     for (let from: number | null = 0; from !== null; ) {
-      const page = (await this.#ask({ kind: 'tasks', from }, deadline)) as TaskPage;
+      const page = (await this.#ask({ ...query, from }, deadline)) as TaskPage;
       tasks.push(...page.tasks);
       from = page.next;
     }
@@ -356,7 +392,8 @@ export class ClusterClient implements Swarm {
         if (isOpen && this.#link !== link) return undefined;
         const notice = unpackNotice(body);
         if (!notice.ok) return notice.error;
-        onNotice?.(notice.value);
+        const seen = this.#runId === undefined ? notice.value : noticeOfRun(this.#runId, notice.value);
+        if (seen !== undefined) onNotice?.(seen);
         if (notice.value.type === 'restored') onRelinked?.();
         return undefined;
       },

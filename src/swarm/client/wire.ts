@@ -31,7 +31,9 @@ export const REQUEST = {
 } as const;
 
 /** A query on the wire. All tasks may not fit into one frame, so they come in pages. */
-export type WireQuery = Exclude<Query, { kind: 'tasks' }> | { readonly kind: 'tasks'; readonly from: number };
+export type WireQuery =
+  | Exclude<Query, { kind: 'tasks' }>
+  | (Extract<Query, { kind: 'tasks' }> & { readonly from: number });
 
 export interface TaskPage {
   readonly tasks: readonly TaskJson[];

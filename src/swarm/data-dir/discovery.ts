@@ -101,6 +101,12 @@ export function hasLiveNode(folder: SwarmFolder): boolean {
   return outlineOf(folder)?.nodes.some(({ id }) => holderOf(folder.wal(id as NodeId)) !== undefined) ?? false;
 }
 
+/** The key of the run whose host supervises the swarm; undefined if it is down, or if `up` or a session started it. */
+export function loneRunOf(folder: SwarmFolder): string | undefined {
+  const key = readIfThere(folder.hostRun)?.trim();
+  return key === undefined || holderOf(folder.supervisor) === undefined ? undefined : key;
+}
+
 /** True while a process here runs a node of the swarm, or starts its nodes again. */
 export function hasLiveProcess(folder: SwarmFolder): boolean {
   return holderOf(folder.supervisor) !== undefined || hasLiveNode(folder);

@@ -22,6 +22,12 @@ export function swarmFolder(root: string) {
     supervisor: join(root, 'supervisor'),
     /** Exists if a session started the swarm: it ends when nothing has needed it for some minutes. */
     temporary: join(root, 'temporary'),
+    /** Exists if `run` created the swarm. It has no settings of the user's, so the next start may give it another shape. */
+    implicit: join(root, 'implicit'),
+    /** The key of the run whose host supervises the swarm. Valid only while the supervisor lock is held. */
+    hostRun: join(root, 'supervisor', 'run'),
+    /** The data directories of learners that hosts have added, one for each host. */
+    crews: join(root, 'workers'),
     /** The setting of `--compact-etcd`. */
     etcdRetention: join(root, 'etcd-retention-ms'),
     /** Certificates and keys; there when the instances speak TLS. */

@@ -31,6 +31,8 @@ export interface CoordinatorOptions {
 
 /** Client sessions without a command for this long expire. */
 const SESSION_IDLE_MS = 60 * 60 * 1000;
+/** Long enough for the workers of a new run to join on a busy machine. */
+const RUN_WITHOUT_WORKERS_MS = 5 * 60 * 1000;
 const SWEEP_INTERVAL_MS = 500;
 /** The same while no task and no reservation is open. */
 const IDLE_SWEEP_INTERVAL_MS = 2_000;
@@ -220,12 +222,24 @@ export class Coordinator {
       const command = { kind: 'session-expire', sessionId: id, lastIndex } as const;
       yield { key: `session ${id}`, version: lastIndex, allowedMs: SESSION_IDLE_MS, command };
     }
+    yield* this.#runsWithoutWorkers();
     if (this.#submissions !== undefined) yield* this.#submissions.open();
     if (machine.level < RETRY_PAUSED_LEVEL) return;
     // The log has pauses after failures in the time of the worker that reported them, which may be hours ahead.
     for (const { id, notBefore, pauseMs: allowedMs } of machine.pausedTasks()) {
       const command = { kind: 'retry', taskId: id, pausedUntil: notBefore } as const;
       yield { key: `pause ${id}`, version: notBefore, allowedMs, command };
+    }
+  }
+
+  /** Workers exit when the host of their run dies, so such a run is interrupted. */
+  *#runsWithoutWorkers(): Generator<Watched & { readonly command: TaskCommand }> {
+    const { instances, runs } = this.#options.machine;
+    const staffed = new Set([...instances.values()].map(({ runKey }) => runKey));
+    for (const { fence, id, key, phase } of runs.values()) {
+      if (phase !== 'running' || staffed.has(key)) continue;
+      const command = { kind: 'stop-run', runId: id, fence } as const;
+      yield { key: `run ${id}`, version: fence, allowedMs: RUN_WITHOUT_WORKERS_MS, command };
     }
   }
 

@@ -37,6 +37,8 @@ export interface InstanceOptions extends ClientSurroundings {
   readonly life: string;
   /** Names the account that its executor works with. */
   readonly account?: string | undefined;
+  /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
+  readonly runKey?: string | undefined;
   readonly leaseMs: Millis;
   /** Time between two comparisons of the members while this one leads; 0: never. */
   readonly verifyEveryMs: Millis;

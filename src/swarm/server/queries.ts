@@ -8,12 +8,14 @@ import { checked } from '../../protocol/checked.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
 import { MAX_CAPABILITIES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
 import type { Entry, SnapshotMeta } from '../../protocol/state.ts';
 import type { SnapshotStore } from '../../storage/port.ts';
 import { decodeEnvelope } from '../../tasks/codec.ts';
 import type { TaskCommand } from '../../tasks/command.ts';
 import { type ApplyResult, TaskMachine } from '../../tasks/machine.ts';
-import { toDetail, toJson } from '../../tasks/task.ts';
+import { type TaskRecord, toDetail, toJson } from '../../tasks/task.ts';
+import { ambiguousTask } from '../../tasks/task-lookup.ts';
 import { isBound, usdOf } from '../../tasks/usage.ts';
 import { settled } from '../client/retry.ts';
 import { type Inspection, pack, type TaskPage, unpack, type WireQuery } from '../client/wire.ts';
@@ -27,7 +29,9 @@ const MAX_HOLDERS = 256;
 const schema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('status') }),
   z.object({ kind: z.literal('overview') }),
-  z.object({ kind: z.literal('tasks'), from: z.int().min(0) }),
+  z.object({ kind: z.literal('runs'), runId: z.string().exactOptional() }),
+  z.object({ kind: z.literal('tasks'), from: z.int().min(0), runId: z.string().exactOptional() }),
+  z.object({ kind: z.literal('spec'), id: z.string() }),
   z.object({ kind: z.literal('task'), id: z.string() }),
   z.object({ kind: z.literal('reservations') }),
   z.object({ kind: z.literal('members') }),
@@ -56,7 +60,11 @@ export function parseQuery(body: Uint8Array): WireQuery {
   return checked(schema, unpack(body), 'invalid query');
 }
 
-/** Answers from the present state. The caller has waited for a read barrier where that is needed. */
+/**
+ * Answers from the present state. The caller has waited for a read barrier where that is needed.
+ *
+ * @throws SwarmError UNKNOWN_TASK for an ambiguous task id.
+ */
 export function answerOf(
   query: Exclude<WireQuery, { kind: 'status' }>,
   {
@@ -67,13 +75,15 @@ export function answerOf(
 ): Exclude<Answers[keyof Answers], Answers['tasks']> | TaskPage {
   switch (query.kind) {
     case 'tasks':
-      return taskPage(machine, query.from);
+      return taskPage(machine, query);
+    case 'runs':
+      return machine.describeRuns(query.runId);
+    case 'spec':
+      return findTask(machine, query.id)?.spec ?? null;
     case 'overview':
       return overviewOf(machine, wallTimeOf(clock));
-    case 'task': {
-      const record = machine.tasks.get(query.id);
-      return record === undefined ? null : { ...toDetail(record), session: sessionIn(record.saved) };
-    }
+    case 'task':
+      return findDetail(machine, query.id);
     case 'reservations':
       return [...machine.reservations.values()].map(({ id, holder, paths, mode, fence, task }) => {
         return { id, holder, paths, mode, fence, taskId: task?.taskId ?? null };
@@ -96,15 +106,29 @@ export function answerOf(
   }
 }
 
+/** @throws SwarmError UNKNOWN_TASK with the candidates if `name` is ambiguous. */
+export function findTask(machine: TaskMachine, name: string): TaskRecord | undefined {
+  const ids = machine.tasksNamed(name);
+  if (ids.length > 1) throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, ids).message, { candidates: ids });
+  return machine.tasks.get(ids[0] ?? name);
+}
+
+/** @throws SwarmError as `findTask`. */
+export function findDetail(machine: TaskMachine, name: string): Answers['task'] {
+  const record = findTask(machine, name);
+  return record === undefined ? null : { ...toDetail(record), session: sessionIn(record.saved) };
+}
+
 export function overviewOf(machine: TaskMachine, now: number): Overview {
   const { maxTokens, maxCostMicros } = machine.settings;
   return {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
-    instances: [...machine.instances.values()].map(({ id, agent, capabilities, capacity }) => {
-      return { id, agent, capabilities, capacity, busy: machine.heldBy(id).size };
+    instances: [...machine.instances.values()].map(({ id, agent, capabilities, capacity, runKey }) => {
+      return { id, agent, capabilities, capacity, busy: machine.heldBy(id).size, ...present({ runKey }) };
     }),
     usage: machine.usage,
+    usageWithoutRuns: machine.usageWithoutRuns,
     budget: {
       maxTokens: isBound(maxTokens) ? maxTokens : null,
       maxCostUsd: isBound(maxCostMicros) ? usdOf(maxCostMicros) : null,
@@ -118,8 +142,9 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
 }
 
 /** Tasks from the place `from` in the order of submission. */
-function taskPage(machine: TaskMachine, from: number): TaskPage {
-  const records = [...machine.tasks.values()].filter(({ order }) => order >= from);
+function taskPage(machine: TaskMachine, { from, runId }: Extract<WireQuery, { readonly kind: 'tasks' }>): TaskPage {
+  const all = runId === undefined ? [...machine.tasks.values()] : machine.tasksOfRun(runId);
+  const records = all.filter(({ order }) => order >= from);
   const tasks = fitting(records, toJson);
   return { tasks, next: records[tasks.length]?.order ?? null };
 }

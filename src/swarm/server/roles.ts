@@ -27,7 +27,9 @@ const REQUESTS: Readonly<Record<keyof typeof REQUEST, LinkRole>> = {
 const QUERIES: Readonly<Record<Query['kind'], LinkRole>> = {
   status: 'read',
   overview: 'read',
+  runs: 'read',
   tasks: 'read',
+  spec: 'read',
   task: 'read',
   reservations: 'read',
   members: 'read',
@@ -70,6 +72,13 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   configure: 'operate',
   checkpoint: 'operate',
   retire: 'operate',
+  'start-run': 'operate',
+  'close-run': 'operate',
+  'stop-run': 'operate',
+  'finish-run': 'operate',
+  'cancel-run': 'operate',
+  'land-run': 'operate',
+  'delete-run': 'operate',
   // Between the processes of the swarm only.
   assign: 'member',
   expire: 'member',

@@ -144,8 +144,17 @@ export class Service {
     const { node } = this.#options;
     if (query.kind === 'status') return answer({ ok: true, value: pack(node.status()) });
     node.readBarrier((outcome) => {
-      answer(outcome.ok ? { ok: true, value: pack(answerOf(query, this.#options)) } : outcome);
+      answer(outcome.ok ? this.#answerOf(query) : outcome);
     });
+  }
+
+  #answerOf(query: Exclude<WireQuery, { kind: 'status' }>): Outcome<Uint8Array> {
+    try {
+      return { ok: true, value: pack(answerOf(query, this.#options)) };
+    } catch (error) {
+      if (!(error instanceof SwarmError)) throw error;
+      return { ok: false, error };
+    }
   }
 
   #snapshot(answer: (outcome: Outcome<SnapshotTaken>) => void): void {

@@ -13,7 +13,9 @@ import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
+import type { RunRecord } from '../../tasks/run.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
+import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
@@ -86,7 +88,7 @@ export interface AttemptOptions {
   /** Absent: no traces are sent. */
   readonly tracer?: Pick<TaskTracer, 'attemptOf'> | undefined;
   /** Holds the budget of all tasks together, and what people tell the agent while it works. */
-  readonly machine: Pick<TaskMachine, 'settings' | 'tasks'>;
+  readonly machine: Pick<TaskMachine, 'runs' | 'settings' | 'tasks'>;
 }
 
 const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
@@ -132,7 +134,7 @@ class AttemptRun {
   async #run(): Promise<AttemptEnd> {
     const { environment, executor, hooks } = this.#options;
     const { id, spec } = this.#attempt.record;
-    const impossible = executor.refuse({ id, run: spec.run, prompt: spec.prompt });
+    const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
     if (impossible !== undefined) return this.#failed(impossible, { next: 'final' });
     const lacking = lackingVariable(environment, spec.envFrom ?? []);
     // Another machine may have it.
@@ -165,7 +167,7 @@ class AttemptRun {
     const { context, record, signal } = this.#attempt;
     const { worktree: spec } = record.spec;
     if (spec === undefined) return;
-    const open = () => openTaskWorktree(spec, { cwd, worktrees, taskId: record.id, signal });
+    const open = () => openTaskWorktree(spec, { cwd, worktrees, taskId: bareId(record.id), signal });
     this.#worktree = await this.#measure('worktree', open, () => ({}));
     for (const pattern of this.#worktree.missing) {
       context.reportProgress(`.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`);
@@ -266,7 +268,7 @@ class AttemptRun {
     const { spec, usage = NO_USAGE, usageBefore = NO_USAGE } = record;
     const { TASK: _text, ...context } = this.#context();
     return {
-      taskId: record.id,
+      taskId: bareId(record.id),
       title: spec.title,
       run: spec.run,
       prompt: spec.prompt,
@@ -283,7 +285,7 @@ class AttemptRun {
         maxCostMicros: spec.maxCostMicros ?? null,
         spent: usageSince(usageBefore, usage),
       },
-      swarmBudget: limitsOf(machine.settings),
+      swarmBudget: limitsOf(this.#runRecord?.budget ?? machine.settings),
       checkpoint: attempt.checkpoint,
       swarm: attempt.swarm,
       environment: {
@@ -300,20 +302,25 @@ class AttemptRun {
     };
   }
 
+  get #runRecord(): RunRecord | undefined {
+    const { runId } = this.#attempt.record;
+    return runId === undefined ? undefined : this.#options.machine.runs.get(runId);
+  }
+
   #context(): HookContext {
     const { definition, instanceId, life, status, swarmName, swarmRoot } = this.#options;
     const { record, fence } = this.#attempt;
     return {
       TASK: record.spec.prompt ?? record.spec.title,
-      TASK_ID: record.id,
+      TASK_ID: bareId(record.id),
       AGENT_ID: instanceId,
       AGENT_NAME: definition.name,
-      SWARM_ID: swarmName,
+      SWARM_ID: this.#runRecord?.key ?? swarmName,
       SESSION_ID: life,
       ...raftVariables(status()),
       FENCE: String(fence),
       RAFT_MANAGER_DIR: swarmRoot,
-      ...present({ TRACEPARENT: this.#trace?.traceparent }),
+      ...present({ RAFT_MANAGER_RUN: record.runId, TRACEPARENT: this.#trace?.traceparent }),
     };
   }
 

@@ -2,6 +2,7 @@ import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import { readChanges } from '../../workspace/changes.ts';
 import { makeClean, markVerified } from '../../workspace/clean-checkout.ts';
@@ -111,7 +112,7 @@ export class Delivery {
   /** Commits, verifies and merges what is in the worktree. `output` is the agent's final message. */
   async deliver(output: string): Promise<Verdict> {
     const { environment, mergeLock, reservedTimeoutMs, signal, task, worktree } = this.#options;
-    const message = `${task.title}\n\nTask: ${task.id}\n`;
+    const message = `${task.title}\n\nTask: ${bareId(task.id)}\n`;
     const committed = await commitAll(worktree, { message, environment, signal });
     if ('refused' in committed) {
       const refusal = `Your changes could not be committed:\n${outputTail(committed.refused)}`;
@@ -178,7 +179,7 @@ export class Delivery {
     const commented = await this.#commented();
     if (commented !== undefined) return commented;
     const { remote } = spec;
-    const finished = { taskId: task.id, title: task.title, commit };
+    const finished = { taskId: bareId(task.id), title: task.title, commit };
     const held = await mergeLock.take(signal);
     let rejection: Rejection | undefined;
     try {

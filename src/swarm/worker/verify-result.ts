@@ -1,5 +1,6 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
+import { bareId } from '../../tasks/task-id.ts';
 import { isVerified, makeClean, markVerified } from '../../workspace/clean-checkout.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS } from '../../workspace/step.ts';
@@ -30,7 +31,7 @@ export async function verifyResult(
   const worktree = await openFolder(place, { name: MERGE_FOLDER, branch: undefined, signal });
   try {
     await makeClean(worktree, commit, { signal });
-    const environment = { ...taskEnvironment(task, process.env, worktree), TASK_ID: task.id };
+    const environment = { ...taskEnvironment(task, process.env, worktree), TASK_ID: bareId(task.id) };
     for (const [name, run] of [
       ['setup', runSetup],
       ['verify', runVerify],

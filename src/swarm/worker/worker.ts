@@ -2,6 +2,7 @@ import { bootTimeOf, pause, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
 import type {
   AttemptResult,
@@ -32,6 +33,8 @@ export interface WorkerOptions {
   readonly life: string;
   /** Names the account that its executor works with. */
   readonly account?: string | undefined;
+  /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
+  readonly runKey?: string | undefined;
   readonly machine: TaskMachine;
   readonly session: Pick<CommandSession, 'execute'>;
   readonly runAttempt: AttemptRunner;
@@ -71,6 +74,8 @@ export class Worker {
   readonly #running = new Set<RunningAttempt>();
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
+  /** The log is below the level that its registration needs. */
+  #awaitsLevel = false;
   #withdrawal: Promise<void> | undefined;
   #unregistration: Promise<boolean> | undefined;
 
@@ -93,7 +98,8 @@ export class Worker {
     const { machine, session } = this.#options;
     const command = this.#registration();
     // A member of an older release does not know such instances. `onApplied` registers it once all do.
-    if (levelOf(command) > machine.level) return;
+    this.#awaitsLevel = levelOf(command) > machine.level;
+    if (this.#awaitsLevel) return;
     while (this.#phase === 'joining' && !(await this.#settle(() => session.execute(command)))) {
       // Repeated until there is a quorum. The pause keeps a request that fails at once from blocking the event loop.
       await pause(this.#clock, PAUSE_MS);
@@ -101,9 +107,9 @@ export class Worker {
   }
 
   #registration(): CommandOf<'register'> {
-    const { instanceId, agent, capabilities, capacity, life, account, machine } = this.#options;
+    const { instanceId, agent, capabilities, capacity, life, account, machine, runKey } = this.#options;
     const named = account === undefined || machine.level < WORKTREE_LEVEL ? {} : { account };
-    return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...named };
+    return { kind: 'register', instanceId, agent, capabilities, capacity, life, ...named, ...present({ runKey }) };
   }
 
   onApplied(events: readonly TaskEvent[]): void {
@@ -190,9 +196,9 @@ export class Worker {
 
   /** Registers what an older member did not understand. */
   #onLevel(): void {
-    const { capacity, instanceId, machine, onTrouble, session } = this.#options;
-    if (this.#phase === 'joining' && capacity === 0) this.join().catch(onTrouble);
+    const { instanceId, machine, onTrouble, session } = this.#options;
     const registration = this.#registration();
+    if (this.#phase === 'joining' && this.#awaitsLevel) this.join().catch(onTrouble);
     if (this.#phase !== 'working' || machine.instances.get(instanceId)?.account === registration.account) return;
     void this.#settle(() => session.execute(registration));
   }

@@ -1,5 +1,5 @@
-/** When a run is over. */
-import { isSettled, type TaskJson, type TaskState } from '../tasks/task.ts';
+/** When the work of a run is over. */
+import { isSettled, type TaskJson, type TaskState } from './task.ts';
 
 type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'state'>;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { allCompleted, canProgress, isFinal } from '../../../src/runs/completion.ts';
+import { allCompleted, canProgress, isFinal } from '../../../src/tasks/completion.ts';
 import type { TaskState } from '../../../src/tasks/task.ts';
 
 /** Each task depends on the one before it. */

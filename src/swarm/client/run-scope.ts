@@ -1,0 +1,80 @@
+/** Chooses the run that a client works with. */
+import { dirname } from 'node:path';
+import { SwarmError } from '../../protocol/errors.ts';
+import { RUN_LEVEL, type RunJson } from '../../tasks/run.ts';
+import { loneRunOf } from '../data-dir/discovery.ts';
+import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { Swarm } from '../port.ts';
+import type { ClusterClient } from './client.ts';
+
+const MAX_LISTED = 10;
+
+/**
+ * Finds a run by its id, its key, or the start of its id. `runs`: newest first.
+ *
+ * @throws SwarmError UNKNOWN_RUN with the candidates if there is none, or more than one.
+ */
+export function findRun<Run extends Pick<RunJson, 'id' | 'key' | 'state'>>(runs: readonly Run[], name: string): Run {
+  const exact = runs.filter(({ id, key }) => id === name || key === name);
+  const found = exact.length > 0 || name === '' ? exact : runs.filter(({ id }) => id.startsWith(name));
+  const [first] = found;
+  if (first !== undefined && found.length === 1) return first;
+  const candidates = first === undefined ? runs : found;
+  const details = { candidates: candidates.map(({ id }) => id) };
+  if (first !== undefined) {
+    throw new SwarmError('UNKNOWN_RUN', `run ${name} is ambiguous; specify one of ${listRuns(found)}`, details);
+  }
+  const known = runs.length === 0 ? 'this project has no runs' : `runs: ${listRuns(runs)}`;
+  throw new SwarmError('UNKNOWN_RUN', `run ${name} does not exist; ${known}`, details);
+}
+
+/** `a (running), b (finished)`; at most ten. */
+export function listRuns(runs: readonly Pick<RunJson, 'id' | 'state'>[]): string {
+  const listed = runs.slice(0, MAX_LISTED).map(({ id, state }) => `${id} (${state})`);
+  return listed.join(', ') + (runs.length > MAX_LISTED ? `, and ${runs.length - MAX_LISTED} more` : '');
+}
+
+/** The runs in the log of a swarm, newest first. None if the log is below level 6. */
+export async function queryRuns(client: Pick<Swarm, 'query'>): Promise<readonly RunJson[]> {
+  const { level } = await client.query({ kind: 'overview' });
+  return level < RUN_LEVEL ? [] : (await client.query({ kind: 'runs' })).toReversed();
+}
+
+export interface ScopeRequest {
+  /** The data directory that `client` is connected to. */
+  readonly folder: SwarmFolder;
+  /** The run that the user named. */
+  readonly run?: string | undefined;
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+export interface Scope {
+  /** Undefined: the client sees all tasks, and submits tasks without a run. */
+  readonly runId: string | undefined;
+  /** The active runs, if a run started the swarm and several are active. Adding a task then requires a choice. */
+  readonly candidates: readonly string[];
+}
+
+/**
+ * Scopes `client` to the named run, else to the run of the calling task, else to the only active run of a swarm that a run
+ * has started.
+ *
+ * @throws SwarmError UNKNOWN_RUN
+ */
+export async function applyDefaultScope(client: ClusterClient, request: ScopeRequest): Promise<Scope> {
+  const scope = await chooseScope(client, request);
+  if (scope.runId !== undefined) client.scopeTo(scope.runId);
+  return scope;
+}
+
+async function chooseScope(client: ClusterClient, { environment, folder, run }: ScopeRequest): Promise<Scope> {
+  if (run !== undefined) return { runId: findRun(await queryRuns(client), run).id, candidates: [] };
+  const { RAFT_MANAGER_DIR: swarmOfTask, RAFT_MANAGER_RUN: runOfTask } = environment;
+  // A task may also talk to another swarm, with --dir.
+  if (runOfTask !== undefined && swarmOfTask === folder.root) return { runId: runOfTask, candidates: [] };
+  const isPrivate = dirname(folder.root).endsWith('/runs');
+  if (!isPrivate && loneRunOf(folder) === undefined) return { runId: undefined, candidates: [] };
+  const runs = await queryRuns(client);
+  const active = (isPrivate ? runs : runs.filter(({ state }) => state === 'running')).map(({ id }) => id);
+  return active.length > 1 ? { runId: undefined, candidates: active } : { runId: active[0], candidates: [] };
+}

@@ -1,0 +1,142 @@
+/** A run: a set of tasks with its own workers, branches and budget. */
+import type { RunPlan, RunResult } from './command.ts';
+import { canProgress } from './completion.ts';
+import { waitsForPerson } from './decision.ts';
+import type { MachineState } from './state.ts';
+import { type StateCounts, type TaskRecord, toJson } from './task.ts';
+import { exhaustion, isBound, type Usage, usdOf } from './usage.ts';
+
+/** First level with runs. */
+export const RUN_LEVEL = 6;
+
+/**
+ * - `running`: a host runs its workers. Tasks are granted only in this phase.
+ * - `stopped`: it has unfinished tasks and no host.
+ * - `landing`: no task is left, none can be added, and its host delivers the result.
+ */
+export type RunPhase = 'running' | 'stopped' | 'landing' | 'finished' | 'cancelled';
+
+/** Records are replaced, never changed in place. */
+export interface RunRecord {
+  readonly id: string;
+  /** Chosen by the client that started it. Its workers register with it. */
+  readonly key: string;
+  readonly plan: RunPlan;
+  readonly phase: RunPhase;
+  /** Log index of the latest `start-run`. Commands of an earlier host are rejected. */
+  readonly fence: number;
+  /** Log index of the latest change of `phase`. */
+  readonly changedIndex: number;
+  /** Wall clock in ms, as is `changedAt`. */
+  readonly createdAt: number;
+  readonly changedAt: number;
+  /** A limit of 0 was removed. */
+  readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number };
+  readonly usage: Usage;
+  /** The reason for the pause. */
+  readonly paused?: string;
+  readonly result?: RunResult;
+}
+
+/** `needs-review` and `interrupted` runs have no workers until they are resumed. */
+export type RunState = 'running' | 'needs-review' | 'interrupted' | 'finished' | 'cancelled';
+
+/** A run as printed by `--json`. */
+export interface RunJson {
+  readonly id: string;
+  /** Names its directory, and is `SWARM_ID` for its tasks. */
+  readonly key: string;
+  /** The task file; null if the tasks were given inline. */
+  readonly file: string | null;
+  readonly state: RunState;
+  readonly counts: StateCounts;
+  readonly usage: Usage;
+  readonly budget: {
+    readonly maxTokens: number | null;
+    readonly maxCostUsd: number | null;
+    /** The limit that is reached. */
+    readonly exhausted: string | null;
+  };
+  /** The reason for the pause. */
+  readonly paused: string | null;
+  /** The commit at which its branches start; null for a run without worktrees, as is `branch`. */
+  readonly base: string | null;
+  /** The result branch. It is deleted once it has landed. */
+  readonly branch: string | null;
+  /** The branch that the result is to be merged into. */
+  readonly into: string | null;
+  /** The outcome of the latest attempt to land; null if there was none. */
+  readonly result: {
+    readonly into: string | null;
+    readonly pullRequest: string | null;
+    readonly error: string | null;
+  } | null;
+  /** Wall clock in ms. */
+  readonly createdAt: number;
+  /** When it last stopped; null while it is running. */
+  readonly endedAt: number | null;
+  /** Log index of its latest start. */
+  readonly fence: number;
+  /** Log index of the latest change of `state`. */
+  readonly changedIndex: number;
+  /** How its workers are started, as JSON. */
+  readonly settings: string;
+}
+
+/** Whether a run can never have another task or attempt. */
+export function hasEnded(state: RunPhase | RunState): boolean {
+  return state === 'finished' || state === 'cancelled';
+}
+
+/** In order of submission. */
+export function tasksOfRun({ index, tasks }: MachineState, runId: string): readonly TaskRecord[] {
+  return [...index.ofRun(runId).ids].flatMap((id) => tasks.get(id) ?? []);
+}
+
+export function runWithKey({ runs }: MachineState, key: string): RunRecord | undefined {
+  for (const run of runs.values()) if (run.key === key) return run;
+  return undefined;
+}
+
+/** Why the run's budget allows no new work; undefined while some is left. */
+export function runExhaustion({ budget, usage }: RunRecord): string | undefined {
+  return exhaustion(usage, budget);
+}
+
+export function toRunJson(state: MachineState, run: RunRecord): RunJson {
+  const { budget, plan, result } = run;
+  const runState = stateOf(state, run);
+  return {
+    id: run.id,
+    key: run.key,
+    file: plan.file ?? null,
+    state: runState,
+    counts: { ...state.index.ofRun(run.id).counts },
+    usage: run.usage,
+    budget: {
+      maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
+      maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
+      exhausted: runExhaustion(run) ?? null,
+    },
+    paused: run.paused ?? null,
+    base: plan.base ?? null,
+    branch: plan.base === undefined ? null : `raft/${run.id}/result`,
+    into: plan.into ?? null,
+    result:
+      result === undefined
+        ? null
+        : { into: result.into ?? null, pullRequest: result.pullRequest ?? null, error: result.error ?? null },
+    createdAt: run.createdAt,
+    endedAt: runState === 'running' ? null : run.changedAt,
+    fence: run.fence,
+    changedIndex: run.changedIndex,
+    settings: plan.settings,
+  };
+}
+
+function stateOf(state: MachineState, { id, phase }: RunRecord): RunState {
+  if (phase === 'landing') return 'running';
+  if (phase !== 'stopped') return phase;
+  const tasks = tasksOfRun(state, id).map(toJson);
+  return !canProgress(tasks) && tasks.some((task) => waitsForPerson(task, 'run')) ? 'needs-review' : 'interrupted';
+}

@@ -1,0 +1,20 @@
+/** Task ids in the log: `RUN/TASK` for a task of a run, and the bare id for all others. */
+
+/** A bare id, or `RUN/TASK`. */
+export const TASK_ID_PATTERN = /^(?:[A-Za-z0-9._-]{1,64}\/)?[A-Za-z0-9._-]{1,64}$/;
+
+/** `run` is undefined for a bare id. */
+export function splitTaskId(id: string): { readonly run: string | undefined; readonly task: string } {
+  const at = id.indexOf('/');
+  return at === -1 ? { run: undefined, task: id } : { run: id.slice(0, at), task: id.slice(at + 1) };
+}
+
+/** The id without its run. */
+export function bareId(id: string): string {
+  return splitTaskId(id).task;
+}
+
+/** The id in the log of a task of `runId`. An id that already names a run is returned unchanged. */
+export function qualifiedId(runId: string, id: string): string {
+  return id.includes('/') ? id : `${runId}/${id}`;
+}
