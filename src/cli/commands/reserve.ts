@@ -4,7 +4,7 @@ import { present } from '../../protocol/present.ts';
 import { execute, newId } from '../../swarm/client/task-requests.ts';
 import type { ReserveCommand } from '../../tasks/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
-import { printResult, tableLines, withSwarm } from '../reach.ts';
+import { printResult, tableLines, withTasks } from '../reach.ts';
 import { claimantName, type FenceOptions, fenceOption, parseFence } from '../task-requests.ts';
 
 /** Reserves files, so that two agents do not edit the same one. */
@@ -30,14 +30,14 @@ async function reservePaths(paths: readonly string[], options: ReserveOptions): 
   if (options.list) return listReservations(options);
   const command = reserveCommandOf(paths, options);
   const { holder, mode } = command;
-  const granted = await withSwarm(options, (client) => execute(client, command));
+  const granted = await withTasks(options, (client) => execute(client, command));
   const words = `${granted.reservationId} reserved with fence ${granted.fence}: ${command.paths.join(' ')}`;
   printResult(options, { ...granted, holder, paths: command.paths, mode }, words);
 }
 
 async function releaseReservation(reservationId: string, options: FenceOptions): Promise<void> {
   const command = { kind: 'release-reservation', reservationId, fence: options.fence } as const;
-  const released = await withSwarm(options, (client) => execute(client, command));
+  const released = await withTasks(options, (client) => execute(client, command));
   printResult(options, released, `${reservationId} is released`);
 }
 
@@ -62,7 +62,7 @@ function reserveCommandOf(paths: readonly string[], options: ReserveOptions): Re
 }
 
 async function listReservations(options: ReserveOptions): Promise<void> {
-  const reservations = await withSwarm(options, (client) => client.query({ kind: 'reservations' }));
+  const reservations = await withTasks(options, (client) => client.query({ kind: 'reservations' }));
   printResult(options, reservations, () =>
     tableLines(reservations, [
       { title: 'RESERVATION', value: ({ id }) => id },

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '../../tasks/usage.ts';
 import { type BudgetOptions, budgetOf, budgetOptions, type ReachOptions, withExamples, withReach } from '../options.ts';
-import { printResult, withSwarm } from '../reach.ts';
+import { printResult, withTasks } from '../reach.ts';
 
 /** Pauses and resumes the swarm, and limits what its tasks may use. */
 export function defineSwarm(swarm: Command): void {
@@ -13,7 +13,7 @@ export function defineSwarm(swarm: Command): void {
     .addHelpText('after', '\nExample:\n  raft-manager swarm pause --reason "release freeze"')
     .action(async (options: ReachOptions & { readonly reason: string }) => {
       const { reason } = options;
-      await withSwarm(options, (client) => client.execute({ kind: 'pause', reason }));
+      await withTasks(options, (client) => client.execute({ kind: 'pause', reason }));
       printResult(options, { paused: reason }, 'paused');
     });
   swarm
@@ -21,7 +21,7 @@ export function defineSwarm(swarm: Command): void {
     .description('resume scheduling')
     .addHelpText('after', '\nExample:\n  raft-manager swarm resume')
     .action(async (options: ReachOptions) => {
-      await withSwarm(options, (client) => client.execute({ kind: 'resume' }));
+      await withTasks(options, (client) => client.execute({ kind: 'resume' }));
       printResult(options, { paused: null }, 'resumed');
     });
   swarm.addCommand(budgetCommand());
@@ -41,7 +41,7 @@ function budgetCommand(): Command {
       if (!hasLimits(limits)) {
         throw new SwarmError('BAD_INPUT', 'specify --budget-usd, --budget-tokens or --none');
       }
-      const settings = await withSwarm(options, (client) => client.execute({ kind: 'configure', ...limits }));
+      const settings = await withTasks(options, (client) => client.execute({ kind: 'configure', ...limits }));
       const { maxTokens, maxCostMicros } = settings;
       const budget = {
         maxTokens: isBound(maxTokens) ? maxTokens : null,

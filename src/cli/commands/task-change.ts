@@ -2,7 +2,7 @@ import { Argument, Command } from 'commander';
 import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
 import { type ReachOptions, withExamples } from '../options.ts';
-import { printResult, withSwarm } from '../reach.ts';
+import { printResult, withTasks } from '../reach.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 
 /** A command that changes the task whose id is its first argument. */
@@ -20,7 +20,7 @@ export async function change<C extends TaskCommand>(
   options: ReachOptions,
   describe: (result: ResultValues[C['kind']]) => string,
 ): Promise<void> {
-  await withSwarm(options, async (client) => {
+  await withTasks(options, async (client) => {
     const done = describe(await execute(client, command));
     printResult(options, options.json && (await recordOf(client, id)), done);
   });

@@ -5,7 +5,7 @@ import { isSettled, TASK_STATES, type TaskJson } from '../../tasks/task.ts';
 import { EXIT } from '../exit.ts';
 import { collect, type ReachOptions } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
-import { printResult, reachableFolder, tableLines, withSwarm } from '../reach.ts';
+import { printResult, reachableFolder, tableLines, withTasks } from '../reach.ts';
 import { runLine } from '../view/run-lines.ts';
 import { endEvents, type ProgressEvent, RunProgress } from '../view/run-progress.ts';
 import type { Column } from '../view/table.ts';
@@ -47,7 +47,7 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 ];
 
 async function listTasks(options: ReachOptions & { readonly state?: readonly string[] }): Promise<void> {
-  const tasks = await withSwarm(options, (client) => client.query({ kind: 'tasks' }));
+  const tasks = await withTasks(options, (client) => client.query({ kind: 'tasks' }));
   const wanted = tasks.filter(({ state }) => options.state?.includes(state) ?? true);
   printResult(options, wanted, () => tableLines(wanted, COLUMNS));
 }
@@ -56,7 +56,7 @@ async function listTasks(options: ReachOptions & { readonly state?: readonly str
 const MAX_SHOWN_LINES = 100;
 
 async function showTask(id: string, options: ReachOptions): Promise<void> {
-  const task = await withSwarm(options, (client) => recordOf(client, id));
+  const task = await withTasks(options, (client) => recordOf(client, id));
   printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined));
 }
 
