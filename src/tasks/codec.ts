@@ -148,7 +148,10 @@ const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), 
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive) };
 const runFence = { runId: text, fence: positive };
-const runPlan = record<command.RunPlan>({ settings: text }, { file: text, base: text, into: text, leaseMs: positive });
+const runPlan = record<command.RunPlan>(
+  { settings: text },
+  { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth },
+);
 const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text });
 
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */

@@ -126,6 +126,8 @@ export interface RunPlan {
   readonly into?: string;
   /** The lease of its tasks. Default: that of the swarm. */
   readonly leaseMs?: number;
+  /** Its usage counts against the swarm's budget, which limits it in addition to its own. */
+  readonly sharesBudget?: boolean;
   /** How its workers are started, as JSON that only `runs/settings.ts` reads. */
   readonly settings: string;
 }

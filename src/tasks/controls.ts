@@ -2,7 +2,7 @@ import { present } from '../protocol/present.ts';
 import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
 import type { AccountHold, CommandOf, Refusal, TaskResult } from './command.ts';
 import { queueTask } from './dependencies.ts';
-import { type RunRecord, runExhaustion } from './run.ts';
+import { hasEnded, type RunRecord, runExhaustion, usageWithoutRuns } from './run.ts';
 import type { MachineState } from './state.ts';
 import type { TaskRecord } from './task.ts';
 import { addUsage, exhaustion, furthest, NO_USAGE, type Usage, type UsageLimits, usageSince } from './usage.ts';
@@ -51,7 +51,7 @@ export function configure(change: Change, command: CommandOf<'configure'>): Task
   const run = runId === undefined ? undefined : state.runs.get(runId);
   if (runId !== undefined && run === undefined) return unknownRun(runId);
   const { maxActive, attempts, leaseMs } = state.settings;
-  const before = exhaustionOf(state, runId) === undefined ? 'open' : 'exhausted';
+  const before = budgetsAffectedBy(state, run);
   const shared = {
     maxActive: command.maxActive ?? maxActive,
     attempts: command.attempts ?? attempts,
@@ -62,7 +62,7 @@ export function configure(change: Change, command: CommandOf<'configure'>): Task
   if (run !== undefined) putRun(change, { ...run, budget });
   hash.value(state.settings);
   events.push({ type: 'configured' });
-  emitBudgetEvent(change, runId, before);
+  emitBudgetEvents(change, before);
   return accept({ ...shared, ...budget });
 }
 
@@ -75,15 +75,10 @@ export function limitsAfter(before: RunRecord['budget'], changed: UsageLimits): 
   };
 }
 
-/** What the tasks without a run have used, including those that were removed from the history. */
-export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): Usage {
-  return runUsage === undefined ? usage : usageSince(runUsage, usage);
-}
-
 /** Why the budget of a run, or else of the swarm, allows no new work; undefined while some is left. */
 export function exhaustionOf(state: MachineState, runId: string | undefined): string | undefined {
   const run = runId === undefined ? undefined : state.runs.get(runId);
-  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(run);
+  return run === undefined ? exhaustion(usageWithoutRuns(state), state.settings) : runExhaustion(state, run);
 }
 
 /** Why no task of a run, or no task without a run, may start now; undefined if one may. */
@@ -118,14 +113,14 @@ export function countUsage(
   const added = usageSince(before, after);
   const { state } = change;
   const { runId } = record;
-  const wasExhausted = exhaustionOf(state, runId) !== undefined;
-  state.usage = addUsage(state.usage ?? NO_USAGE, added);
   const run = runId === undefined ? undefined : state.runs.get(runId);
+  const budgets = budgetsAffectedBy(state, run);
+  state.usage = addUsage(state.usage ?? NO_USAGE, added);
   if (run !== undefined) {
-    state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
+    if (run.plan.sharesBudget !== true) state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
     putRun(change, { ...run, usage: addUsage(run.usage, added) });
   }
-  emitBudgetEvent(change, runId, wasExhausted ? 'exhausted' : 'open');
+  emitBudgetEvents(change, budgets);
   return {
     ...record,
     usage: addUsage(record.usage ?? NO_USAGE, added),
@@ -133,11 +128,23 @@ export function countUsage(
   };
 }
 
+/** Whether each budget is used up, by run id; undefined is the swarm. */
+type BudgetStates = ReadonlyMap<string | undefined, boolean>;
+
+/** The budgets that can change with the usage or the limits of `run`, or else of the swarm. */
+function budgetsAffectedBy(state: MachineState, run: RunRecord | undefined): BudgetStates {
+  const isSeparate = run !== undefined && run.plan.sharesBudget !== true;
+  const sharing = isSeparate ? [] : [...state.runs.values()].filter(({ plan }) => plan.sharesBudget === true);
+  const ids = isSeparate ? [run.id] : [undefined, ...sharing.flatMap(({ id, phase }) => (hasEnded(phase) ? [] : id))];
+  return new Map(ids.map((id) => [id, exhaustionOf(state, id) !== undefined]));
+}
+
 /** Notifies watchers when a budget is used up, or available again. */
-function emitBudgetEvent({ state, events }: Change, runId: string | undefined, before: 'open' | 'exhausted'): void {
-  const reason = exhaustionOf(state, runId);
-  if ((reason !== undefined) !== (before === 'exhausted'))
-    events.push({ type: 'budget', exhausted: reason, ...present({ runId }) });
+function emitBudgetEvents({ state, events }: Change, before: BudgetStates): void {
+  for (const [runId, wasExhausted] of before) {
+    const exhausted = exhaustionOf(state, runId);
+    if ((exhausted !== undefined) !== wasExhausted) events.push({ type: 'budget', exhausted, ...present({ runId }) });
+  }
 }
 
 // Accounts that cannot work for now: a usage limit is reached, or a login has expired.

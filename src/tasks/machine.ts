@@ -3,7 +3,7 @@ import type { Entry } from '../protocol/state.ts';
 import { accept, type Change, forgetOldest, refuse, type TaskEvent } from './change.ts';
 import { decodeEnvelope } from './codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from './command.ts';
-import { configure, exhaustionOf, pause, resume, usageWithoutRuns } from './controls.ts';
+import { configure, exhaustionOf, pause, resume } from './controls.ts';
 import { RunningHash } from './hash.ts';
 import { expire, renew } from './lease.ts';
 import { isKnownAt, raiseLevel } from './level.ts';
@@ -25,7 +25,7 @@ import {
 import { announce, enrol, register, retire, unregister } from './member.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
-import { type RunJson, type RunRecord, tasksOfRun, toRunJson } from './run.ts';
+import { type RunJson, type RunRecord, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
 import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
 import { assign, claim, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';

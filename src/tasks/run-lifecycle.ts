@@ -78,7 +78,7 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   const run = findHosted(change.state, command);
   if ('ok' in run) return run;
   const tasks = tasksOfRun(change.state, run.id).map(toJson);
-  const mayStart = runExhaustion(run) === undefined && canProgress(tasks);
+  const mayStart = runExhaustion(change.state, run) === undefined && canProgress(tasks);
   if (mayStart || tasks.some(({ state }) => isActive(state))) {
     return refuse('WRONG_STATE', `run ${run.id} has tasks that can progress`);
   }

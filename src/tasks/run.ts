@@ -1,10 +1,11 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
+import { present } from '../protocol/present.ts';
 import type { RunPlan, RunResult } from './command.ts';
 import { canProgress } from './completion.ts';
 import { waitsForPerson } from './decision.ts';
 import type { MachineState } from './state.ts';
 import { type StateCounts, type TaskRecord, toJson } from './task.ts';
-import { exhaustion, isBound, type Usage, usdOf } from './usage.ts';
+import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from './usage.ts';
 
 /** First level with runs. */
 export const RUN_LEVEL = 6;
@@ -98,9 +99,23 @@ export function runWithKey({ runs }: MachineState, key: string): RunRecord | und
   return undefined;
 }
 
-/** Why the run's budget allows no new work; undefined while some is left. */
-export function runExhaustion({ budget, usage }: RunRecord): string | undefined {
-  return exhaustion(usage, budget);
+/** What counts against the swarm's budget, including the usage of tasks that were removed from the history. */
+export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): Usage {
+  return runUsage === undefined ? usage : usageSince(runUsage, usage);
+}
+
+/** Why the run's budget, or the swarm's if it shares that, allows no new work; undefined while some is left. */
+export function runExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
+  const shared = plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
+  return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
+}
+
+/** The limits that apply to a task of `run` besides its own. Where both have one, that of the run is returned. */
+export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget']): RunRecord['budget'] {
+  if (run === undefined) return swarm;
+  if (run.plan.sharesBudget !== true) return run.budget;
+  const { maxCostMicros, maxTokens } = run.budget;
+  return present({ maxTokens: maxTokens || swarm.maxTokens, maxCostMicros: maxCostMicros || swarm.maxCostMicros });
 }
 
 export function toRunJson(state: MachineState, run: RunRecord): RunJson {
@@ -116,7 +131,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     budget: {
       maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
       maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
-      exhausted: runExhaustion(run) ?? null,
+      exhausted: runExhaustion(state, run) ?? null,
     },
     paused: run.paused ?? null,
     base: plan.base ?? null,

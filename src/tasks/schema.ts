@@ -150,6 +150,7 @@ const runPlan = z.strictObject({
   base: commitId.exactOptional(),
   into: line.min(1).exactOptional(),
   leaseMs: leaseMs.exactOptional(),
+  sharesBudget: z.boolean().exactOptional(),
   settings: z.string().max(limits.MAX_RUN_SETTINGS_CHARS),
 });
 const runResult = z.strictObject({

@@ -71,7 +71,7 @@ export interface MachineState {
   settings: Settings;
   /** Total of all tasks, including removed ones. Absent until the log contains usage. */
   usage?: Usage;
-  /** The part of `usage` that runs have used. It does not count against the budget in `settings`. */
+  /** The part of `usage` of runs with a separate budget. It does not count against the budget in `settings`. */
   runUsage?: Usage;
   /** Commands of higher levels are ignored, since some member does not know them. */
   level: number;

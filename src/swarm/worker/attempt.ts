@@ -13,7 +13,7 @@ import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
-import type { RunRecord } from '../../tasks/run.ts';
+import { budgetOver, type RunRecord } from '../../tasks/run.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
@@ -285,7 +285,7 @@ class AttemptRun {
         maxCostMicros: spec.maxCostMicros ?? null,
         spent: usageSince(usageBefore, usage),
       },
-      swarmBudget: limitsOf(this.#runRecord?.budget ?? machine.settings),
+      swarmBudget: limitsOf(budgetOver(this.#runRecord, machine.settings)),
       checkpoint: attempt.checkpoint,
       swarm: attempt.swarm,
       environment: {
