@@ -26,6 +26,7 @@ import { searchSnapshots } from './storage/snapshot-folder.ts';
 import { SnapshotFiles } from './storage/snapshot-store.ts';
 import { openWal, type WalOptions } from './storage/wal.ts';
 import { ClusterClient } from './swarm/client/client.ts';
+import { type Assignment, applyAssignment } from './swarm/cluster/assignment.ts';
 import { askMembers, enterSwarm, resolveIdentity } from './swarm/cluster/membership.ts';
 import { BlobStore } from './swarm/data-dir/blob-store.ts';
 import { AddressBook, registryIn } from './swarm/data-dir/endpoints.ts';
@@ -65,6 +66,10 @@ export interface ComposeOptions {
   readonly version: string;
   /** Tasks that may be assigned to it at the same time. Default 1; 0: none, it claims tasks by itself. */
   readonly capacity?: number;
+  /** It takes the tasks of the run with this key. Default: the tasks without a run. */
+  readonly runKey?: string;
+  /** Replaces what the roster says about its worker. */
+  readonly assignment?: Assignment;
   /** Replaces the executor that the roster names. */
   readonly executor?: Executor;
   /** Called for errors that the instance recovers from. */
@@ -127,6 +132,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   const instance = new Instance({
     capacity: 1,
     ...options,
+    ...state.worker,
     ...instanceSettings(roster),
     id: memberId,
     name,
@@ -239,7 +245,9 @@ async function openState(options: ComposeOptions, onRevoked: (error: SwarmError)
   const { folder, id: name, version, onTrouble } = options;
 
   // What to run, according to the roster.
-  const roster = loadRoster(folder);
+  const { assignment } = options;
+  const stored = loadRoster(folder);
+  const { roster, worker } = assignment ? applyAssignment(stored, assignment, name) : { roster: stored, worker: {} };
   const member = memberOf(roster, options);
   checkNoQuarantine(folder, name);
   const definition = await loadAgent(member, folder);
@@ -262,7 +270,7 @@ async function openState(options: ComposeOptions, onRevoked: (error: SwarmError)
   // The URLs of the other members are in the log, which a new instance does not have yet.
   const addresses = new AddressBook({ folder, name, machine });
   if (admission !== undefined) addresses.learn(await askMembers(self));
-  return { addresses, admission, definition, executor, log, machine, member, memberId, roster, security };
+  return { addresses, admission, definition, executor, log, machine, member, memberId, roster, security, worker };
 }
 
 interface LogPlace extends Pick<ComposeOptions, 'folder' | 'onTrouble'> {

@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 
 interface Package {
   readonly version: string;
@@ -24,15 +23,19 @@ export function ownCommand({ npm_command: npm }: NodeJS.ProcessEnv = process.env
   return npm === undefined ? 'raft-manager' : 'npx raft-manager';
 }
 
-/** Program and arguments that run this command line again in another process. */
-export const RAFT_MANAGER: readonly string[] = [process.execPath, fileURLToPath(new URL('./main.js', import.meta.url))];
-
-/** The same for one instance of a swarm; its folder and id follow. */
-export const NODE_COMMAND: readonly string[] = [...RAFT_MANAGER, 'node'];
+export interface InstanceOptions {
+  readonly swarm: string;
+  readonly id: string;
+  /** Its supervisor is a host, and has stored an assignment for it. */
+  readonly assigned?: true;
+}
 
 /** The options in `args` if they are exactly those with which a supervisor starts an instance; otherwise undefined. */
-export function instanceOptions(args: readonly string[]): { readonly swarm: string; readonly id: string } | undefined {
+export function instanceOptions(args: readonly string[]): InstanceOptions | undefined {
   const [command, first, swarm, second, id, ...more] = args;
-  if (swarm === undefined || id === undefined || more.length > 0) return undefined;
-  return command === 'node' && first === '--swarm' && second === '--id' ? { swarm, id } : undefined;
+  const isAssigned = more.length === 1 && more[0] === '--assigned';
+  if (swarm === undefined || id === undefined || (more.length > 0 && !isAssigned)) return undefined;
+  return command === 'node' && first === '--swarm' && second === '--id'
+    ? { swarm, id, ...(isAssigned && { assigned: true }) }
+    : undefined;
 }

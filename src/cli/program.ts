@@ -169,7 +169,11 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     takes: '[options]',
     load: async () => (await import('./commands/recover.ts')).defineRecover,
   },
-  // Started by the supervisor of a swarm, never by hand.
+  // These two are started by other commands, never by hand.
+  'run-host': {
+    summary: 'host a run (started by run --detach)',
+    load: async () => (await import('./commands/run-host.ts')).defineRunHost,
+  },
   node: {
     summary: 'run one instance of a swarm (started by the supervisor)',
     load: async () => (await import('./commands/node.ts')).defineNode,
@@ -201,7 +205,7 @@ Exit codes: 0 success, 1 failure, 2 invalid input or usage, 3 no quorum or no sw
   const called = args?.find((arg) => Object.hasOwn(COMMANDS, arg));
   for (const [name, { group, summary, takes, load }] of Object.entries(COMMANDS)) {
     if (group !== undefined) program.commandsGroup(group);
-    const command = program.command(name, { hidden: name === 'node' }).description(summary);
+    const command = program.command(name, { hidden: name === 'node' || name === 'run-host' }).description(summary);
     if (args === undefined || completes || name === called) (await load())(command);
     else if (takes !== undefined) command.arguments(takes);
   }

@@ -1,4 +1,5 @@
 import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
+import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { Notice, Overview } from '../swarm/port.ts';
 import type { TaskJson } from '../tasks/task.ts';
 
@@ -8,6 +9,8 @@ export type RunEvent =
   | { readonly type: 'warning'; readonly text: string }
   /** The instances are running. */
   | { readonly type: 'launched' }
+  /** The run and its tasks are in the log of the swarm in `folder`. */
+  | { readonly type: 'started'; readonly runId: string; readonly folder: SwarmFolder }
   | { readonly type: 'notice'; readonly notice: Notice }
   /** The current state of all tasks and paused accounts: after the submission, and after each reconnection. */
   | { readonly type: 'tasks'; readonly tasks: readonly TaskJson[]; readonly holds: Overview['holds'] }

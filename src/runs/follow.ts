@@ -1,63 +1,47 @@
 import type { Notifier } from '../integrations/notifications/notify.ts';
-import { SwarmError } from '../protocol/errors.ts';
-import { majority } from '../protocol/state.ts';
+import { hasCode } from '../protocol/errors.ts';
 import type { ClusterClient } from '../swarm/client/client.ts';
-import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
-import type { RunOrder } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
-import type { TaskSpec } from '../tasks/command.ts';
+import type { TaskEvent } from '../tasks/change.ts';
+import type { RunFence } from '../tasks/command.ts';
 import { canProgress, isActive } from '../tasks/completion.ts';
-import { commandFor, type Decisions } from '../tasks/decision.ts';
-import type { TaskJson, TaskState } from '../tasks/task.ts';
-import { hasLimits, type UsageLimits } from '../tasks/usage.ts';
+import type { TaskJson } from '../tasks/task.ts';
 import type { RunListener } from './events.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from './leadership.ts';
-
-/** Review decisions, and the name of the user who made them. */
-export interface Review {
-  readonly by: string;
-  readonly decisions: Decisions;
-}
+import { PATIENT } from './start.ts';
 
 interface FollowerOptions {
-  readonly client: Pick<ClusterClient, 'execute' | 'query' | 'watch'>;
-  readonly order: RunOrder;
-  /** Tasks of a resumed run that were edited in the task file. */
-  readonly changed?: readonly TaskSpec[];
+  /** Scoped to the run before `begin` is called. */
+  readonly client: Pick<ClusterClient, 'execute' | 'query'>;
+  /** The key of the run. */
+  readonly key: string;
   readonly onEvent: RunListener;
-  readonly voters: readonly string[];
-  /** Voters that must be up. Default: a majority. */
-  readonly quorum?: number;
-  /** Applies from now on; an absent limit keeps its value. */
-  readonly budget?: UsageLimits;
-  readonly notifier?: Pick<Notifier, 'onAccount' | 'onTasks'>;
+  readonly notifier?: Pick<Notifier, 'onAccount' | 'onTasks'> | undefined;
   /** Whether a user can log in while the run waits. Otherwise the run ends when an expired login blocks all tasks. */
   readonly isAttended?: boolean;
-  /** For a resumed run. Absent: all failed and parked tasks are retried. */
-  readonly review?: Review;
 }
 
-/** The first election can be slow on a busy machine. */
-const REQUEST_TIMEOUT_MS = 60_000;
 /** How long running tasks may continue after an interrupt before they are released. */
 const DRAIN_TIMEOUT_MS = 5_000;
 /** How long other accounts have to start a task after a login has expired. */
 const LOGIN_TIMEOUT_MS = 10_000;
 
-/** Submits the tasks of a run and follows them until none can progress. */
+/** Follows the tasks of a run, and closes the run when none can progress. */
 export class RunFollower {
-  /** Resolves when no task can progress. Rejects with NO_QUORUM when too many voters stay down. */
+  /** Resolves when the run is closed, stopped or cancelled, or cannot continue without a login. */
   readonly settled: Promise<void>;
   readonly #options: FollowerOptions;
-  readonly #states = new Map<string, TaskState>();
-  readonly #down = new Set<string>();
+  readonly #tasks = new Map<string, Pick<TaskJson, 'dependsOn' | 'id' | 'state'>>();
+  /** Workers that were reported as registered. */
+  readonly #workers = new Set<string>();
   /** Task updates received while the latest query of the task list is pending. */
   #received: TaskJson[] | undefined;
-  #phase: 'submitting' | 'following' = 'submitting';
+  #held: RunFence | undefined;
+  #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
   #resolveSettled: () => void = () => undefined;
   #rejectSettled: (error: unknown) => void = () => undefined;
   #onIdle: (() => void) | undefined;
-  #exhausted: string | undefined;
+  #isExhausted = false;
   #leadership = NO_LEADERSHIP;
 
   constructor(options: FollowerOptions) {
@@ -70,62 +54,43 @@ export class RunFollower {
     this.settled.catch(() => undefined);
   }
 
-  /** Submits the tasks. A resumed run repeats the submission under the same key, which has no effect. */
-  async start(): Promise<void> {
-    const { client, order, review, budget = {} } = this.#options;
-    await client.watch(REQUEST_TIMEOUT_MS);
-    const timeout = { timeoutMs: REQUEST_TIMEOUT_MS };
-    // Before any task can start.
-    if (hasLimits(budget)) await client.execute({ kind: 'configure', ...budget }, timeout);
-    const { repeated } = await client.execute({ kind: 'submit', key: order.key, tasks: order.tasks }, timeout);
-    if (repeated) {
-      await this.#reviseChanged();
-      if (review === undefined) await this.#retryFailed();
-      else await this.#applyReview(review);
-    }
-    await client.execute({ kind: 'resume' }, timeout);
-    // Not earlier: all tasks of a resumed run may be settled until its failures are retried.
-    this.#phase = 'following';
-    await this.#catchUp();
+  /** Starts to report the events of the run. Earlier entries, which a starting swarm replays, are not reported. */
+  async begin(held: RunFence): Promise<void> {
+    this.#held = held;
+    const { client, key: runKey } = this.#options;
+    const { appliedIndex: index, instances } = await client.query({ kind: 'overview' }, PATIENT);
+    const events = instances.map(
+      ({ id }) => ({ type: 'instance', instanceId: id, change: 'registered', runKey }) as const,
+    );
+    this.onNotice({ type: 'applied', index: Math.max(index, held.fence + 1), events, tasks: [] });
+  }
+
+  /** Call once the tasks are queued: until its failures are retried, all tasks of a resumed run may be settled. */
+  follow(): Promise<void> {
+    if (this.#phase === 'queueing') this.#phase = 'following';
+    return this.#catchUp();
   }
 
   onNotice(notice: Notice): void {
-    this.#options.onEvent({ type: 'notice', notice });
+    const { onEvent } = this.#options;
     if (notice.type === 'role') this.#leadership = observeLeader(this.#leadership, notice.status);
-    if (notice.type !== 'applied') return;
-    for (const event of notice.events) {
-      if (event.type === 'budget') this.#exhausted = event.exhausted;
-      // A resumed swarm replays earlier events while it starts.
-      if (event.type === 'account' && this.#phase === 'following') {
-        this.#options.notifier?.onAccount(event.account, event.hold);
-        if (event.hold?.code === 'LOGIN') this.#onLoginExpired();
-      }
-    }
+    if (notice.type !== 'applied') return onEvent({ type: 'notice', notice });
+    if (this.#held === undefined || notice.index <= this.#held.fence) return;
+    const events = notice.events.filter((event) => this.#isNews(event));
+    onEvent({ type: 'notice', notice: { ...notice, events } });
+    for (const event of events) this.#onEvent(event);
     this.#received?.push(...notice.tasks);
     this.#update(notice.tasks);
   }
 
-  onSupervisor(event: SupervisorEvent): void {
-    const { onEvent, voters, quorum = majority(voters.length) } = this.#options;
-    onEvent({ type: 'supervisor', event });
-    if (event.type !== 'gave-up') return;
-    this.#down.add(event.id);
-    const down = voters.filter((id) => this.#down.has(id));
-    if (voters.length - down.length >= quorum) return;
-    const cause = `quorum lost: ${down.length} of ${voters.length} voters could not be restarted (${down.join(', ')})`;
-    this.#rejectSettled(
-      new SwarmError('NO_QUORUM', `${cause}; progress is saved, resume with "raft-manager run --resume"`),
-    );
-  }
-
   /** Notices may have been missed while the connection was down. */
   onReconnected(): void {
-    this.#catchUp().catch((error: unknown) => this.#rejectSettled(error));
+    if (this.#phase === 'following') this.#catchUp().catch((error: unknown) => this.fail(error));
   }
 
-  /** Why the budget allows no new tasks; undefined if it does. */
-  get exhausted(): string | undefined {
-    return this.#exhausted;
+  /** Rejects `settled`. */
+  fail(error: unknown): void {
+    this.#rejectSettled(error);
   }
 
   /** From notices rather than status requests, because a node that responds slowly may still be the coordinator. */
@@ -133,12 +98,9 @@ export class RunFollower {
     return this.#leadership;
   }
 
-  tasks(): Promise<readonly TaskJson[]> {
-    return this.#options.client.query({ kind: 'tasks' });
-  }
-
-  /** Pauses scheduling, and waits a few seconds for running tasks to finish. */
+  /** Pauses the run, and waits a few seconds for running tasks to finish. */
   async drain(): Promise<void> {
+    if (this.#phase === 'settled') return;
     const { client, onEvent } = this.#options;
     onEvent({ type: 'draining' });
     await client.execute({ kind: 'pause', reason: 'the run was interrupted' });
@@ -152,71 +114,76 @@ export class RunFollower {
     });
   }
 
-  /** Other accounts may continue. If none does, only a user can unblock the run. */
-  #onLoginExpired(): void {
-    if (this.#options.isAttended === true) return;
+  /** False for instances of other runs, and for a worker that is already known. */
+  #isNews(event: TaskEvent): boolean {
+    if (event.type !== 'instance') return true;
+    if (event.runKey !== this.#options.key) return false;
+    if (event.change === 'gone') return this.#workers.delete(event.instanceId);
+    return !this.#workers.has(event.instanceId) && this.#workers.add(event.instanceId).size > 0;
+  }
+
+  #onEvent(event: TaskEvent): void {
+    if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
+    if (event.type === 'run' && event.change !== 'running' && event.change !== 'landed') this.#settle();
+    if (event.type !== 'account') return;
+    this.#options.notifier?.onAccount(event.account, event.hold);
+    // Other accounts may continue. If none does, only a user can unblock the run.
+    if (event.hold?.code !== 'LOGIN' || this.#options.isAttended === true) return;
     setTimeout(() => {
-      if (this.#isIdle()) this.#resolveSettled();
+      if (this.#isIdle()) this.#settle();
     }, LOGIN_TIMEOUT_MS).unref();
   }
 
-  async #reviseChanged(): Promise<void> {
-    const { changed = [], client, onEvent } = this.#options;
-    const completed = new Set((await this.tasks()).filter(({ state }) => state === 'completed').map(({ id }) => id));
-    for (const task of changed) {
-      if (completed.has(task.id)) {
-        onEvent({ type: 'warning', text: `${task.id} changed in the task file but is already completed` });
-        continue;
-      }
-      await client.execute({ kind: 'revise', task }, { timeoutMs: REQUEST_TIMEOUT_MS });
-      onEvent({ type: 'warning', text: `${task.id} was updated from the task file` });
-    }
-  }
-
-  /** Retrying a task also unblocks its dependents. */
-  async #retryFailed(): Promise<void> {
-    const { client } = this.#options;
-    for (const { id, state } of await this.tasks()) {
-      if (state === 'failed' || state === 'parked') await client.execute({ kind: 'retry', taskId: id });
-    }
-  }
-
-  async #applyReview({ by, decisions }: Review): Promise<void> {
-    for (const [taskId, decision] of decisions) {
-      await this.#options.client.execute(commandFor(taskId, decision, by), { timeoutMs: REQUEST_TIMEOUT_MS });
-    }
+  #settle(): void {
+    this.#phase = 'settled';
+    this.#resolveSettled();
   }
 
   async #catchUp(): Promise<void> {
+    const { client, onEvent } = this.#options;
     const received: TaskJson[] = [];
     this.#received = received;
-    const { budget, holds } = await this.#options.client.query({ kind: 'overview' });
-    const listed = await this.tasks();
+    const { holds } = await client.query({ kind: 'overview' }, PATIENT);
+    const [run] = await client.query({ kind: 'runs', runId: this.#held?.runId ?? '' }, PATIENT);
+    const listed = await client.query({ kind: 'tasks' }, PATIENT);
     // A later query supersedes this one: after a reconnection, `received` has a gap and may be older than the list.
     if (this.#received !== received) return;
     this.#received = undefined;
-    this.#exhausted = budget.exhausted ?? undefined;
+    this.#isExhausted = run?.budget.exhausted != null;
     // Notices that arrive before the list are newer than it.
     const tasks = [...listed, ...received];
-    this.#options.onEvent({ type: 'tasks', tasks, holds });
+    onEvent({ type: 'tasks', tasks, holds });
+    if (run?.state !== 'running') this.#settle();
     this.#update(tasks);
   }
 
   #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
-    for (const { id, state } of tasks) this.#states.set(id, state);
+    for (const { dependsOn, id, state } of tasks) this.#tasks.set(id, { dependsOn, id, state });
     if (!this.#isIdle()) return;
-    if (this.#phase === 'following' && !this.#canStartTask()) this.#resolveSettled();
     this.#onIdle?.();
+    if (this.#phase !== 'following' || this.#received !== undefined) return;
+    if (this.#isExhausted || !canProgress([...this.#tasks.values()])) this.#close().catch((error) => this.fail(error));
   }
 
-  #canStartTask(): boolean {
-    if (this.#exhausted !== undefined) return false;
-    const { tasks } = this.#options.order;
-    return canProgress(tasks.map(({ dependsOn, id }) => ({ id, dependsOn, state: this.#states.get(id) ?? 'queued' })));
+  /** The log decides, because a task may have been added or retried since the last notice. */
+  async #close(): Promise<void> {
+    if (this.#held === undefined) return;
+    this.#phase = 'closing';
+    try {
+      await this.#options.client.execute({ kind: 'close-run', ...this.#held }, PATIENT);
+    } catch (error) {
+      if (hasCode(error, 'WRONG_STATE')) {
+        this.#phase = 'following';
+        return this.#catchUp();
+      }
+      if (!hasCode(error, 'STALE_FENCE', 'UNKNOWN_RUN')) throw error;
+    }
+    this.#settle();
   }
 
   #isIdle(): boolean {
-    return ![...this.#states.values()].some(isActive);
+    for (const { state } of this.#tasks.values()) if (isActive(state)) return false;
+    return true;
   }
 }

@@ -1,35 +1,42 @@
-/** Executes a planned run: starts its swarm, follows the tasks, lands the result and cleans up. */
+/** Hosts a planned run: starts its workers, follows the tasks, lands the result and cleans up. */
 import { basename } from 'node:path';
 import { type Notifier, openNotifier } from '../integrations/notifications/notify.ts';
-import { isInputError, messageOf } from '../protocol/errors.ts';
+import { hasCode, ifCode, ifSwarmError, isInputError, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { rmSync } from '../shell/files.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
-import { type LaunchedSwarm, launchSwarm } from '../swarm/cluster/launch.ts';
-import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
+import { findRun } from '../swarm/client/run-scope.ts';
+import { type Host, openHost } from '../swarm/cluster/host.ts';
+import { withStartLock } from '../swarm/cluster/start-lock.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
 import { saveRunCosts } from '../swarm/data-dir/run-costs.ts';
-import { closeRun, removeRun } from '../swarm/data-dir/run-folder.ts';
-import { isFinal } from '../tasks/completion.ts';
+import { type RunOrder, readRunOrder, removeRun, runFolderOf, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
+import type { RunFence } from '../tasks/command.ts';
+import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { spendingOf } from '../tasks/spending.ts';
-import type { TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
+import { archiveRun, releaseRun } from './clean-up.ts';
+import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
-import { type Review, RunFollower } from './follow.ts';
+import { RunFollower } from './follow.ts';
 import { landRun } from './landing.ts';
+import { takeRunLock } from './lock.ts';
+import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
+import { worktreesOf } from './settings.ts';
+import { openRun, PATIENT, queueTasks, type Review, takenNames, tasksInRun } from './start.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
   readonly budget: UsageLimits;
-  /** Keep the directory of the run after its last task. */
+  /** Keep the directory of the run after its last task. Also applies when the run is resumed. */
   readonly keep: boolean;
   /** Include the diff of each merged task in the report. */
   readonly withPatches: boolean;
   /** Whether a user can log in to an agent's account while the run waits. */
   readonly isAttended: boolean;
-  /** Where to send notifications: `desktop` or a URL. */
+  /** Where to send notifications: `desktop` or a URL. Default: where they were sent before the run was resumed. */
   readonly notify?: string;
   /** For a resumed run: apply these decisions instead of retrying all failed and parked tasks. */
   readonly review?: Review;
@@ -37,106 +44,219 @@ export interface RunOptions {
 
 /** The program that hosts a run. */
 export interface RunHost {
-  /** The version of this package. */
-  readonly version: string;
-  /** The program and arguments that start an instance. */
-  readonly nodeCommand: readonly string[];
   /** Interrupts the run: running tasks get a grace period, and the run can be resumed. */
   readonly signal: AbortSignal;
-  /** Kills the instances without a grace period. The run can still be resumed. */
+  /** Kills the workers without a grace period. The run can still be resumed. */
   readonly haltSignal: AbortSignal;
   readonly onEvent: RunListener;
-  /** Deletes the log of a swarm from etcd. */
-  removeLog(roster: Roster): Promise<void>;
 }
 
+type Execution = RunOptions & RunHost & { readonly context: RunContext; readonly notifier: Notifier | undefined };
+
 /**
- * Executes a run until no task can progress or it is interrupted. Failed tasks are in the report; they are not errors.
+ * Hosts a run until no task can progress, or it is interrupted or cancelled. Failed tasks are in the report; they are not
+ * errors.
  *
- * @throws SwarmError NO_QUORUM if too many instances stay down, or the error of an instance that cannot start.
+ * @throws SwarmError ALREADY_RUNNING; NO_QUORUM if too many instances stay down; the error of an instance that cannot start.
  */
-export async function executeRun(run: PlannedRun, options: RunOptions, host: RunHost): Promise<RunReport> {
-  const { folder, order } = run;
-  const { onEvent, signal } = host;
-  const warn = (text: string): void => onEvent({ type: 'warning', text });
-  const notifier =
-    options.notify === undefined ? undefined : openNotifier(options.notify, { run: basename(order.taskFile), warn });
+export async function executeRun(
+  run: PlannedRun,
+  options: RunOptions,
+  host: RunHost,
+  caller: RunContext,
+): Promise<RunReport> {
+  const context = { ...caller, warn: (text: string) => host.onEvent({ type: 'warning', text }) };
+  const unlock = await takeRunLock(context, run.key);
+  const folder = runFolderOf(context.project, run.key);
+  let notifier: Notifier | undefined;
   try {
-    const outcome = await runTasks(run, { ...options, ...present({ notifier }) }, host);
-    const { tasks } = outcome;
-    const { worktrees } = order;
-    // Landing may delete the branches.
-    const changes = worktrees && options.withPatches ? await readPatches(worktrees, tasks) : undefined;
-    const landing = worktrees && (await landRun(worktrees, { specs: order.tasks, tasks, signal, onEvent }));
-    const report = { ...outcome, ...present({ changes, landing }) };
-    saveRunCosts(folder, tasks.flatMap(spendingOf));
-    await cleanUp(folder, { tasks, keep: options.keep }, host);
-    saveFailureOutput(folder, tasks);
+    const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
+    const { notify = stored.notify } = options;
+    const keep = options.keep || stored.keep === true;
+    notifier =
+      notify === undefined
+        ? undefined
+        : openNotifier(notify, { run: basename(run.file ?? run.name), warn: context.warn });
+    const report = await new HostedRun(run, {
+      ...options,
+      ...host,
+      context,
+      keep,
+      notifier,
+      ...present({ notify }),
+    }).execute();
+    saveRunCosts(folder, report.tasks.flatMap(spendingOf));
+    if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
+    else saveFailureOutput(folder, report.tasks);
     // A user who interrupts a run needs no notification of its end.
-    await notifier?.end(signal.aborted ? undefined : summaryOf(report));
+    await notifier?.end(host.signal.aborted ? undefined : summaryOf(report));
     return report;
   } catch (error) {
     await notifier?.end(messageOf(error));
     throw error;
-  }
-}
-
-async function runTasks(
-  run: PlannedRun,
-  options: RunOptions & { readonly notifier?: Notifier },
-  host: RunHost,
-): Promise<RunReport> {
-  const { onEvent, signal, version } = host;
-  const startedAt = Date.now();
-  const client = new ClusterClient({
-    folder: run.folder,
-    name: `run-${process.pid}`,
-    version,
-    onNotice: (notice) => follower.onNotice(notice),
-    onRelinked: () => follower.onReconnected(),
-  });
-  const { engine, name, nodes } = loadRoster(run.folder);
-  const follower = new RunFollower({
-    ...run,
-    ...options,
-    client,
-    onEvent,
-    voters: nodes.filter(({ voter }) => voter).map(({ id }) => id),
-    // With the log in etcd, one instance is enough.
-    ...(engine === undefined ? {} : { quorum: 1 }),
-  });
-  const swarm = await launch(run, host, (event) => follower.onSupervisor(event));
-  try {
-    await Promise.race([follower.start(), follower.settled]);
-    await Promise.race([follower.settled, whenAborted(signal).then(() => follower.drain())]);
-    const tasks = await follower.tasks();
-    const { coordinator = null, elections, term } = follower.leadership;
-    const exhausted = follower.exhausted ?? null;
-    return { swarm: name, coordinator, term, elections, tasks, durationMs: Date.now() - startedAt, exhausted };
   } finally {
-    onEvent({ type: 'stopping' });
-    await client.close();
-    await swarm.stop();
-    onEvent({ type: 'stopped' });
+    unlock();
   }
 }
 
-async function launch(
-  { folder, kind }: PlannedRun,
-  { haltSignal, nodeCommand, onEvent }: RunHost,
-  onSupervisor: (event: SupervisorEvent) => void,
-): Promise<LaunchedSwarm> {
-  try {
-    const swarm = await launchSwarm({ folder, nodeCommand, onEvent: onSupervisor });
+/** For the last command of a run that has failed, possibly because its swarm is gone. */
+const LAST_COMMAND = { timeoutMs: 2_000 } as const;
+
+/** The connections and processes of a run, from its start in the log to its stop. */
+interface Session {
+  readonly client: ClusterClient;
+  readonly follower: RunFollower;
+  readonly host: Host;
+  readonly swarm: SwarmFolder;
+  readonly held: RunFence;
+}
+
+class HostedRun {
+  readonly #run: PlannedRun;
+  readonly #execution: Execution;
+  readonly #startedAt = Date.now();
+  /** The parts of the session that exist so far. */
+  #parts: Partial<Session> = {};
+
+  constructor(run: PlannedRun, execution: Execution) {
+    this.#run = run;
+    this.#execution = execution;
+  }
+
+  async execute(): Promise<RunReport> {
+    const { context, onEvent } = this.#execution;
+    try {
+      const session = await withStartLock(context.project, () => this.#start());
+      await this.#work(session);
+      return await this.#conclude(session);
+    } catch (error) {
+      throw await this.#abandon(error);
+    } finally {
+      onEvent({ type: 'stopping' });
+      await this.#parts.client?.close();
+      await this.#parts.host?.stop();
+      if (this.#parts.held === undefined && this.#run.resumedIn === undefined) removeRun(this.#folder);
+      onEvent({ type: 'stopped' });
+    }
+  }
+
+  get #folder(): SwarmFolder {
+    return runFolderOf(this.#execution.context.project, this.#run.key);
+  }
+
+  async #start(): Promise<Session> {
+    const { budget, context, haltSignal, keep, notify, onEvent } = this.#execution;
+    const run = this.#run;
+    const { folder: swarm, isCreated } = await placeRun(run, context);
+    const taken = await takenNames(run, swarm.root, context);
+    const client: ClusterClient = new ClusterClient({
+      ...context.identity,
+      folder: swarm,
+      onNotice: (notice) => follower.onNotice(notice),
+      onRelinked: () => follower.onReconnected(),
+    });
+    const follower = new RunFollower({ ...this.#execution, client, key: run.key });
+    const host = await openHost({
+      folder: swarm,
+      assignment: { runKey: run.key, workers: run.settings.roster },
+      version: context.identity.version,
+      environment: context.environment,
+      onEvent: (event) => onEvent({ type: 'supervisor', event }),
+      onFailed: (error) => follower.fail(error),
+    }).catch((error: unknown) => {
+      // The next start must not be bound to options that cannot work.
+      if (isCreated && isInputError(error)) rmSync(swarm.root, { recursive: true, force: true });
+      throw error;
+    });
+    this.#parts = { client, host };
     void whenAborted(haltSignal)
-      .then(() => swarm.supervisor.halt())
+      .then(() => host.halt())
       .then(() => onEvent({ type: 'halted' }));
     onEvent({ type: 'launched' });
-    return swarm;
+    const opening = client.watch(PATIENT.timeoutMs).then(() => openRun(client, run, { budget, context, taken }));
+    const held = await Promise.race([opening, follower.settled.then(() => opening)]);
+    this.#parts = { client, host, held };
+    // Until the log has the edits, the next resume must find them again.
+    const tasks =
+      (run.resumedIn === undefined ? undefined : readRunOrder(this.#folder)?.tasks) ?? tasksInRun(run, held.runId);
+    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }) });
+    return { client, follower, held, host, swarm };
+  }
+
+  /** Resolves when the run's tasks are settled, or have had their grace period after an interrupt. */
+  async #work({ client, follower, held, swarm }: Session): Promise<void> {
+    const { context, keep, notify, onEvent, review, signal } = this.#execution;
+    const { runId } = held;
+    const start = async (): Promise<void> => {
+      await follower.begin(held);
+      await queueTasks(client, this.#run, { review, runId, warn: context.warn });
+      if (this.#run.changed.length > 0)
+        saveRunOrder(this.#folder, { tasks: this.#run.tasks, keep, ...present({ notify }) });
+      onEvent({ type: 'started', runId, folder: swarm });
+      await follower.follow();
+    };
+    const starting = start();
+    await Promise.race([starting, follower.settled.then(() => starting)]);
+    await Promise.race([follower.settled, whenAborted(signal).then(() => follower.drain())]);
+  }
+
+  async #conclude({ client, follower, held, host }: Session): Promise<RunReport> {
+    const { context, onEvent, signal, withPatches } = this.#execution;
+    const read = async (): Promise<RunJson> =>
+      findRun(await client.query({ kind: 'runs', runId: held.runId }, PATIENT), held.runId);
+    const isLanding = await closeOrStop(client, held);
+    const tasks = await client.query({ kind: 'tasks' }, PATIENT);
+    const { coordinator = null, elections, term } = follower.leadership;
+    const durationMs = Date.now() - this.#startedAt;
+    onEvent({ type: 'stopping' });
+    const closed = await read();
+    const worktrees = worktreesOf(context.project, closed);
+    // Workers remove their worktrees after they have reported a task.
+    if (worktrees !== undefined) await host.drain();
+    // Landing may delete the branches.
+    const changes = worktrees && withPatches ? await readPatches(worktrees, tasks) : undefined;
+    const specOf = (id: string) => client.query({ kind: 'spec', id }, PATIENT);
+    const isHalted = signal.aborted || closed.state === 'cancelled';
+    const delivery = isLanding ? 'all' : isHalted ? 'none' : 'pull-request';
+    const landing = worktrees && (await landRun(worktrees, { delivery, onEvent, signal, specOf, tasks }));
+    const result = landing?.record;
+    if (result !== undefined) await client.execute({ kind: 'land-run', runId: held.runId, result }, PATIENT);
+    if (isLanding) await client.execute({ kind: 'finish-run', ...held }, PATIENT);
+    const run = await read();
+    await archiveRun(client, this.#folder, run);
+    const outcome = {
+      run,
+      swarm: run.key,
+      coordinator,
+      term,
+      elections,
+      tasks,
+      durationMs,
+      exhausted: run.budget.exhausted,
+    };
+    return { ...outcome, ...present({ changes, landing }) };
+  }
+
+  /** Marks the run as interrupted if its swarm still responds. Returns the error for the caller. */
+  async #abandon(error: unknown): Promise<unknown> {
+    const { client, held } = this.#parts;
+    if (client === undefined || held === undefined) return error;
+    await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
+    if (!hasCode(error, 'NO_QUORUM')) return error;
+    const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
+    return new SwarmError(error.code, `${error.message}; ${remedy}`);
+  }
+}
+
+/** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */
+async function closeOrStop(client: ClusterClient, held: RunFence): Promise<boolean> {
+  try {
+    return (await client.execute({ kind: 'close-run', ...held }, PATIENT)).phase === 'landing';
   } catch (error) {
-    // A run that cannot start with its options has nothing to resume.
-    if (kind === 'new' && isInputError(error)) removeRun(folder);
-    throw error;
+    // A stale fence: the run has already stopped, or was cancelled.
+    if (!hasCode(error, 'WRONG_STATE', 'STALE_FENCE')) throw error;
+    await client.execute({ kind: 'stop-run', ...held }, PATIENT).catch(ifCode('STALE_FENCE'));
+    return false;
   }
 }
 
@@ -145,21 +265,4 @@ function whenAborted(signal: AbortSignal): Promise<void> {
     if (signal.aborted) resolve();
     else signal.addEventListener('abort', () => resolve(), { once: true });
   });
-}
-
-/** Removes a run that has nothing left to resume, including its log in etcd. */
-async function cleanUp(
-  folder: SwarmFolder,
-  { keep, tasks }: { readonly keep: boolean; readonly tasks: readonly TaskJson[] },
-  { onEvent, removeLog }: RunHost,
-): Promise<void> {
-  if (!isFinal(tasks)) return;
-  if (keep) return closeRun(folder);
-  const roster = loadRoster(folder);
-  if (roster.engine !== undefined) {
-    await removeLog(roster).catch((error: unknown) => {
-      onEvent({ type: 'warning', text: `failed to delete the log of this run from etcd: ${messageOf(error)}` });
-    });
-  }
-  removeRun(folder);
 }

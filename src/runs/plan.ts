@@ -1,20 +1,30 @@
-/** Validates a new run and creates its directory. No process is started. */
+/** Validates a new run. Nothing is changed, and no process is started. */
 import { join, resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
 import { PACKAGE_AGENTS } from '../agents/places.ts';
+import type { Millis } from '../protocol/ids.ts';
 import { DEFAULT_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { stepsIn } from '../swarm/cluster/agent-commands.ts';
 import { type BootstrapOptions, planFromOptions, workforceFrom } from '../swarm/cluster/bootstrap.ts';
-import { chooseRetention, saveRetention } from '../swarm/data-dir/etcd-retention.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { createSwarmFolder, type Roster } from '../swarm/data-dir/roster.ts';
-import { newRunFolder, pruneRuns, type RunOrder, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
-import { type ProjectFolder, prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
-import { checkCapabilities, checkVariables, checkWork, readTaskFile } from '../swarm/task-file/task-file.ts';
+import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
+import type { Roster } from '../swarm/data-dir/roster.ts';
+import { newRunKey } from '../swarm/data-dir/run-folder.ts';
+import {
+  checkCapabilities,
+  checkVariables,
+  checkWork,
+  parseTaskFile,
+  readTaskText,
+} from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { secretWarning } from '../tasks/secrets.ts';
-import { planWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
+import type { RunContext } from './context.ts';
+import type { RunSettings } from './settings.ts';
+import { planWorktrees, runName, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
+
+/** A task file (`-` is standard input), or its text in YAML or JSON with a name for the run and for messages. */
+export type PlanSource = { readonly path: string } | { readonly name: string; readonly text: string };
 
 export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
   /** Additional attempts after a failure, for tasks that do not set their own. */
@@ -23,64 +33,72 @@ export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
   readonly verifyJobs?: number;
 }
 
-/** The project of a run, and its caller. */
-export interface PlanContext {
-  readonly project: ProjectFolder;
-  /** A directory inside the repository that the tasks work on. */
-  readonly cwd: string;
-  /** The variables that the instances will inherit. */
-  readonly environment: NodeJS.ProcessEnv;
-  warn(text: string): void;
-}
-
-/** A run whose directory exists and whose swarm is not running. */
+/** A run that is ready to be hosted. Plain data, so that it can be passed to a detached host. */
 export interface PlannedRun {
-  readonly kind: 'new' | 'resumed';
-  readonly folder: SwarmFolder;
-  readonly order: RunOrder;
+  readonly key: string;
+  /** The id of a resumed run. The log may add a number to that of a new one. */
+  readonly name: string;
+  /** For a resumed run: the data directory of the swarm whose log has it. */
+  readonly resumedIn?: string;
+  /** The absolute path of the task file. */
+  readonly file?: string;
+  /** For a run in worktrees: the commit at which its branches start, and the branch to merge the result into. */
+  readonly base?: string;
+  readonly into?: string;
+  readonly settings: RunSettings;
+  /** With bare ids. */
+  readonly tasks: readonly TaskSpec[];
   /** Tasks that were edited in the task file since the run was interrupted. */
   readonly changed: readonly TaskSpec[];
+  /** The value of `--compact-etcd`. */
+  readonly retentionMs?: Millis;
 }
 
 /** The default agent for tasks in worktrees. It may edit files, because the worktree isolates its changes. */
 const CODER = join(PACKAGE_AGENTS, 'coder.md');
 
-/**
- * Plans a run of the task file at `path`; `-` is standard input.
- *
- * @throws SwarmError BAD_INPUT for an invalid file or options, or tasks that no instance can run; HOOK_DENIED; DISK_FULL.
- */
-export async function planRun(path: string, options: PlanOptions, context: PlanContext): Promise<PlannedRun> {
-  const { cwd, environment, project, warn } = context;
+/** @throws SwarmError BAD_INPUT for an invalid file or options, or tasks that no instance can run; HOOK_DENIED; DISK_FULL. */
+export async function planRun(source: PlanSource, options: PlanOptions, context: RunContext): Promise<PlannedRun> {
+  const { cwd, environment, warn } = context;
   const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
-  const defaults = { given: taskDefaults(options), otherwise: await stepsIn(options.agentFile ?? []) };
-  const file = await readTaskFile(path, defaults);
-  const { taskFile, worktrees } = await planWorktrees(file, { cwd, agents, options, warn });
+  const besides = { given: taskDefaults(options), otherwise: await stepsIn(options.agentFile ?? []) };
+  const origin = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
+  const name = runName(origin.name, new Date());
+  const parsed = parseTaskFile(origin.name, origin.text, besides);
+  const { taskFile, base, into, worktrees } = await planWorktrees(parsed, { cwd, agents, name, options, warn });
   checkWork(taskFile, await workforceFrom(options));
   checkVariables(taskFile, environment);
   const warning = secretWarning(taskFile.tasks);
   if (warning !== undefined) warn(warning);
 
-  const folder = newRunFolder(project);
-  const key = folder.root.slice(project.runs.length + 1);
+  const key = newRunKey();
   const swarmOptions = worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [CODER] };
   const planned = await planFromOptions(swarmOptions, { ...context, name: key, secured: false });
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
+  const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
+  const settings = { roster, besides, ...present({ worktrees }) };
+  return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
+}
 
-  prepareStateFolder(project.state);
-  pruneRuns(project);
-  saveRetention(createSwarmFolder(folder.root, roster), retentionMs);
-  const order: RunOrder = {
-    taskFile: resolve(path),
-    key,
-    tasks: taskFile.tasks,
-    besides: defaults,
-    ...present({ retries: options.retries, worktrees }),
+/** Task ids in groups. Each task depends on a task of the group before it, and on none of a later group. */
+export function stagesOf(tasks: readonly TaskSpec[]): readonly (readonly string[])[] {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  const depths = new Map<string, number>();
+  // The task file has no cycles, and its size limits the depth.
+  const depthOf = (id: string): number => {
+    const depth = depths.get(id) ?? Math.max(-1, ...(byId.get(id)?.dependsOn ?? []).map(depthOf)) + 1;
+    depths.set(id, depth);
+    return depth;
   };
-  saveRunOrder(folder, order);
-  return { kind: 'new', folder, order, changed: [] };
+  const stages: string[][] = [];
+  for (const { id } of tasks) {
+    const stage = stages[depthOf(id)] ?? [];
+    stages[depthOf(id)] = stage;
+    stage.push(id);
+  }
+  return stages;
 }
 
 function capabilitiesOf({ nodes }: Roster): Promise<{ id: string; capabilities: readonly string[] }[]> {

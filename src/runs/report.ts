@@ -5,6 +5,7 @@ import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { allCompleted, isActive } from '../tasks/completion.ts';
+import type { RunJson } from '../tasks/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../tasks/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '../tasks/usage.ts';
 import { costUsdOf } from './cost-rows.ts';
@@ -12,10 +13,13 @@ import type { Landing } from './landing.ts';
 
 /** A run that has stopped, whether or not its tasks are completed. */
 export interface RunReport {
+  readonly run: RunJson;
+  /** The key of the run. */
   readonly swarm: string;
   readonly coordinator: string | null;
   readonly term: number;
   readonly elections: number;
+  /** With bare ids. */
   readonly tasks: readonly TaskJson[];
   readonly durationMs: number;
   /** Why the budget allowed no further tasks; null if it did. */
@@ -34,8 +38,8 @@ export interface RunChanges {
 }
 
 /** Whether all tasks are completed and the result has not failed verification. */
-export function hasSucceeded({ landing, tasks }: RunReport): boolean {
-  return allCompleted(tasks) && landing?.verified !== false;
+export function hasSucceeded({ landing, run, tasks }: RunReport): boolean {
+  return run.state !== 'cancelled' && allCompleted(tasks) && landing?.verified !== false;
 }
 
 /** The state of a task after its run has stopped, when no task is running. */
@@ -64,12 +68,22 @@ export function summaryOf({ durationMs, tasks }: Pick<RunReport, 'durationMs' | 
 
 /** The object that `run --json` prints. */
 export function reportJson(report: RunReport): unknown {
-  const { changes: _changes, durationMs, exhausted: budgetExhausted, landing, tasks, ...run } = report;
+  const { changes: _changes, durationMs, exhausted: budgetExhausted, landing, run, tasks, ...rest } = report;
   const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
   const summary = { completed, failed, cancelled, blocked, parked };
   const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
-  const { lines: _lines, ...result } = landing ?? { lines: [] };
-  return { ...run, ...result, tasks: priced, usage: sumUsage(tasks), budgetExhausted, summary, durationMs };
+  const { lines: _lines, record: _record, ...result } = landing ?? { lines: [] };
+  return {
+    run: run.id,
+    state: run.state,
+    ...rest,
+    ...result,
+    tasks: priced,
+    usage: sumUsage(tasks),
+    budgetExhausted,
+    summary,
+    durationMs,
+  };
 }
 
 export function sumUsage(tasks: readonly TaskJson[]): Usage {

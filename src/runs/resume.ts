@@ -1,61 +1,120 @@
-/** Prepares an interrupted run for another start. No process is started. */
+/** Prepares a stopped run for another start. Nothing is changed, and no process is started. */
 import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { checkExecutor, createWorkforce } from '../executors/registry.ts';
+import { checkExecutor, createWorkforce, type Workforce } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { chooseRetention, saveRetention } from '../swarm/data-dir/etcd-retention.ts';
-import { executorOf, loadRoster } from '../swarm/data-dir/roster.ts';
-import { findUnfinishedRun, type RunOrder, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
-import { checkVariables, checkWork, inWorktrees, readTaskFile, type TaskFile } from '../swarm/task-file/task-file.ts';
+import { listRuns } from '../swarm/client/run-scope.ts';
+import { realPathOf } from '../swarm/data-dir/discovery.ts';
+import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
+import { executorOf } from '../swarm/data-dir/roster.ts';
+import { readRunOrder, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import { checkVariables, checkWork, inWorktrees, readTaskFile } from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
-import type { PlanContext, PlannedRun, PlanOptions } from './plan.ts';
+import { hasEnded, type RunJson } from '../tasks/run.ts';
+import { type Catalog, type RunEntry, withCatalog } from './catalog.ts';
+import type { RunContext } from './context.ts';
+import type { PlannedRun, PlanOptions } from './plan.ts';
+import { type RunSettings, settingsOf } from './settings.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
+
+/** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
+export interface ResumeChoice {
+  readonly run?: string | undefined;
+  readonly file?: string | undefined;
+}
 
 /** The options of a run that can change when it is resumed. */
 export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr'>;
 
 /**
- * Plans the continuation of the latest unfinished run, with the edits made to its task file since then.
+ * Plans the continuation of a stopped run, with the edits made to its task file since then.
  *
- * @throws SwarmError BAD_INPUT if there is no such run or its task file is now invalid; ALREADY_RUNNING.
+ * @throws SwarmError UNKNOWN_RUN; BAD_INPUT if no run is unfinished or its task file is now invalid; WRONG_STATE if it has
+ *   ended; ALREADY_RUNNING.
  */
-export async function planResume(options: ResumeOptions, context: PlanContext): Promise<PlannedRun> {
-  const { environment, project, warn } = context;
-  const { folder, order: stored } = findUnfinishedRun(project);
-  const order = options.pr ? await withPullRequest(stored) : stored;
-  if (options.pr) saveRunOrder(folder, order);
-  const roster = loadRoster(folder);
-  saveRetention(folder, chooseRetention(options, { ...roster, isNew: false }, environment));
+export async function planResume(
+  which: ResumeChoice,
+  options: ResumeOptions,
+  context: RunContext,
+): Promise<PlannedRun> {
+  const { environment, project } = context;
+  const { folder, run } = await withCatalog(context, (catalog) => findStopped(catalog, which, context));
+  const stored = settingsOf(project, run);
+  const settings = options.pr ? await withPullRequest(stored, run) : stored;
+  const { roster } = settings;
+  const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
   const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
   await checkExecutor(workforce, environment);
-  if (statSync(order.taskFile, { throwIfNoEntry: false })?.isFile() !== true) {
-    warn(`${order.taskFile} no longer exists; resuming with the saved tasks`);
-    return { kind: 'resumed', folder, order, changed: [] };
-  }
+  const planned: PlannedRun = {
+    key: run.key,
+    name: run.id,
+    resumedIn: folder.root,
+    settings,
+    tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
+    changed: [],
+    ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
+  };
+  return withEdits(planned, workforce, context);
+}
 
-  const taskFile = await rereadTaskFile(order);
-  checkWork(taskFile, workforce);
-  checkVariables(taskFile, environment);
-  const { added, changed, tasks } = compareTasks(order.tasks, taskFile.tasks);
-  if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
-  const resumed = { ...order, tasks };
-  saveRunOrder(folder, resumed);
-  return { kind: 'resumed', folder, order: resumed, changed };
+export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
+  return new SwarmError(
+    'ALREADY_RUNNING',
+    `run ${id} is still running; monitor it with "raft-manager runs show ${id}"`,
+  );
+}
+
+async function findStopped(catalog: Catalog, which: ResumeChoice, context: RunContext): Promise<RunEntry> {
+  const entry = which.run === undefined ? await findLatest(catalog, which.file, context) : await catalog.run(which.run);
+  const { id, state } = entry.run;
+  if (state === 'running') throw stillRunning(entry.run);
+  if (!hasEnded(state)) return entry;
+  throw new SwarmError('WRONG_STATE', `run ${id} is ${state} and cannot be resumed; start a new run`);
+}
+
+async function findLatest(catalog: Catalog, file: string | undefined, { cwd, project }: RunContext): Promise<RunEntry> {
+  const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
+  const path = (name: string): string => realPathOf(resolve(cwd, name));
+  const isWanted = ({ run }: RunEntry): boolean =>
+    file === undefined || (run.file === null ? file === '-' : path(run.file) === path(file));
+  const wanted = unfinished.filter(isWanted);
+  const entry = wanted.find(({ run }) => run.state !== 'running') ?? wanted[0];
+  if (entry !== undefined) return entry;
+  const others = unfinished.length === 0 ? '' : `; unfinished runs: ${listRuns(unfinished.map(({ run }) => run))}`;
+  const where = file === undefined ? `in ${project.state}` : `of ${file}`;
+  const message = `no unfinished run ${where}; start one with "raft-manager run ${file ?? 'FILE'}"${others}`;
+  throw new SwarmError('BAD_INPUT', message);
 }
 
 /** Tasks in worktrees keep their branches and base commit. */
-async function rereadTaskFile({ besides, retries, taskFile, tasks, worktrees }: RunOrder): Promise<TaskFile> {
-  const file = await readTaskFile(taskFile, besides ?? { given: present({ retries }) });
-  const base = tasks.find(({ worktree }) => worktree !== undefined)?.worktree?.base;
-  return worktrees === undefined || base === undefined ? file : inWorktrees(file, { run: worktrees.run, base });
+async function withEdits(
+  run: PlannedRun,
+  workforce: Workforce,
+  { environment, warn }: RunContext,
+): Promise<PlannedRun> {
+  const { base, file, name, settings } = run;
+  if (file === undefined || run.tasks.length === 0) return run;
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) {
+    warn(`${file} no longer exists; resuming with the saved tasks`);
+    return run;
+  }
+  const read = await readTaskFile(file, settings.besides);
+  const remote = settings.worktrees?.remote;
+  const taskFile = base === undefined ? read : inWorktrees(read, { run: name, base, ...present({ remote }) });
+  checkWork(taskFile, workforce);
+  checkVariables(taskFile, environment);
+  const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
+  if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
+  return { ...run, changed, tasks };
 }
 
-async function withPullRequest(order: RunOrder): Promise<RunOrder> {
-  const { worktrees } = order;
+async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {
+  const { worktrees } = settings;
   if (worktrees === undefined) throw new SwarmError('BAD_INPUT', '--pr requires a run whose tasks use worktrees');
-  const pullRequest = await findPullRequestTarget(worktrees.repository, worktrees.into);
-  return { ...order, worktrees: { ...worktrees, pullRequest } };
+  const pullRequest = await findPullRequestTarget(worktrees.repository, into ?? undefined);
+  return { ...settings, worktrees: { ...worktrees, pullRequest } };
 }
 
 interface TaskChanges {

@@ -1,43 +1,48 @@
-/** Finds the tasks that need review, in a running swarm or a stopped run, and applies decisions to them. */
-
-import { hasCode, SwarmError } from '../protocol/errors.ts';
-import { type ClientIdentity, type ClusterClient, withClient } from '../swarm/client/client.ts';
-import { recordOf } from '../swarm/client/task-requests.ts';
-import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
-import { hasLiveNode, listRuns, swarmFolders } from '../swarm/data-dir/discovery.ts';
+/** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
+import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { withClient } from '../swarm/client/client.ts';
+import { withBareIds } from '../swarm/client/run-view.ts';
+import { isUp } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { findUnfinishedRun } from '../swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import { type Choice, choicesOf, commandFor, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
+import { type Choice, commandFor, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
+import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { parseCommand } from '../tasks/schema.ts';
-import { type TaskDetail, type TaskJson, toDetail } from '../tasks/task.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { qualifiedId } from '../tasks/task-id.ts';
+import { ambiguousTask } from '../tasks/task-lookup.ts';
 import { findRepository } from '../workspace/check.ts';
 import { findWork, type ShownWork } from '../workspace/task-work.ts';
+import { type Catalog, type LogSource, type RunEntry, withCatalog } from './catalog.ts';
+import type { RunContext } from './context.ts';
+import { checkChoice, decideTask } from './decide.ts';
+import { settingsOf } from './settings.ts';
 
 /** A task that needs review. */
 export interface ReviewItem {
+  /** With its bare id. */
   readonly task: TaskDetail;
   /** Its worktree and commits; undefined if it has none on this machine. */
   readonly work: ShownWork | undefined;
   readonly source: ReviewSource;
 }
 
-/** A swarm whose tasks may need review. */
+/** A run, or the tasks without a run. */
 interface ReviewSource {
+  /** Undefined for the tasks without a run, whose failures need no review. */
+  readonly run: RunJson | undefined;
+  /** Whether a decision takes effect immediately. */
+  readonly isRunning: boolean;
   /** The repository that its tasks work on, if any. */
   readonly repository: string | undefined;
-  /** Undefined for a stopped run. */
-  readonly client: ClusterClient | undefined;
-  /** Failed tasks need review only in a run. */
-  readonly kind: 'run' | 'service';
   tasks(): Promise<readonly TaskJson[]>;
   detail(id: string): Promise<TaskDetail>;
+  decide(id: string, decision: Decision, by: string): Promise<unknown>;
 }
 
-/** The review queue of a project. Tasks of the running swarm come first. */
+/** The review queue of a project: the tasks without a run, then those of running runs, then those of stopped runs. */
 export class ReviewQueue {
-  /** Decisions on tasks of the stopped run. They take effect only when it is resumed with them. */
-  readonly deferred = new Map<string, Decision>();
+  /** Decisions on tasks of stopped runs, by run and bare task id. They take effect only when the run is resumed with them. */
+  readonly deferred = new Map<string, Map<string, Decision>>();
   readonly #sources: readonly ReviewSource[];
 
   constructor(sources: readonly ReviewSource[]) {
@@ -68,66 +73,79 @@ export class ReviewQueue {
     }
   }
 
-  /** @throws SwarmError UNKNOWN_TASK if the task does not need review; WRONG_STATE if `choice` does not apply to it. */
-  async find(id: string, choice: Choice): Promise<ReviewItem> {
+  /**
+   * `name`: `RUN/TASK` or a bare id.
+   *
+   * @throws SwarmError UNKNOWN_TASK if no such task needs review, or several do; WRONG_STATE if `choice` does not apply.
+   */
+  async find(name: string, choice: Choice): Promise<ReviewItem> {
+    const pending: { readonly source: ReviewSource; readonly id: string; readonly fullId: string }[] = [];
     for (const source of this.#sources) {
-      if (!(await pendingIn(source)).includes(id)) continue;
-      const item = await itemOf(source, id);
-      const choices = choicesOf(item.task);
-      if (choices.includes(choice)) return item;
+      for (const id of await pendingIn(source)) pending.push({ source, id, fullId: fullIdOf(source, id) });
+    }
+    const exact = pending.filter(({ fullId }) => fullId === name);
+    const [found, ...others] = exact.length > 0 ? exact : pending.filter(({ id }) => id === name);
+    if (found === undefined) {
+      const listed =
+        pending.length === 0
+          ? ''
+          : ` (${pending
+              .slice(0, MAX_LISTED)
+              .map(({ fullId }) => fullId)
+              .join(', ')})`;
       throw new SwarmError(
-        'WRONG_STATE',
-        `cannot ${choice} ${id} in its current state; options: ${choices.join(', ')}`,
+        'UNKNOWN_TASK',
+        `${name} does not need review; list the tasks that do with "raft-manager review"${listed}`,
       );
     }
-    throw new SwarmError(
-      'UNKNOWN_TASK',
-      `${id} does not need review; list the tasks that do with "raft-manager review"`,
-    );
+    if (others.length > 0) {
+      throw new SwarmError(
+        'UNKNOWN_TASK',
+        ambiguousTask(
+          name,
+          [found, ...others].map(({ fullId }) => fullId),
+        ).message,
+      );
+    }
+    const item = await itemOf(found.source, found.id);
+    checkChoice(item.task, choice);
+    return item;
   }
 
   /**
-   * Sends a decision to the running swarm, or adds it to `deferred`. `by` names the user. Returns the ids of the unfinished
-   * tasks that depend on this one.
+   * Applies a decision, or adds it to `deferred` if the run is stopped. `by` names the user. Returns the ids of the
+   * unfinished tasks that depend on this one.
    *
    * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ source, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
-    const command = parseCommand(commandFor(task.id, decision, by));
+    parseCommand(commandFor(task.id, decision, by));
     const dependents = dependentsOf(task.id, await source.tasks());
-    if (source.client === undefined) this.deferred.set(task.id, decision);
-    else await source.client.execute(command);
+    if (source.run === undefined || source.isRunning) await source.decide(task.id, decision, by);
+    else this.deferred.set(source.run.id, (this.deferred.get(source.run.id) ?? new Map()).set(task.id, decision));
     return dependents;
   }
 }
 
-/** Calls `use` with the queue of the project's running swarm and its latest unfinished run, then disconnects. */
-export async function withReviewQueue<T>(
-  project: ProjectFolder,
-  identity: ClientIdentity,
-  use: (queue: ReviewQueue) => Promise<T>,
-): Promise<T> {
-  const live = swarmFolders(project).find(hasLiveNode);
-  const stopped = await stoppedRuns(project);
-  if (live === undefined) return use(new ReviewQueue(stopped));
-  const repository = await findRepository(loadRoster(live).workspace).catch((error: unknown) => {
-    if (hasCode(error, 'BAD_INPUT')) return undefined;
-    throw error;
-  });
-  return withClient({ ...identity, folder: live }, (client) => {
-    const running: ReviewSource = {
-      client,
-      repository,
-      kind: listRuns(project).some(({ root }) => root === live.root) ? 'run' : 'service',
-      tasks: () => client.query({ kind: 'tasks' }),
-      detail: (id) => recordOf(client, id),
-    };
-    return use(new ReviewQueue([running, ...stopped]));
+const MAX_LISTED = 10;
+
+/** Calls `use` with the queue of all unfinished runs and of the running swarm, then disconnects. */
+export function withReviewQueue<T>(context: RunContext, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
+  return withCatalog(context, async (catalog) => {
+    const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
+    const runs = unfinished.map((entry) => sourceOfRun(context, entry));
+    const sources = [...runs.filter(({ isRunning }) => isRunning), ...runs.filter(({ isRunning }) => !isRunning)];
+    return use(new ReviewQueue([...(await withoutRun(context, catalog)), ...sources]));
   });
 }
 
+function fullIdOf({ run }: ReviewSource, id: string): string {
+  return run === undefined ? id : qualifiedId(run.id, id);
+}
+
 async function pendingIn(source: ReviewSource): Promise<readonly string[]> {
-  return (await source.tasks()).filter((task) => waitsForPerson(task, source.kind)).map(({ id }) => id);
+  const place = source.run === undefined ? 'service' : 'run';
+  return (await source.tasks()).filter((task) => waitsForPerson(task, place)).map(({ id }) => id);
 }
 
 async function itemOf(source: ReviewSource, id: string): Promise<ReviewItem> {
@@ -135,27 +153,38 @@ async function itemOf(source: ReviewSource, id: string): Promise<ReviewItem> {
   return { source, task, work: await findWork(task, source.repository) };
 }
 
-/** The latest unfinished run, if there is one and it is not running. */
-async function stoppedRuns(project: ProjectFolder): Promise<readonly ReviewSource[]> {
-  let run: ReturnType<typeof findUnfinishedRun>;
-  try {
-    run = findUnfinishedRun(project);
-  } catch (error) {
-    if (hasCode(error, 'BAD_INPUT', 'ALREADY_RUNNING')) return [];
-    throw error;
-  }
-  const records = (await readStoppedSwarm(run.folder))?.tasks.values() ?? [];
-  const tasks = new Map([...records].map((record) => [record.id, toDetail(record)]));
-  const source: ReviewSource = {
-    repository: run.order.worktrees?.repository,
-    client: undefined,
-    kind: 'run',
-    tasks: async () => [...tasks.values()],
-    async detail(id) {
-      const task = tasks.get(id);
-      if (task === undefined) throw new SwarmError('UNKNOWN_TASK', `the run in ${run.folder.root} has no task ${id}`);
-      return task;
-    },
+async function detailIn({ log }: LogSource, id: string): Promise<TaskDetail> {
+  const task = await log.task(id);
+  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} no longer exists`);
+  return task;
+}
+
+function sourceOfRun(context: RunContext, entry: RunEntry): ReviewSource {
+  const { log, run } = entry;
+  return {
+    run,
+    isRunning: run.state === 'running',
+    repository: settingsOf(context.project, run).worktrees?.repository,
+    tasks: async () => withBareIds(run.id, await log.tasks(run.id)),
+    detail: async (id) => withBareIds(run.id, await detailIn(entry, qualifiedId(run.id, id))),
+    decide: (id, decision, by) => decideTask(context, qualifiedId(run.id, id), decision, by),
   };
-  return [source];
+}
+
+/** In every swarm that is up: a run of an earlier release has no record while that release hosts it. */
+async function withoutRun(context: RunContext, { sources }: Catalog): Promise<readonly ReviewSource[]> {
+  const running = sources.filter(({ folder, kind }) => kind !== 'archive' && isUp(folder));
+  return Promise.all(
+    running.map(async (source) => ({
+      run: undefined,
+      isRunning: true,
+      repository: await findRepository(loadRoster(source.folder).workspace).catch(ifCode('BAD_INPUT')),
+      tasks: async () => (await source.log.tasks()).filter(({ runId }) => runId == null),
+      detail: (id) => detailIn(source, id),
+      decide: (id, decision, by) =>
+        withClient({ ...context.identity, folder: source.folder }, (client) =>
+          client.execute(commandFor(id, decision, by)),
+        ),
+    })),
+  );
 }

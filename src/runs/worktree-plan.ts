@@ -11,6 +11,7 @@ import { checkBranchName, moveTakenResult } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
 import { fetchRun, pushResult } from '../workspace/remote.ts';
+import type { RunSettings } from './settings.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface WorktreeOptions {
@@ -33,6 +34,8 @@ interface WorktreeRequest {
   readonly cwd: string;
   /** The number of agents that work concurrently; used to check the free disk space. */
   readonly agents: number;
+  /** The name for the branches until the log has allocated the run's id. */
+  readonly name: string;
   readonly options: WorktreeOptions;
   warn(text: string): void;
 }
@@ -51,14 +54,16 @@ export function checkNoWorktrees(options: WorktreeOptions): void {
 }
 
 /**
- * Checks the repository and assigns branches to the tasks of a file. With `remote`, pushes the base commit.
+ * Checks the repository and assigns branches to the tasks of a file. Changes nothing.
  *
  * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
  */
 export async function planWorktrees(
   file: TaskFile,
-  { agents, cwd, options, warn }: WorktreeRequest,
-): Promise<{ readonly taskFile: TaskFile; readonly worktrees?: RunWorktrees }> {
+  { agents, cwd, name: run, options, warn }: WorktreeRequest,
+): Promise<
+  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<RunSettings, 'worktrees'>
+> {
   const { inWorktrees, needsWorktrees } = await import('../swarm/task-file/task-file.ts');
   if (!needsWorktrees(file)) {
     checkNoWorktrees(options);
@@ -74,11 +79,11 @@ export async function planWorktrees(
   const into = options.into ?? file.into;
   if (into !== undefined) await checkBranchName({ repository }, into);
   const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
-  const run = await unusedRunName(repository, runName(file.origin.name, new Date()));
-  if (remote !== undefined) await pushResult({ repository, root, run }, remote, { commit: base });
   return {
     taskFile: inWorktrees(file, { run, base, ...present({ remote }) }),
-    worktrees: { repository, root, run, ...present({ into, pullRequest }) },
+    base,
+    worktrees: { repository, root, ...present({ pullRequest, remote }) },
+    ...present({ into }),
   };
 }
 

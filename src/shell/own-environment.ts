@@ -23,11 +23,16 @@ function mayBeSeen(name: string): boolean {
 }
 
 /**
- * Starts another process of this program with the environment of this one. Secrets are passed through a pipe, which it
+ * Starts another process of this program with `environment`. Secrets are passed through a pipe, which it
  * reads by calling `takeEnvironment` first. It has an IPC channel, and its output goes to the descriptor `log`.
  */
-export function spawnOwn(spawn: Spawn, command: readonly string[], log: number | 'ignore'): Spawned {
-  const entries = Object.entries(process.env);
+export function spawnOwn(
+  spawn: Spawn,
+  command: readonly string[],
+  log: number | 'ignore',
+  environment: NodeJS.ProcessEnv = process.env,
+): Spawned {
+  const entries = Object.entries(environment);
   const seen = Object.fromEntries(entries.filter(([name]) => mayBeSeen(name)));
   const secrets = Object.fromEntries(entries.filter(([name]) => !mayBeSeen(name)));
   return spawn(command, {

@@ -94,9 +94,11 @@ export function refuse(code: ErrorCode, message: string): Refusal {
 }
 
 /** Stores a record, and notifies watchers if its state or its lease changed. */
-export function putTask(change: Change, after: TaskRecord): void {
+export function putTask(change: Change, record: TaskRecord): void {
   const { state, hash, events } = change;
-  const before = state.tasks.get(after.id);
+  const before = state.tasks.get(record.id);
+  const hasMoved = record.runId !== undefined && before?.phase.state !== record.phase.state;
+  const after = hasMoved ? { ...record, changedIndex: change.index } : record;
   state.tasks.set(after.id, after);
   state.index.update(before, after);
   foldTask(hash, before, after);

@@ -4,7 +4,7 @@ import type { RunPlan, RunResult } from './command.ts';
 import { canProgress } from './completion.ts';
 import { waitsForPerson } from './decision.ts';
 import type { MachineState } from './state.ts';
-import { type StateCounts, type TaskRecord, toJson } from './task.ts';
+import { isSettled, type StateCounts, type TaskRecord, toJson } from './task.ts';
 import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from './usage.ts';
 
 /** First level with runs. */
@@ -78,14 +78,14 @@ export interface RunJson {
   readonly endedAt: number | null;
   /** Log index of its latest start. */
   readonly fence: number;
-  /** Log index of the latest change of `state`. */
-  readonly changedIndex: number;
+  /** The log index at which it ended, or else at which a task last settled; 0 if none has. */
+  readonly settledIndex: number;
   /** How its workers are started, as JSON. */
   readonly settings: string;
 }
 
 /** Whether a run can never have another task or attempt. */
-export function hasEnded(state: RunPhase | RunState): boolean {
+export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'cancelled' {
   return state === 'finished' || state === 'cancelled';
 }
 
@@ -137,16 +137,24 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     base: plan.base ?? null,
     branch: plan.base === undefined ? null : `raft/${run.id}/result`,
     into: plan.into ?? null,
-    result:
-      result === undefined
-        ? null
-        : { into: result.into ?? null, pullRequest: result.pullRequest ?? null, error: result.error ?? null },
+    result: result === undefined ? null : resultJson(result),
     createdAt: run.createdAt,
     endedAt: runState === 'running' ? null : run.changedAt,
     fence: run.fence,
-    changedIndex: run.changedIndex,
+    settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasksOfRun(state, run.id)),
     settings: plan.settings,
   };
+}
+
+export function resultJson({ error, into, pullRequest }: RunResult): RunJson['result'] {
+  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null };
+}
+
+function settledIndexOf(tasks: readonly TaskRecord[]): number {
+  return tasks.reduce(
+    (last, { changedIndex = 0, phase }) => Math.max(last, isSettled(phase.state) ? changedIndex : 0),
+    0,
+  );
 }
 
 function stateOf(state: MachineState, { id, phase }: RunRecord): RunState {

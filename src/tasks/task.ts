@@ -1,4 +1,5 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
 import { type Usage, usdOf } from './usage.ts';
 
@@ -120,6 +121,8 @@ export interface TaskRecord {
   readonly approvedCommit?: string;
   /** Absent: it belongs to no run. */
   readonly runId?: string;
+  /** For a task of a run: the log index at which it entered its state. */
+  readonly changedIndex?: number;
 }
 
 /** One attempt at a task. `null`: not known (yet). */
@@ -168,6 +171,8 @@ export interface TaskJson {
   /** Wall clock in ms. Absent in answers of the first release, as is `history`. */
   readonly submittedAt?: number;
   readonly finishedIndex: number | null;
+  /** For a task of a run: the log index at which it entered its state. */
+  readonly changedIndex?: number;
   /** The latest attempts, the oldest first, with the present one. */
   readonly history?: readonly AttemptJson[];
   /** Machine-readable outcome of the latest attempt. */
@@ -301,6 +306,7 @@ export function toJson(record: TaskRecord): TaskJson {
     submittedIndex: record.submittedIndex,
     submittedAt: record.submittedAt,
     finishedIndex: 'finishedIndex' in phase ? phase.finishedIndex : null,
+    ...present({ changedIndex: record.changedIndex }),
     history: historyOf(record),
     ...meterOf(record),
     code: last?.code ?? null,
@@ -319,7 +325,7 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
     return { fence, agent, outcome, startedAt, endedAt, code, usage };
   });
   if (lease === undefined) return history;
-  const present: AttemptJson = {
+  const current: AttemptJson = {
     fence: lease.fence,
     agent: lease.holder,
     outcome: null,
@@ -328,7 +334,7 @@ function historyOf(record: TaskRecord): readonly AttemptJson[] {
     code: null,
     usage: usageUnder(lease.fence),
   };
-  return [...history, present];
+  return [...history, current];
 }
 
 /** When it could begin: submitted, and its dependencies completed. Wall clock in ms. */

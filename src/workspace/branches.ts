@@ -1,7 +1,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
-import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from './place.ts';
+import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -104,4 +104,19 @@ export async function checkBranchName(place: Repository, name: string): Promise<
   if (exitCode !== 0 || name.startsWith('-')) {
     throw new SwarmError('BAD_INPUT', `"${name}" is not a valid branch name; into: and --into require a branch name`);
   }
+}
+
+/** The branch that is checked out in the repository; undefined if HEAD is detached. */
+export async function currentBranch({ repository }: Repository): Promise<string | undefined> {
+  const { exitCode, stdout } = await runGit(['symbolic-ref', '--quiet', '--short', 'HEAD'], {
+    cwd: repository,
+    exitCodes: [1],
+  });
+  return exitCode === 0 ? stdout.trim() : undefined;
+}
+
+/** The names of all runs that have a branch. */
+export async function runsWithBranches(place: Repository): Promise<readonly string[]> {
+  const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname:lstrip=3)', 'refs/heads/raft/']);
+  return [...new Set(stdout.split('\n').flatMap((name) => /^([^/]+)\//.exec(name)?.[1] ?? []))].map(idOf);
 }

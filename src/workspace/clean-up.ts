@@ -90,6 +90,8 @@ export interface CleanOptions {
   readonly run?: string | undefined;
   /** Also removes work of `run` that is not merged or not committed. */
   readonly force?: boolean;
+  /** `run` is unfinished, and still needs its branches. */
+  readonly keepBranches?: boolean;
 }
 
 export interface Cleaned {
@@ -119,7 +121,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     else if (entry.usedAt !== null) removed.push(entry);
   }
   const isTaken = all.some(({ state, task }) => task === null && state === 'merged');
-  const isOver = run !== undefined && (force || isTaken) && kept.length === 0;
+  const isOver = run !== undefined && (force || isTaken) && kept.length === 0 && options.keepBranches !== true;
   return { removed, kept, branches: isOver ? await removeRun(repository, run, all) : [] };
 }
 

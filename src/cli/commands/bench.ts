@@ -19,6 +19,7 @@ import {
 } from '../../siblings/performance-benchmarker/temporary-swarm.ts';
 import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
 import { installAuthority } from '../../siblings/security-manager/authority.ts';
+import { NODE_COMMAND } from '../../swarm/cluster/own-program.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSecurity } from '../../swarm/data-dir/security-folder.ts';
@@ -32,7 +33,7 @@ import {
   withExamples,
   withPlace,
 } from '../options.ts';
-import { NODE_COMMAND, packageVersion } from '../own-package.ts';
+import { packageVersion } from '../own-package.ts';
 import { clusterStatusOf, OPERATOR, printResult, reachableFolder, tableLines, withClient } from '../reach.ts';
 import { type BenchReport, benchLines, comparisonLines } from '../view/bench.ts';
 import { benchPage } from '../view/bench-page.ts';

@@ -5,15 +5,20 @@ import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { sendToParent } from '../../shell/parent-channel.ts';
 import { reportSessions } from '../../shell/processes.ts';
+import { loadAssignment } from '../../swarm/cluster/assignment.ts';
 import { type ChildOrder, type ChildWord, INSTANCE_EXIT, instanceExitCode, named } from '../../swarm/cluster/child.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { HeldOutput } from '../held-output.ts';
-import { packageVersion } from '../own-package.ts';
+import { type InstanceOptions, packageVersion } from '../own-package.ts';
 
 /** Runs one instance of a swarm. Only the supervisor calls this command. */
 export function defineNode(command: Command): void {
-  command.requiredOption('--swarm <dir>', 'swarm directory').requiredOption('--id <id>', 'instance id').action(runNode);
+  command
+    .requiredOption('--swarm <dir>', 'swarm directory')
+    .requiredOption('--id <id>', 'instance id')
+    .option('--assigned', "work as the supervisor's assignment says")
+    .action(runNode);
 }
 
 /** Time for an orphaned instance to release its tasks, which may never succeed without a quorum. */
@@ -24,7 +29,7 @@ const MAX_DEMAND_INTERVAL_MS = 10_000;
 
 const STDOUT = 1;
 
-export async function runNode({ swarm, id }: { readonly swarm: string; readonly id: string }): Promise<void> {
+export async function runNode({ assigned, id, swarm }: InstanceOptions): Promise<void> {
   // A full disk must neither crash nor block the instance.
   const log = pino({ base: { node: id } }, new HeldOutput(STDOUT));
   const notify = (message: ChildWord): void => sendToParent(message);
@@ -36,8 +41,10 @@ export async function runNode({ swarm, id }: { readonly swarm: string; readonly 
     reportFatal(error, () => process.exit(exitCode));
   };
   try {
+    const folder = findSwarm(openProject({ dir: swarm }));
     const running = await startInstance({
-      folder: findSwarm(openProject({ dir: swarm })),
+      folder,
+      ...(assigned && { assignment: loadAssignment(folder) }),
       id: id as NodeId,
       version: packageVersion(),
       onTrouble: (error) => {

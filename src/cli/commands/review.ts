@@ -5,8 +5,9 @@ import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/decision.ts';
 import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
 import { type ReachOptions, withReach } from '../options.ts';
-import { identityOf, printJson, printLine, tableOptions } from '../reach.ts';
+import { printJson, printLine, tableOptions } from '../reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from '../review-dialogue.ts';
+import { contextOf, runContext } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from '../view/review.ts';
 
@@ -49,7 +50,7 @@ function decideCommand(choice: Exclude<Choice, 'answer'>, description: string): 
 }
 
 function withQueue<T>(options: ReachOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
-  return withReviewQueue(openProject({ dir: options.dir }), identityOf(options), use);
+  return withReviewQueue(contextOf(openProject({ dir: options.dir }), options), use);
 }
 
 const NOTHING_TO_REVIEW = 'no tasks need review';
@@ -104,7 +105,7 @@ async function listAll(options: ReachOptions): Promise<void> {
 
 function jsonOf({ source, task, work }: ReviewItem): unknown {
   const { folder = null, start = null } = work ?? {};
-  return { ...task, choices: choicesOf(task), swarm: source.client === undefined ? 'stopped' : 'up', folder, start };
+  return { ...task, choices: choicesOf(task), swarm: source.isRunning ? 'up' : 'stopped', folder, start };
 }
 
 /** Applies one decision to each task, after checking that it applies to all of them. */
@@ -115,17 +116,21 @@ async function decideOn(ids: readonly string[], decision: Decision, options: Rea
     for (const item of items) {
       const lines = await decide(queue, item, decision);
       if (!options.json) for (const line of lines) printLine(line);
-      else if (item.source.client !== undefined) printJson(await item.source.detail(item.task.id));
+      else if (item.source.isRunning) printJson(await item.source.detail(item.task.id));
     }
     return queue.deferred;
   });
   await resumeWith(deferred, options);
 }
 
-async function resumeWith(decisions: Decisions, options: ReachOptions): Promise<void> {
-  if (decisions.size === 0) return;
+/** Resumes each run with its decisions, one after another. */
+async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReachOptions): Promise<void> {
+  if (deferred.size === 0) return;
   const { planResume } = await import('../../runs/resume.ts');
-  const { planContext, runInTerminal } = await import('../run-in-terminal.ts');
-  const run = await planResume({}, await planContext(options));
-  await runInTerminal(run, options, { by: claimantName(undefined), decisions });
+  const { runInTerminal } = await import('../run-in-terminal.ts');
+  const context = await runContext(options);
+  for (const [run, decisions] of deferred) {
+    const review = { by: claimantName(undefined), decisions };
+    await runInTerminal(await planResume({ run }, {}, context), { context, flags: options }, review);
+  }
 }

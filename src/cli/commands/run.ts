@@ -7,7 +7,8 @@ import { type PlanOptions, planRun } from '../../runs/plan.ts';
 import { planResume } from '../../runs/resume.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { retriesOption, withPlace } from '../options.ts';
-import { planContext, type RunFlags, runInTerminal } from '../run-in-terminal.ts';
+import { runContext } from '../run-context.ts';
+import { type RunFlags, runInTerminal } from '../run-in-terminal.ts';
 import { withWorktrees } from '../worktree-options.ts';
 
 /** Starts a swarm, executes a task file, prints a report, and stops the swarm. */
@@ -37,12 +38,12 @@ Examples:
 
 async function run(file: string | undefined, options: RunFlags & PlanOptions & { resume?: true }): Promise<void> {
   if (options.report !== undefined) checkReportFile(options.report);
-  const context = await planContext(options);
-  if (options.resume) return runInTerminal(await planResume(options, context), options);
+  const context = await runContext(options);
+  if (options.resume) return runInTerminal(await planResume({ file }, options, context), { context, flags: options });
   if (file === undefined) {
     throw new SwarmError('BAD_INPUT', 'specify a task file, e.g. "raft-manager run tasks.yaml", or --resume');
   }
-  return runInTerminal(await planRun(file, options, context), options);
+  return runInTerminal(await planRun({ path: file }, options, context), { context, flags: options });
 }
 
 function notifyOption(): Option {

@@ -8,12 +8,12 @@ import { named } from '../../swarm/cluster/child.ts';
 import type { StartupMessage } from '../../swarm/cluster/detach.ts';
 import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
 import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
+import { NODE_COMMAND } from '../../swarm/cluster/own-program.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
-import { NODE_COMMAND } from '../own-package.ts';
 import { clusterStatusOf, printLine, printResult } from '../reach.ts';
 import { supervisorWarning } from '../view/supervisor.ts';
 

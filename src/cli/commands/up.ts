@@ -5,6 +5,7 @@ import { isTemporary, unmarkTemporary } from '../../swarm/cluster/background-swa
 import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, planFromOptions } from '../../swarm/cluster/bootstrap.ts';
 import { detachSupervisor } from '../../swarm/cluster/detach.ts';
 import { supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
+import { RAFT_MANAGER } from '../../swarm/cluster/own-program.ts';
 import { prepareAndStart } from '../../swarm/cluster/prepare-start.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
@@ -16,7 +17,6 @@ import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts'
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
-import { RAFT_MANAGER } from '../own-package.ts';
 import { confirm } from '../prompt.ts';
 import { clusterStatusOf, printLine } from '../reach.ts';
 import {

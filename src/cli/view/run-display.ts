@@ -13,8 +13,8 @@ import { displayMode, paintFor } from './table.ts';
 interface DisplayOptions extends RunOrigin {
   /** Keeps stdout free for the JSON report. */
   readonly quiet: boolean;
-  /** Polled for the roles and lag in the live view. */
-  fetchStatus(): Promise<ClusterStatus>;
+  /** Polled for the roles and lag in the live view. Undefined until the run has started. */
+  fetchStatus(): Promise<ClusterStatus | undefined>;
 }
 
 /** Shows the progress of a run: a live view on a terminal, one line per event elsewhere. */
@@ -39,7 +39,7 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
     else screen.print([plain(text)]);
   };
   const pollStatus = async (): Promise<void> => {
-    const { nodes } = await fetchStatus();
+    const { nodes = [] } = (await fetchStatus()) ?? {};
     progress.setNodes(nodes.map(({ id, role, lag }) => ({ id, role, lag })));
     show([]);
   };
@@ -51,6 +51,8 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
     switch (event.type) {
       case 'launched':
         if (screen !== undefined) statusTimer = setInterval(() => void pollStatus(), STATUS_INTERVAL_MS);
+        return;
+      case 'started':
         return;
       case 'notice':
         return show(progress.take(event.notice));

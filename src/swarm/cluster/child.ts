@@ -58,6 +58,8 @@ export function describeExit({ code, signal }: ChildExit): string {
 
 export interface ChildOptions {
   readonly spawn: Spawn;
+  /** Default: that of this process. */
+  readonly environment?: NodeJS.ProcessEnv | undefined;
   /** Variables that the tasks and hooks of this instance have, and those of no other instance. */
   readonly mark: Mark;
   onMessage(message: ChildMessage): void;
@@ -89,7 +91,7 @@ export interface Child {
  */
 export function startChild(command: readonly string[], logFile: string, options: ChildOptions): Child {
   const log = openLog(logFile, 'a', (reason) => options.onMessage({ type: 'no-log', reason }));
-  const spawned = spawnOwn(options.spawn, command, log);
+  const spawned = spawnOwn(options.spawn, command, log, options.environment);
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed') {
     void spawned.error.then(({ message }) => {

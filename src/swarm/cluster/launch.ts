@@ -2,14 +2,17 @@ import { existsSync } from 'node:fs';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import { mkdirSync } from '../../shell/files.ts';
+import { mkdirSync, rmSync } from '../../shell/files.ts';
 import { type Hold, holderOf, holdOf, lockFolder } from '../../storage/folder-lock.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { loadRoster } from '../data-dir/roster.ts';
+import { type Assignment, saveAssignment } from './assignment.ts';
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from './supervisor.ts';
 
-export interface LaunchOptions extends Pick<SupervisorOptions, 'onNeeded'> {
+export interface LaunchOptions extends Pick<SupervisorOptions, 'environment' | 'onNeeded'> {
   readonly folder: SwarmFolder;
+  /** Default: the instances work as their roster says, on the tasks without a run. */
+  readonly assignment?: Assignment;
   /** Program and arguments that precede `--swarm FOLDER --id ID`. */
   readonly nodeCommand: readonly string[];
   onEvent(event: SupervisorEvent): void;
@@ -27,16 +30,29 @@ export interface LaunchedSwarm {
  * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor, or the startup error of an instance.
  */
 export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm> {
-  const { folder, nodeCommand, onEvent, onNeeded } = options;
-  const unlock = takeSupervision(folder);
+  const { assignment, environment, folder, nodeCommand, onEvent, onNeeded } = options;
+  const release = takeSupervision(folder);
+  const unlock = (): void => {
+    rmSync(folder.hostRun, { force: true });
+    release();
+  };
   const supervisor = new Supervisor({
     folder,
     ids: loadRoster(folder).nodes.map(({ id }) => id as NodeId),
-    command: (id) => [...nodeCommand, '--swarm', folder.root, '--id', id],
+    command: (id) => [
+      ...nodeCommand,
+      '--swarm',
+      folder.root,
+      '--id',
+      id,
+      ...(assignment === undefined ? [] : ['--assigned']),
+    ],
     onEvent,
-    ...present({ onNeeded }),
+    ...present({ environment, onNeeded }),
   });
   try {
+    if (assignment === undefined) rmSync(folder.hostRun, { force: true });
+    else saveAssignment(folder, assignment);
     await supervisor.start();
   } catch (error) {
     unlock();

@@ -206,16 +206,15 @@ export function nextStep(
 }
 
 /**
- * Removes a member from the swarm for good and releases what it holds. `asker`: an instance that can reach the swarm.
+ * Removes members from the swarm for good and releases what they hold. `asker`: an instance that can reach the swarm.
  *
  * @throws SwarmError NO_QUORUM, NOT_RUNNING and other errors that last until the timeout.
  */
-export async function removeMember(asker: LocalInstance, memberId: NodeId, timeoutMs: Millis): Promise<void> {
+export async function removeMembers(asker: LocalInstance, ids: readonly NodeId[], timeoutMs: Millis): Promise<void> {
   const remove = async (client: ClusterClient, { configuration }: NodeStatus): Promise<void> => {
-    if (members(configuration).includes(memberId)) {
-      await client.changeMembership([{ type: 'remove', id: memberId }], timeoutMs);
-    }
-    await client.execute({ kind: 'retire', memberId }, { timeoutMs });
+    const changes = members(configuration).flatMap((id) => (ids.includes(id) ? [{ type: 'remove', id } as const] : []));
+    if (changes.length > 0) await client.changeMembership(changes, timeoutMs);
+    await Promise.all(ids.map((memberId) => client.execute({ kind: 'retire', memberId }, { timeoutMs })));
   };
   await retryStep(() => atLeader(asker, remove), { timeoutMs });
 }

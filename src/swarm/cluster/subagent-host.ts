@@ -27,7 +27,7 @@ import { adoptIdentity, memberIdOf } from '../data-dir/identity.ts';
 import { type SwarmFolder, swarmFolder } from '../data-dir/layout.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { prepareJoinedFolder } from './joined-folder.ts';
-import { removeMember } from './membership.ts';
+import { removeMembers } from './membership.ts';
 
 /** The part of a running instance that its host uses. */
 interface SubagentInstance {
@@ -237,7 +237,7 @@ async function removeNodes(session: SessionFolder, { project, version }: CleanUp
   for (const { memberId, name } of listSubagents(session)) {
     if (memberId === undefined) continue;
     const asker = { folder: findSwarm(project), name: name as NodeId, version };
-    await removeMember(asker, memberId as NodeId, END_TIMEOUT_MS);
+    await removeMembers(asker, [memberId as NodeId], END_TIMEOUT_MS);
   }
   forgetSession(session);
   rmSync(session.host, { force: true });
@@ -314,7 +314,7 @@ export async function removeNode(
 ): Promise<void> {
   const folder = swarmFolder(join(session.nodes, name));
   const memberId = memberIdOf(folder, name);
-  await removeMember({ folder: findSwarm(project), name, version }, memberId, END_TIMEOUT_MS);
+  await removeMembers({ folder: findSwarm(project), name, version }, [memberId], END_TIMEOUT_MS);
   rmSync(folder.root, { recursive: true, force: true });
   rmSync(definitionPath(session, name), { force: true });
 }

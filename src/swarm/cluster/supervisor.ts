@@ -37,6 +37,8 @@ export interface SupervisorOptions {
   readonly ids: readonly NodeId[];
   /** Program and arguments that run instance `id`. */
   command(id: NodeId): readonly string[];
+  /** The environment of the instances. Default: that of this process. */
+  readonly environment?: NodeJS.ProcessEnv;
   onEvent(event: SupervisorEvent): void;
   /** Called for each instance at least every ten seconds, with whether the swarm is in use. */
   onNeeded?(isNeeded: boolean): void;
@@ -207,18 +209,30 @@ export class Supervisor {
     this.#wake();
     clearInterval(this.#readmissionPoll);
     const deadline = setTimeout(() => void this.halt(), STOP_GRACE_MS);
-    for (const instance of this.#instances) {
-      clearTimeout(instance.restart);
-      if (instance.state === 'ready') instance.child?.order({ type: 'withdraw' });
-      else if (instance.state !== 'withdrawn') instance.child?.kill();
+    for (const { child, restart, state } of this.#instances) {
+      clearTimeout(restart);
+      if (!['ready', 'withdrawn', 'drained'].includes(state)) child?.kill();
     }
-    // Otherwise a task released by one instance could be assigned to another, which counts as an attempt.
-    await this.#untilAtMost(WITHDRAW_GRACE_MS, () => this.#instances.every(({ state }) => state !== 'ready'));
-    for (const { child } of this.#instances) child?.order({ type: 'drain' });
-    await this.#until(() => this.#instances.every(({ child, state }) => child === undefined || state === 'drained'));
+    await this.#drain(this.#instances);
     for (const { child } of this.#instances) child?.order({ type: 'stop' });
     await this.#until(() => this.#instances.every(({ child }) => child === undefined));
     clearTimeout(deadline);
+  }
+
+  /** The running instances release their tasks and take no more, but keep the log. Waits at most ten seconds. */
+  async drain(): Promise<void> {
+    const timer = new AbortController();
+    const timeout = delay(STOP_GRACE_MS, undefined, { signal: timer.signal }).catch(() => undefined);
+    await Promise.race([this.#drain(this.#instances.filter(({ state }) => state === 'ready')), timeout]);
+    timer.abort();
+  }
+
+  async #drain(instances: readonly ManagedInstance[]): Promise<void> {
+    for (const { child, state } of instances) if (state === 'ready') child?.order({ type: 'withdraw' });
+    // Otherwise a task released by one instance could be assigned to another, which counts as an attempt.
+    await this.#untilAtMost(WITHDRAW_GRACE_MS, () => instances.every(({ state }) => state !== 'ready'));
+    for (const { child } of instances) child?.order({ type: 'drain' });
+    await this.#until(() => instances.every(({ child, state }) => child === undefined || state === 'drained'));
   }
 
   /** Terminates all processes immediately, including those of running tasks. Acknowledged data is on disk. */
@@ -249,10 +263,11 @@ export class Supervisor {
     instance.state = 'starting';
     instance.isCaughtUp = false;
     instance.shortage = undefined;
-    const { command, folder, onEvent } = this.#options;
+    const { command, environment, folder, onEvent } = this.#options;
     invariant(this.#spawnProcess !== undefined, '`start` must be called before an instance is spawned');
     instance.child = startChild(command(instance.id), folder.nodeLog(instance.id), {
       spawn: this.#spawnProcess,
+      environment,
       mark: { AGENT_ID: instance.id, RAFT_MANAGER_DIR: folder.root },
       onMessage: (message) => this.#onMessage(instance, message),
       onExit: (exit) => this.#onExit(instance, exit),

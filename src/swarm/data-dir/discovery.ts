@@ -101,7 +101,10 @@ export function hasLiveNode(folder: SwarmFolder): boolean {
   return outlineOf(folder)?.nodes.some(({ id }) => holderOf(folder.wal(id as NodeId)) !== undefined) ?? false;
 }
 
-/** The key of the run whose host supervises the swarm; undefined if it is down, or if `up` or a session started it. */
+/**
+ * The key of the run whose host supervises the swarm; empty if a command keeps it up for a moment. Undefined if it is down,
+ * or if `up` or a session started it.
+ */
 export function loneRunOf(folder: SwarmFolder): string | undefined {
   const key = readIfThere(folder.hostRun)?.trim();
   return key === undefined || holderOf(folder.supervisor) === undefined ? undefined : key;

@@ -26,6 +26,8 @@ export function swarmFolder(root: string) {
     implicit: join(root, 'implicit'),
     /** The key of the run whose host supervises the swarm. Valid only while the supervisor lock is held. */
     hostRun: join(root, 'supervisor', 'run'),
+    /** What the instances work on if their supervisor is a host. */
+    assignment: join(root, 'supervisor', 'assignment.json'),
     /** The data directories of learners that hosts have added, one for each host. */
     crews: join(root, 'workers'),
     /** The setting of `--compact-etcd`. */

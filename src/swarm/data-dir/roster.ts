@@ -141,8 +141,18 @@ export function draftSwarm(
 
 /** Writes the roster. Settings that are not in the log may change between two starts. */
 export function updateRoster(folder: SwarmFolder, roster: Roster): void {
-  const stored = changePaths(rosterSchema.parse(roster), storedPaths(folder));
+  const stored = toStored(folder, rosterSchema.parse(roster));
   writeWhole(folder.roster, `${JSON.stringify({ ...stored, format: formatOf(roster) }, undefined, 2)}\n`, 0o600);
+}
+
+/** The roster with its paths as they are stored for `folder`. */
+export function toStored(folder: SwarmFolder, roster: Roster): Roster {
+  return changePaths(roster, storedPaths(folder));
+}
+
+/** The inverse of `toStored`. */
+export function fromStored(folder: SwarmFolder, stored: Roster): Roster {
+  return changePaths(stored, presentPaths(folder));
 }
 
 /** Executors that releases with format 1 know. Those releases refuse unknown settings, too. */
@@ -245,7 +255,7 @@ export function parseRoster(value: unknown, path: string): Roster {
  * @throws SwarmError NOT_RUNNING when there is none; DATA_DAMAGED when it is invalid.
  */
 export function loadRoster(folder: SwarmFolder): Roster {
-  return changePaths(readRoster(folder), presentPaths(folder));
+  return fromStored(folder, readRoster(folder));
 }
 
 /** With its paths as they are stored. */

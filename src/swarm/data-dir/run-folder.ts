@@ -1,32 +1,19 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { ifMissing, orElse, SwarmError } from '../../protocol/errors.ts';
-import { parseStored } from '../../protocol/stored-format.ts';
-import { rmSync } from '../../shell/files.ts';
+/** The directory of a run, `runs/KEY`: the lock of its host, what does not belong in the log, and any private swarm. */
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { SwarmError } from '../../protocol/errors.ts';
+import { parseJson } from '../../protocol/stored-format.ts';
+import { mkdirSync, rmSync } from '../../shell/files.ts';
+import { holderOf, lockFolder } from '../../storage/folder-lock.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
-import { hasLiveNode, listRuns } from './discovery.ts';
-import { writeWhole } from './files.ts';
-import { type SwarmFolder, swarmFolder } from './layout.ts';
-import type { ProjectFolder } from './state-folder.ts';
+import type { RunJson } from '../../tasks/run.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
+import { readIfThere, writeWhole } from './files.ts';
+import { type ProjectPlace, type SwarmFolder, swarmFolder } from './layout.ts';
 
 interface TaskDefaults extends Pick<WorktreeSpec, 'setup' | 'verify'> {
   readonly retries?: number;
   readonly workspace?: 'shared' | 'worktree';
-}
-
-/** The tasks and options of a run, stored beside its swarm so that `--resume` can continue it after a crash. */
-export interface RunOrder {
-  /** Absolute; the first release kept the path as it was typed. */
-  readonly taskFile: string;
-  /** The value of `--retries`. */
-  readonly retries?: number;
-  /** Defaults from options and agent files, for rereading the task file. Absent in runs of the first release. */
-  readonly besides?: { readonly given: TaskDefaults; readonly otherwise: TaskDefaults };
-  /** Idempotency key of the submission. */
-  readonly key: string;
-  readonly tasks: readonly TaskSpec[];
-  /** Present if the tasks run in git worktrees. */
-  readonly worktrees?: RunWorktrees;
 }
 
 export interface RunWorktrees {
@@ -41,62 +28,146 @@ export interface RunWorktrees {
   readonly pullRequest?: { readonly remote: string; readonly base: string };
 }
 
-/** Interrupted runs that are kept for `--resume`. */
-const MAX_KEPT_RUNS = 5;
+/** `order.json`: what a host needs to resume an unfinished run, besides the log. */
+export interface RunOrder {
+  /** The tasks of the plan, with bare ids, for comparison with the task file. */
+  readonly tasks: readonly TaskSpec[];
+  /** Not in the log, because the URL of a webhook is a secret. */
+  readonly notify?: string;
+  readonly keep?: boolean;
+}
 
-/** The directory of a new run. Names sort by start time. */
-export function newRunFolder(project: ProjectFolder): SwarmFolder {
+/** `run.json`: an unfinished run of a release before log level 6, which has a private swarm and no record in its log. */
+export interface ReleasedRun {
+  /** Absolute; the first release kept the path as it was typed. */
+  readonly taskFile: string;
+  /** The value of `--retries`. */
+  readonly retries?: number;
+  /** Defaults from options and agent files, for rereading the task file. Absent in runs of the first release. */
+  readonly besides?: { readonly given: TaskDefaults; readonly otherwise: TaskDefaults };
+  readonly key: string;
+  readonly tasks: readonly TaskSpec[];
+  /** Present if the tasks run in git worktrees. */
+  readonly worktrees?: RunWorktrees;
+}
+
+/** `history.json`: a run with a private swarm, as its log had it when it last stopped. It outlives that log. */
+export interface RunArchive {
+  readonly run: RunJson;
+  /** With full ids. */
+  readonly tasks: readonly { readonly detail: TaskDetail; readonly spec: TaskSpec }[];
+}
+
+const ORDER = 'order.json';
+const RELEASED = 'run.json';
+const ARCHIVE = 'history.json';
+const HOST = 'host';
+
+/** Runs that one process has started, which may be several in a second. */
+let started = 0;
+
+/** Keys sort by start time. */
+export function newRunKey(): string {
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
-  return swarmFolder(join(project.runs, `${time}-${process.pid}`));
+  started += 1;
+  return `${time}-${process.pid}${started === 1 ? '' : `-${started}`}`;
 }
 
-export function saveRunOrder(folder: SwarmFolder, order: RunOrder): void {
-  writeWhole(join(folder.root, 'run.json'), JSON.stringify(order), 0o600);
+/** It may not exist. @throws SwarmError DATA_DAMAGED for a key that is not a directory name. */
+export function runFolderOf({ runs }: Pick<ProjectPlace, 'runs'>, key: string): SwarmFolder {
+  if (!/^\w[\w.-]*$/.test(key)) throw new SwarmError('DATA_DAMAGED', `invalid run key ${JSON.stringify(key)}`);
+  return swarmFolder(join(runs, key));
 }
 
-/**
- * The latest unfinished run.
- *
- * @throws SwarmError BAD_INPUT when there is none; ALREADY_RUNNING while its processes are up.
- */
-export function findUnfinishedRun(project: ProjectFolder): { readonly folder: SwarmFolder; readonly order: RunOrder } {
-  const folder = listRuns(project).find(isUnfinished);
-  if (folder === undefined) {
-    throw new SwarmError('BAD_INPUT', `no unfinished run in ${project.runs}; start one with "raft-manager run FILE"`);
-  }
-  if (hasLiveNode(folder)) {
-    const message = `the run in ${folder.root} is still running; monitor it with "raft-manager status"`;
-    throw new SwarmError('ALREADY_RUNNING', message);
-  }
-  return { folder, order: orderIn(folder) };
+export function keyOfRun({ root }: SwarmFolder): string {
+  return basename(root);
 }
 
-function orderIn({ root }: SwarmFolder): RunOrder {
-  const path = join(root, 'run.json');
-  return parseStored(path, readFileSync(path, 'utf8')) as RunOrder;
+/** The output of a detached host. */
+export function hostLogOf({ root }: SwarmFolder): string {
+  return join(root, 'host.log');
 }
 
-/** Undefined once the run is finished. */
+/** Makes this process the host of the run. Returns the function that ends this. @throws SwarmError DATA_LOCKED */
+export function lockRun({ root }: SwarmFolder): () => void {
+  mkdirSync(join(root, HOST), { recursive: true, mode: 0o700 });
+  return lockFolder(join(root, HOST));
+}
+
+/** The pid of the run's host on this machine. */
+export function hostOf({ root }: SwarmFolder): number | undefined {
+  return holderOf(join(root, HOST));
+}
+
+export function saveRunOrder({ root }: SwarmFolder, order: RunOrder): void {
+  writeWhole(join(root, ORDER), JSON.stringify(order), 0o600);
+}
+
+/** Undefined once the run has ended, and on other machines. */
 export function readRunOrder(folder: SwarmFolder): RunOrder | undefined {
-  return orElse(() => orderIn(folder), ifMissing);
+  return readStored<RunOrder>(folder, ORDER) ?? readReleasedRun(folder);
 }
 
-function isUnfinished({ root }: SwarmFolder): boolean {
-  return existsSync(join(root, 'run.json'));
+export function readReleasedRun(folder: SwarmFolder): ReleasedRun | undefined {
+  return readStored(folder, RELEASED);
 }
 
-export function removeRun(folder: SwarmFolder): void {
-  rmSync(folder.root, { recursive: true, force: true });
+/** Call when the log has the run's record. */
+export function upgradeReleasedRun(folder: SwarmFolder): void {
+  const released = readReleasedRun(folder);
+  if (released === undefined) return;
+  if (!existsSync(join(folder.root, ORDER))) saveRunOrder(folder, { tasks: released.tasks });
+  rmSync(join(folder.root, RELEASED));
 }
 
-/** Marks a run as finished, and keeps its directory. */
-export function closeRun(folder: SwarmFolder): void {
-  rmSync(join(folder.root, 'run.json'), { force: true });
+/** Whether the directory has a private swarm with a run that can be resumed. */
+export function hasUnfinishedSwarm({ root, roster }: SwarmFolder): boolean {
+  return existsSync(roster) && [ORDER, RELEASED].some((name) => existsSync(join(root, name)));
 }
 
-/** Removes the oldest unfinished runs. Finished runs that the user kept stay. */
-export function pruneRuns(project: ProjectFolder): void {
-  for (const folder of listRuns(project).filter(isUnfinished).slice(MAX_KEPT_RUNS)) {
-    if (!hasLiveNode(folder)) removeRun(folder);
+export function saveArchive({ root }: SwarmFolder, archive: RunArchive): void {
+  writeWhole(join(root, ARCHIVE), JSON.stringify(archive), 0o600);
+}
+
+export function readArchive(folder: SwarmFolder): RunArchive | undefined {
+  return readStored(folder, ARCHIVE);
+}
+
+/** Whether nothing but the archive is left of a run. */
+export function isArchiveOnly({ root, roster }: SwarmFolder): boolean {
+  return existsSync(join(root, ARCHIVE)) && !existsSync(roster);
+}
+
+/** Marks a run as ended, and keeps its directory. */
+export function closeRun({ root }: SwarmFolder): void {
+  rmSync(join(root, ORDER), { force: true });
+}
+
+/** Removes the directory of a run that has ended, except for its archive. */
+export function clearRun(folder: SwarmFolder): void {
+  if (!existsSync(join(folder.root, ARCHIVE))) return removeRun(folder);
+  closeRun(folder);
+  for (const name of readdirSync(folder.root)) {
+    if (name !== ARCHIVE) rmSync(join(folder.root, name), { recursive: true, force: true });
   }
+}
+
+/** Removes a directory that exists only because `lockRun` was called. */
+export function removeIfOnlyLock(folder: SwarmFolder): void {
+  const names = existsSync(folder.root) ? readdirSync(folder.root) : [];
+  if (names.every((name) => name === HOST) && hostOf(folder) === undefined) removeRun(folder);
+}
+
+export function removeRun({ root }: SwarmFolder): void {
+  rmSync(root, { recursive: true, force: true });
+}
+
+/** @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote it. */
+function readStored<T>({ root }: SwarmFolder, name: string): T | undefined {
+  const path = join(root, name);
+  const text = readIfThere(path);
+  if (text === undefined) return undefined;
+  const value = parseJson(text, path);
+  if (Array.isArray(Object(value).tasks)) return value as T;
+  throw new SwarmError('DATA_DAMAGED', `${path} is corrupt; delete it`);
 }

@@ -1,0 +1,27 @@
+/** The `RunContext` of this process. */
+import { present } from '../protocol/present.ts';
+import type { RunContext } from '../runs/context.ts';
+import { takeOverProject } from '../swarm/cluster/take-over.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { warn } from './exit.ts';
+import type { PlaceOptions, ReachOptions } from './options.ts';
+import { packageVersion } from './own-package.ts';
+import { OPERATOR } from './reach.ts';
+
+type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
+
+/** For commands that may start a swarm. @throws SwarmError DATA_FOREIGN */
+export async function runContext(options: Options): Promise<RunContext> {
+  return contextOf(await takeOverProject({ dir: options.dir }), options);
+}
+
+export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Options): RunContext {
+  return {
+    project,
+    cwd: process.cwd(),
+    environment: process.env,
+    identity: { name: OPERATOR, version: packageVersion(), ...present({ timeoutMs }) },
+    warn,
+    removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
+  };
+}

@@ -1,0 +1,19 @@
+import type { ClientIdentity } from '../swarm/client/client.ts';
+import type { Roster } from '../swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+
+/** The project whose runs are managed, and the caller. */
+export interface RunContext {
+  readonly project: ProjectFolder;
+  /** A directory inside the repository that the tasks work on. */
+  readonly cwd: string;
+  /** The variables that workers will inherit. */
+  readonly environment: NodeJS.ProcessEnv;
+  readonly identity: ClientIdentity;
+  warn(text: string): void;
+  /** Deletes the log of a swarm from etcd. */
+  removeLog(roster: Roster): Promise<void>;
+}
+
+/** The part of the context that reading needs. */
+export type ReadContext = Pick<RunContext, 'identity' | 'project' | 'warn'>;

@@ -1,0 +1,85 @@
+/** Applies a user's decision to a task, wherever its run is. */
+import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { withClient } from '../swarm/client/client.ts';
+import { isUp } from '../swarm/data-dir/discovery.ts';
+import {
+  type Choice,
+  choicesOf,
+  commandFor,
+  type Decision,
+  type Decisions,
+  waitsForPerson,
+} from '../tasks/decision.ts';
+import { hasEnded } from '../tasks/run.ts';
+import { parseCommand } from '../tasks/schema.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { type TaskEntry, withCatalog } from './catalog.ts';
+import { withRunClient } from './connect.ts';
+import type { RunContext } from './context.ts';
+import { detachRun } from './detach.ts';
+import { planResume } from './resume.ts';
+import type { Review } from './start.ts';
+
+export interface Decided {
+  /** After the decision, with its full id. */
+  readonly task: TaskDetail;
+  /** The run was stopped, and continues in a detached process. */
+  readonly resumed: boolean;
+}
+
+/**
+ * Decides on a task that is parked or has failed. `by` names the user. A stopped run is resumed, and its other tasks stay as
+ * they are.
+ *
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE if the decision does not apply; NOT_RUNNING for a task without a run whose
+ *   swarm is down; the errors of resuming a run.
+ */
+export async function decideTask(context: RunContext, name: string, decision: Decision, by: string): Promise<Decided> {
+  const find = (id: string): Promise<TaskEntry> => withCatalog(context, (catalog) => catalog.task(id));
+  const entry = await find(name);
+  const { folder, run, task } = entry;
+  if (run !== undefined && hasEnded(run.state)) {
+    throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.state}`);
+  }
+  checkChoice(task, decision.choice);
+  const command = parseCommand(commandFor(task.id, decision, by));
+  const done = async (resumed: boolean): Promise<Decided> => ({ task: (await find(task.id)).task, resumed });
+  if (run === undefined) {
+    if (!isUp(folder))
+      throw new SwarmError('NOT_RUNNING', `no swarm is running in ${folder.root}; start it with "raft-manager up"`);
+    await withClient({ ...context.identity, folder }, (client) => client.execute(command));
+    return done(false);
+  }
+  const resume = (decisions: Decisions): Promise<boolean> => tryResume(context, run.key, { by, decisions });
+  if (run.state !== 'running' && (await resume(new Map([[bareId(task.id), decision]])))) return done(true);
+  await withRunClient(context, { ...entry, run }, (client) => client.execute(command));
+  // The run may have stopped just before the decision.
+  const { run: now } = await withCatalog(context, (catalog) => catalog.run(run.key));
+  return done(now.state !== 'running' && !hasEnded(now.state) && (await resume(new Map())));
+}
+
+/** @throws SwarmError WRONG_STATE with the choices that apply. */
+export function checkChoice(task: TaskJson, choice: Choice): void {
+  if (!waitsForPerson(task, 'run')) {
+    throw new SwarmError('WRONG_STATE', `cannot ${choice} ${task.id}: it is ${task.state} and does not need review`);
+  }
+  const choices = choicesOf(task);
+  if (choices.includes(choice)) return;
+  throw new SwarmError(
+    'WRONG_STATE',
+    `cannot ${choice} ${task.id} in its current state; options: ${choices.join(', ')}`,
+  );
+}
+
+/** False if another process has resumed the run first. */
+async function tryResume(context: RunContext, run: string, review: Review): Promise<boolean> {
+  try {
+    const options = { budget: {}, keep: false, withPatches: false, isAttended: false, review };
+    await detachRun(await planResume({ run }, {}, context), options, context);
+    return true;
+  } catch (error) {
+    if (!hasCode(error, 'ALREADY_RUNNING')) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,124 @@
+/** The one entry point through which every surface starts, reads and changes runs. */
+import type { ClusterClient } from '../swarm/client/client.ts';
+import { withBareIds } from '../swarm/client/run-view.ts';
+import type { TaskSpec } from '../tasks/command.ts';
+import type { Decision } from '../tasks/decision.ts';
+import type { RunJson } from '../tasks/run.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { cancelRun, deleteRun, type LandOptions, landEndedRun } from './actions.ts';
+import { withCatalog } from './catalog.ts';
+import { withRunClient } from './connect.ts';
+import type { RunContext } from './context.ts';
+import { type Decided, decideTask } from './decide.ts';
+import { detachRun } from './detach.ts';
+import type { Landing } from './landing.ts';
+import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
+import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf } from './plan.ts';
+import type { RunReport } from './report.ts';
+import { planResume, type ResumeChoice, type ResumeOptions } from './resume.ts';
+import { type RunUpdate, type WaitOptions, waitForRun } from './wait.ts';
+
+export type { RunContext };
+
+/** What a run would do. */
+export interface RunPreview {
+  readonly tasks: readonly TaskSpec[];
+  /** Task ids in groups. The tasks of one group can run concurrently. */
+  readonly stages: readonly (readonly string[])[];
+  /** Null for a run without worktrees. */
+  readonly base: string | null;
+  readonly into: string | null;
+}
+
+/**
+ * The runs of a project. Reading needs no running swarm. A run is named by its id, its key or the start of its id, and a
+ * task by `RUN/TASK` or an unambiguous bare id. Other names are rejected with UNKNOWN_RUN or UNKNOWN_TASK and the candidates.
+ */
+export class RunService {
+  readonly #context: RunContext;
+
+  constructor(context: RunContext) {
+    this.#context = context;
+  }
+
+  /** Newest first. */
+  list(): Promise<readonly RunJson[]> {
+    return withCatalog(this.#context, async (catalog) => (await catalog.runs()).map(({ run }) => run));
+  }
+
+  /** A run and its tasks, with bare ids. */
+  get(name: string): Promise<{ readonly run: RunJson; readonly tasks: readonly TaskJson[] }> {
+    return withCatalog(this.#context, async (catalog) => {
+      const { log, run } = await catalog.run(name);
+      return { run, tasks: withBareIds(run.id, await log.tasks(run.id)) };
+    });
+  }
+
+  /** The tasks of all runs and those without a run, with full ids. */
+  tasks(): Promise<readonly TaskJson[]> {
+    return withCatalog(this.#context, (catalog) => catalog.tasks());
+  }
+
+  /** With its full id. */
+  task(name: string): Promise<TaskDetail> {
+    return withCatalog(this.#context, async (catalog) => (await catalog.task(name)).task);
+  }
+
+  /** Validates a plan like `plan` does. */
+  async preview(source: PlanSource, options: PlanOptions): Promise<RunPreview> {
+    const { base = null, into = null, tasks } = await this.plan(source, options);
+    return { tasks, stages: stagesOf(tasks), base, into };
+  }
+
+  /** See `planRun`. */
+  plan(source: PlanSource, options: PlanOptions): Promise<PlannedRun> {
+    return planRun(source, options, this.#context);
+  }
+
+  /** See `planResume`. */
+  planResume(which: ResumeChoice, options: ResumeOptions): Promise<PlannedRun> {
+    return planResume(which, options, this.#context);
+  }
+
+  /** Hosts a run in this process; see `executeRun`. */
+  execute(run: PlannedRun, options: RunOptions, host: RunHost): Promise<RunReport> {
+    return executeRun(run, options, host, this.#context);
+  }
+
+  /** Hosts a run in a process that outlives this one. Resolves once its tasks are in the log. */
+  async detach(run: PlannedRun, options: RunOptions): Promise<RunJson> {
+    await detachRun(run, options, this.#context);
+    return withCatalog(this.#context, async (catalog) => (await catalog.run(run.key)).run);
+  }
+
+  /** See `decideTask`. */
+  decide(task: string, decision: Decision, by: string): Promise<Decided> {
+    return decideTask(this.#context, task, decision, by);
+  }
+
+  /** See `waitForRun`. */
+  wait(name: string, options: WaitOptions): Promise<RunUpdate> {
+    return waitForRun(this.#context, name, options);
+  }
+
+  /** See `cancelRun`. */
+  cancel(name: string, by: string): Promise<RunJson> {
+    return cancelRun(this.#context, name, by);
+  }
+
+  /** See `landEndedRun`. */
+  land(name: string, options: LandOptions = {}): Promise<Landing> {
+    return landEndedRun(this.#context, name, options);
+  }
+
+  /** See `deleteRun`. */
+  delete(name: string): Promise<RunJson> {
+    return deleteRun(this.#context, name);
+  }
+
+  /** See `withRunClient`. */
+  async withSwarm<T>(name: string, use: (client: ClusterClient, run: RunJson) => Promise<T>): Promise<T> {
+    const entry = await withCatalog(this.#context, (catalog) => catalog.run(name));
+    return withRunClient(this.#context, entry, (client) => use(client, entry.run));
+  }
+}

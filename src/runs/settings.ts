@@ -1,0 +1,62 @@
+/** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
+import * as z from 'zod/mini';
+import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { parseJson } from '../protocol/stored-format.ts';
+import type { ProjectPlace } from '../swarm/data-dir/layout.ts';
+import { fromStored, parseRoster, type Roster, toStored } from '../swarm/data-dir/roster.ts';
+import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../tasks/run.ts';
+
+const defaults = z.object({
+  retries: z.exactOptional(z.int()),
+  setup: z.exactOptional(z.string()),
+  verify: z.exactOptional(z.string()),
+  workspace: z.exactOptional(z.enum(['shared', 'worktree'])),
+});
+
+const schema = z.object({
+  roster: z.unknown(),
+  /** Defaults from options (`given`) and from agent files (`otherwise`), for reading the task file again. */
+  besides: z.object({ given: defaults, otherwise: defaults }),
+  /** Present if tasks run in git worktrees. */
+  worktrees: z.exactOptional(
+    z.object({
+      repository: z.string(),
+      /** The parent directory of the worktrees. */
+      root: z.string(),
+      /** The git remote through which machines share the branches. */
+      remote: z.exactOptional(z.string()),
+      /** Present if the result is delivered as a pull request. */
+      pullRequest: z.exactOptional(z.object({ remote: z.string(), base: z.string() })),
+    }),
+  ),
+});
+
+export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roster'>> {
+  /** The run's workers, as the swarm that they would form alone. */
+  readonly roster: Roster;
+}
+
+type Project = Pick<ProjectPlace, 'runs'>;
+
+/** Paths in the roster are relative to the run's directory, so that they stay valid when the project moves. */
+export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
+  return JSON.stringify({ ...settings, format: 1, roster: toStored(runFolderOf(project, key), settings.roster) });
+}
+
+/** @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them. */
+export function settingsOf(project: Project, { id, key, settings }: RunJson): RunSettings {
+  const what = `the settings of run ${id}`;
+  const parsed = schema.safeParse(parseJson(settings, what));
+  if (!parsed.success) throw new SwarmError('DATA_DAMAGED', `${what} are invalid; delete the run`);
+  return { ...parsed.data, roster: fromStored(runFolderOf(project, key), parseRoster(parsed.data.roster, what)) };
+}
+
+/** Undefined for a run without worktrees. */
+export function worktreesOf(project: Project, run: RunJson): RunWorktrees | undefined {
+  const { worktrees } = settingsOf(project, run);
+  if (worktrees === undefined) return undefined;
+  const { pullRequest, repository, root } = worktrees;
+  return { repository, root, run: run.id, ...present({ into: run.into ?? undefined, pullRequest }) };
+}
