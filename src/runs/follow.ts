@@ -114,10 +114,10 @@ export class RunFollower {
     });
   }
 
-  /** False for instances of other runs, and for a worker that is already known. */
+  /** False for instances of other runs, for a worker that is already known, and for workers that leave at the end. */
   #isNews(event: TaskEvent): boolean {
     if (event.type !== 'instance') return true;
-    if (event.runKey !== this.#options.key) return false;
+    if (event.runKey !== this.#options.key || this.#phase === 'settled') return false;
     if (event.change === 'gone') return this.#workers.delete(event.instanceId);
     return !this.#workers.has(event.instanceId) && this.#workers.add(event.instanceId).size > 0;
   }
