@@ -6,6 +6,7 @@ import { accessTo } from './etcd/engine.ts';
 import type { EtcdNode } from './etcd/node.ts';
 import type { Executor, ExecutorName } from './executors/port.ts';
 import { checkExecutor, createExecutor } from './executors/registry.ts';
+import { stateAround } from './hooks/user-folder.ts';
 import { systemClock } from './node/clock.ts';
 import { createNode } from './node/node.ts';
 import type { NodeListener, NodeStatus } from './node/port.ts';
@@ -43,6 +44,7 @@ import {
   type RosterNode,
 } from './swarm/data-dir/roster.ts';
 import { loadState } from './swarm/data-dir/stored-state.ts';
+import { TranscriptFolder } from './swarm/data-dir/transcript-folder.ts';
 import { Callers, isNeeded } from './swarm/server/demand.ts';
 import { Instance } from './swarm/server/instance.ts';
 import type { PluginFactory } from './swarm/server/instance-plugin.ts';
@@ -120,6 +122,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   const runAttempt = createAttemptRunner({
     ...attemptSettings(roster, folder),
     tracer,
+    history: { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble },
     instanceId: memberId,
     life,
     definition,

@@ -13,7 +13,11 @@ export const commandExecutor: Executor = {
     if (run === undefined) {
       return { outcome: 'failed', exitCode: undefined, reason: needsRun(taskId), output: '', durationMs: 0 };
     }
-    const { end, output, durationMs } = await runBash({ ...execution, script: run });
+    const onOutput = (text: string): void => {
+      execution.history?.record({ type: 'output', text });
+      execution.onOutput?.(text);
+    };
+    const { end, output, durationMs } = await runBash({ ...execution, script: run, onOutput });
     return { ...(failureOf(end, timeoutMs) ?? COMPLETED), output, durationMs };
   },
 };

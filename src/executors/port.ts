@@ -3,6 +3,7 @@ import type { Millis } from '../protocol/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
 import type { Usage, UsageLimits } from '../tasks/usage.ts';
+import type { TaskHistory } from './history.ts';
 
 /** A saved state from which the work on a task can continue. */
 export interface SavedTurn {
@@ -115,6 +116,8 @@ export interface Execution {
   /** Budget for all tasks of the swarm. The coordinator enforces it if the executor can report usage. */
   readonly swarmBudget: UsageLimits;
   readonly checkpoint: Checkpoint;
+  /** Absent if no history is kept. */
+  readonly history?: TaskHistory;
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
   readonly cwd: string;

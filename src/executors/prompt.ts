@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing, orElse } from '../protocol/errors.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { asData, asPath, clip } from '../tasks/text.ts';
+import { asData, asPath, withoutMiddle } from '../tasks/text.ts';
 import type { Execution } from './port.ts';
 
 /** Identifies an attempt to the model. Stored in saved conversations, so `coordinator` is null instead of undefined. */
@@ -101,6 +101,13 @@ export function resumePrompt(execution: Execution, task: 'repeat-task' | 'omit-t
   ].join('\n\n');
 }
 
+/** The first message of a task that continues the conversation of a finished one. */
+export function nextTaskPrompt(task: TaskText): string {
+  const opening =
+    'Your previous task is finished, and this is a new one. Its directory, fence and reservations are no longer valid. Files may have changed, so read them again.';
+  return `${opening}\n\n${taskPrompt(task)}`;
+}
+
 /** The task as one line of JSON, because its text is untrusted. */
 function taskLine({ taskId, title, prompt = '' }: TaskText): string {
   const hasTitle = title !== prompt && title !== taskId;
@@ -111,18 +118,9 @@ function taskLine({ taskId, title, prompt = '' }: TaskText): string {
 function updateLines({ notes, followUp }: TaskText): readonly string[] {
   return [
     ...(notes.length === 0 ? [] : [`notes: ${asData(notes.map(({ agent, text }) => ({ by: agent, text })))}`]),
-    ...(followUp === undefined ? [] : [`follow-up: ${asData({ text: truncated(followUp) })}`]),
+    ...(followUp === undefined ? [] : [`follow-up: ${asData({ text: withoutMiddle(followUp, MAX_FOLLOW_UP_CHARS) })}`]),
   ];
 }
 
-/** Maximum length of a follow-up, and how much of its start survives truncation, in UTF-16 code units. */
+/** Maximum length of a follow-up, in UTF-16 code units. */
 const MAX_FOLLOW_UP_CHARS = 32 * 1024;
-const FOLLOW_UP_HEAD_CHARS = 4 * 1024;
-
-/** Removes the middle, because test output starts with what was run and ends with what failed. */
-function truncated(text: string): string {
-  const excess = text.length - MAX_FOLLOW_UP_CHARS;
-  if (excess <= 0) return text;
-  const tail = text.slice(FOLLOW_UP_HEAD_CHARS + excess).replace(/^[\udc00-\udfff]/, '');
-  return `${clip(text, FOLLOW_UP_HEAD_CHARS)}\n[${excess} characters omitted]\n${tail}`;
-}

@@ -130,6 +130,14 @@ export const MAX_USAGE = 10 ** 12;
 /** One progress message of an executor; longer ones lose their beginning. */
 export const MAX_PROGRESS_CHARS = 4 * KIB;
 
+/** Transcripts: of one entry, one attempt, all attempts of a task, and a state directory. Files bound the time to prune. */
+export const MAX_TRANSCRIPT_ENTRY_CHARS = 64 * KIB;
+export const MAX_ATTEMPT_TRANSCRIPT_BYTES = 8 * MIB;
+export const MAX_TASK_TRANSCRIPT_BYTES = 32 * MIB;
+export const MAX_ALL_TRANSCRIPT_BYTES = 512 * MIB;
+export const MAX_TRANSCRIPT_FILES = 10_000;
+export const TRANSCRIPT_PRUNE_INTERVAL_MS = 60_000;
+
 /** Voters chosen by the quorum manager: seven tolerate three failures, and each decision waits for four. */
 export const MAX_VOTERS = 7;
 

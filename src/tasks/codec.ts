@@ -111,6 +111,7 @@ const taskSpec = record<command.TaskSpec>(
     retries: natural,
     envFrom: texts,
     gate: text,
+    continues: text,
     model: text,
     maxTurns: positive,
     maxTokens: positive,
@@ -142,7 +143,11 @@ const usage = record<Usage>(
   },
   { unpricedTokens: positive, model: text },
 );
-const work = record<command.WorktreeResult>({ branch: text, merged: truth, verified: truth }, { commit: text });
+const diffstat = record<command.Diffstat>({ files: natural, insertions: natural, deletions: natural });
+const work = record<command.WorktreeResult>(
+  { branch: text, merged: truth, verified: truth },
+  { commit: text, diffstat },
+);
 const measured = { exitCode: integer, usage, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 

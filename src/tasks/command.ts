@@ -47,6 +47,8 @@ export interface TaskSpec {
   readonly maxCostMicros?: number;
   /** The task works in a git worktree of its own, and its commit is merged. Absent: in the folder that all share. */
   readonly worktree?: WorktreeSpec;
+  /** For a follow-up: names the conversation of a finished task, which the machine that ran that task keeps. */
+  readonly continues?: string;
 }
 
 /** Fixed when the task is submitted, so that an agent cannot change how its work is judged. */
@@ -71,6 +73,15 @@ export interface WorktreeResult {
   readonly merged: boolean;
   /** `verify` has passed on the merged result, or on `commit` if that is not merged. */
   readonly verified: boolean;
+  /** Of the changes up to `commit`. Recorded because the commit may be unreachable once the branches are deleted. */
+  readonly diffstat?: Diffstat;
+}
+
+/** The size of a change. Binary files have no lines. */
+export interface Diffstat {
+  readonly files: number;
+  readonly insertions: number;
+  readonly deletions: number;
 }
 
 /** The account behind an executor cannot work for now, which is no failure of the task. */

@@ -1,6 +1,6 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { accept, type Change } from './change.ts';
-import type { CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
+import type { CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec, WorktreeResult } from './command.ts';
 import { RETRY_PAUSED_LEVEL } from './lifecycle.ts';
 import { RECORD_LEVEL } from './records.ts';
 import { RUN_LEVEL } from './run.ts';
@@ -70,11 +70,23 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
-  return usesRunFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
+  return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
 }
 
 function usesRunFields(command: TaskCommand): boolean {
   return 'runId' in command || 'runKey' in command;
+}
+
+function usesHistoryFields(command: TaskCommand): boolean {
+  if (command.kind === 'submit') return command.tasks.some(({ continues }) => continues !== undefined);
+  if (command.kind === 'revise') return command.task.continues !== undefined;
+  return 'work' in command && command.work?.diffstat !== undefined;
+}
+
+/** The result as all members at `level` understand it. */
+export function workAt(level: number, work: WorktreeResult): WorktreeResult {
+  const { diffstat: _diffstat, ...known } = work;
+  return level >= RUN_LEVEL ? work : known;
 }
 
 function levelBeforeRuns(command: TaskCommand): number {

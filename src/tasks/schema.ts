@@ -87,6 +87,7 @@ const taskSpec = z
     env: env.default({}),
     envFrom: z.array(variableName).max(limits.MAX_ENV_VARIABLES).exactOptional(),
     gate: line.min(1).exactOptional(),
+    continues: line.min(1).exactOptional(),
     model: key.exactOptional(),
     maxTurns: z.int().positive().max(limits.MAX_TURNS).exactOptional(),
     maxTokens: amount.positive().exactOptional(),
@@ -120,7 +121,13 @@ const attemptResult = {
   hooks: z.array(hookRecord).max(limits.MAX_HOOK_RECORDS).default([]).transform(shareRoom),
   usage: usage.exactOptional(),
   work: z
-    .strictObject({ branch: line, commit: commitId.exactOptional(), merged: z.boolean(), verified: z.boolean() })
+    .strictObject({
+      branch: line,
+      commit: commitId.exactOptional(),
+      merged: z.boolean(),
+      verified: z.boolean(),
+      diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
+    })
     .exactOptional(),
 };
 

@@ -1,6 +1,6 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type { BlobName, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
+import type { BlobName, Diffstat, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
 import { type Usage, usdOf } from './usage.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
@@ -186,6 +186,8 @@ export interface TaskJson {
   readonly commit: string | null;
   readonly merged: boolean;
   readonly verified: boolean;
+  /** Of the changes up to `commit`. Absent if none was recorded. */
+  readonly diffstat?: Diffstat | null;
 }
 
 /** A conversation of a coding agent, which exists on one machine. */
@@ -362,11 +364,11 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
   return [...earlier, short].slice(-MAX_EARLIER_ATTEMPTS);
 }
 
-function workOf(last: Attempt | undefined): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified'> {
+function workOf(last: Attempt | undefined): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat'> {
   // A task that was completed without changes has nothing on its branch.
   const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
   const { branch = null, commit = null, merged = false, verified = false } = isUnchanged ? {} : (last?.work ?? {});
-  return { branch, commit, merged, verified };
+  return { branch, commit, merged, verified, ...present({ diffstat: last?.work?.diffstat }) };
 }
 
 function meterOf({ usage, progress }: TaskRecord): Pick<TaskJson, 'usage' | 'turn'> {

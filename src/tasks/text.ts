@@ -6,6 +6,15 @@ export function clip(text: string, limit: number): string {
   return text.slice(0, isFirstHalf ? limit - 1 : limit);
 }
 
+/** Keeps `limit` UTF-16 code units: the first eighth and the end. Output starts with what was run and ends with what failed. */
+export function withoutMiddle(text: string, limit: number): string {
+  const excess = text.length - limit;
+  if (excess <= 0) return text;
+  const head = Math.floor(limit / 8);
+  const tail = text.slice(head + excess).replace(/^[\udc00-\udfff]/, '');
+  return `${clip(text, head)}\n[${excess} characters omitted]\n${tail}`;
+}
+
 /**
  * Characters that could end the JSON or hide in it when a model reads it: markup such as `</system-reminder>`, line
  * breaks, escape sequences, invisible characters and text direction marks. The joiners inside emoji and words are

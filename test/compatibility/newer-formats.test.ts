@@ -28,6 +28,7 @@ import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { findUnfinishedRun } from '../../src/swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../../src/swarm/data-dir/state-folder.ts';
+import { readTranscriptFile } from '../../src/swarm/data-dir/transcript-file.ts';
 import { TaskMachine } from '../../src/tasks/machine.ts';
 import { readRecord } from '../../src/workspace/record.ts';
 import { unpack } from './recording.ts';
@@ -106,6 +107,7 @@ const FORMATS: readonly Stored[] = [
     read: (_, folder) => findUnfinishedRun(locateProject(join(folder, 'state'), {}, folder) as ProjectFolder),
   },
   { format: 'costs/RUN.json', path: 'state/costs/1.json', read: readCosts },
+  { format: 'transcript', path: 'state/transcripts/default/a.1.jsonl', read: readTranscriptFile },
   { format: 'lock-N', path: `${WAL}/lock-99`, read: (path) => holderOf(dirname(path)) },
   {
     format: 'segment of the log',

@@ -1,5 +1,6 @@
 import type { Usage } from '../../tasks/usage.ts';
 import type { Failure } from '../failures.ts';
+import type { WorkEntry } from '../history.ts';
 import type { Execution, ExecutorName } from '../port.ts';
 
 /** Environment variables of this process or of a client. */
@@ -23,6 +24,8 @@ export interface AgentClient {
   readonly login?: string;
   /** The usage that it reports, which determines the budgets that can be enforced. */
   readonly reports: 'cost' | 'tokens' | 'nothing';
+  /** Where it can continue a copy of a session. Absent: it can only resume the session itself, in its directory. */
+  readonly forks?: 'anywhere' | 'in-same-directory';
   /** Returns an error message if the client cannot run this execution. */
   validate?(execution: Execution, processEnv: Environment): string | undefined;
   /** @throws SwarmError BAD_INPUT when the user's settings forbid the call or cannot be combined with the agent file. */
@@ -51,9 +54,14 @@ export interface ClientCall {
 }
 
 export interface ClientSession {
-  readonly kind: 'new' | 'resumed';
-  /** For a new session, a UUID that clients may adopt. */
+  /** `follow-up`: the first call of a task that continues the session of a finished one. */
+  readonly kind: 'new' | 'resumed' | 'follow-up';
+  /** For a new or forked session, a UUID that clients may adopt. */
   readonly id: string;
+  /** The session to fork. */
+  readonly parent?: string;
+  /** What earlier tasks have used in this session. */
+  readonly inherited?: Usage;
   /** Turns completed by earlier processes. */
   readonly turns: number;
   /** The task's usage when the session started. */
@@ -95,6 +103,8 @@ export interface ParsedLine {
   readonly text: string;
   /** Whether the session can be resumed from this point. */
   readonly isTurn: boolean;
+  /** For the task's transcript. Default: none. */
+  readonly entries?: readonly WorkEntry[];
 }
 
 /** A line that produces no progress output and completes no turn. */

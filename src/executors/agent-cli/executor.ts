@@ -6,7 +6,7 @@ import { systemClock } from '../../node/clock.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
-import { isBound, usageSince } from '../../tasks/usage.ts';
+import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment } from './client.ts';
@@ -56,7 +56,7 @@ class Attempt {
   }
 
   async run(): Promise<AttemptEnd> {
-    const { budget, timeoutMs, onOutput } = this.#execution;
+    const { budget, history, timeoutMs, onOutput } = this.#execution;
     const { environment } = this.#options;
     const validationError = this.#client.validate?.(this.#execution, environment) ?? this.#budgetError();
     if (validationError !== undefined) return refused({ reason: validationError, next: 'park' });
@@ -65,12 +65,15 @@ class Attempt {
     if (program === undefined) return refused({ reason: missingClientError(this.#client, environment), next: 'retry' });
     const startNew = (remainingMs: number): Promise<SessionEnd> =>
       this.#session(program, { kind: 'new', id: randomUUID(), turns: 0, spent: budget.spent }, remainingMs);
-    const earlier = await this.#earlierSession();
+    const earlier = (await this.#earlierSession()) ?? this.#followUpSession();
     if (earlier === undefined) return startNew(timeoutMs);
     const startedAt = systemClock.now();
     const end = await this.#session(program, earlier, timeoutMs);
     if (end.wasFound) return end;
-    onOutput?.('the session of the previous attempt no longer exists; starting a new session\n');
+    const owner = earlier.kind === 'resumed' ? 'attempt' : 'task';
+    const text = `the session of the previous ${owner} no longer exists; starting a new session`;
+    history?.record({ type: 'notice', text });
+    onOutput?.(`${text}\n`);
     return startNew(Math.max(1, timeoutMs - (systemClock.now() - startedAt)));
   }
 
@@ -96,6 +99,18 @@ class Attempt {
     return session === undefined ? undefined : { kind: 'resumed', turns: saved.turn, ...session };
   }
 
+  /** The session of the task that this one follows up. A fork leaves it unchanged for other follow-ups. */
+  #followUpSession(): ClientSession | undefined {
+    const { budget, history } = this.#execution;
+    const { forks } = this.#client;
+    const state = history?.earlier();
+    const scope = forks === 'anywhere' ? { ...this.#scope(), cwd: undefined } : this.#scope();
+    const found = state && decodeSession(state, scope);
+    if (found === undefined) return undefined;
+    const fork = forks === undefined ? {} : { id: randomUUID(), parent: found.id };
+    return { ...found, ...fork, kind: 'follow-up', turns: 0, spent: budget.spent };
+  }
+
   #scope(): SessionScope {
     const { agent, cwd } = this.#execution;
     const { configDirVariable, name } = this.#client;
@@ -117,7 +132,7 @@ class Attempt {
     const execution = this.#execution;
     const tempDir = await makeTemporaryFolder();
     try {
-      const earlier = usageSince(session.spent, execution.budget.spent);
+      const earlier = addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, execution.budget.spent));
       const query: ClientCall['query'] = (args) => this.#query(program, args, { tempDir, timeoutMs });
       const call = { execution, session, processEnv, environment: this.#environment(), earlier, tempDir, query };
       const command = await this.#client.command(call).catch((error: unknown) => this.#setupFailure(error));

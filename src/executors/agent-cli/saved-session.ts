@@ -1,11 +1,21 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
+import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { shellWord } from '../../shell/processes.ts';
 import type { AgentSession, SavedState } from '../../tasks/task.ts';
 import { NO_USAGE, type Usage } from '../../tasks/usage.ts';
 
 const count = z.number().nonnegative();
+
+const usage = z.object({
+  turns: count,
+  inputTokens: count,
+  outputTokens: count,
+  cacheReadTokens: count,
+  cacheWriteTokens: count,
+  costMicros: count,
+});
 
 /**
  * Identifies a session of a client, which is tied to one directory and one user's settings. On another machine the
@@ -24,16 +34,9 @@ const schema = z.object({
   /** The task's cost when the session started. Releases without `spent` read only this. */
   spentMicros: count.default(0),
   /** The task's usage when the session started. */
-  spent: z
-    .object({
-      turns: count,
-      inputTokens: count,
-      outputTokens: count,
-      cacheReadTokens: count,
-      cacheWriteTokens: count,
-      costMicros: count,
-    })
-    .optional(),
+  spent: usage.optional(),
+  /** What earlier tasks have used in the session. */
+  inherited: usage.optional(),
 });
 
 /** The values that must match for a session to be resumed. */
@@ -45,8 +48,8 @@ export interface SessionScope {
 }
 
 /** Encodes what the next attempt needs to continue the session. */
-export function encodeSession(sessionId: string, spent: Usage, scope: SessionScope): Uint8Array {
-  const saved = { ...scope, sessionId, host: hostname(), spentMicros: spent.costMicros, spent };
+export function encodeSession(sessionId: string, spent: Usage, scope: SessionScope, inherited?: Usage): Uint8Array {
+  const saved = { ...scope, sessionId, host: hostname(), spentMicros: spent.costMicros, spent, inherited };
   return new TextEncoder().encode(JSON.stringify(saved));
 }
 
@@ -80,15 +83,19 @@ export function terminalCommand({ client, configFolder, folder, id }: AgentSessi
   return `cd ${shellWord(folder)} && ${settings}${known.command} ${id}`;
 }
 
-/** The session that an earlier process saved, if it can be continued here. */
+/** The session that an earlier process saved, if it can be continued here. A scope without `cwd` accepts any. */
 export function decodeSession(
   state: Uint8Array,
-  scope: SessionScope,
-): { readonly id: string; readonly spent: Usage } | undefined {
+  scope: Omit<SessionScope, 'cwd'> & { readonly cwd: string | undefined },
+): { readonly id: string; readonly spent: Usage; readonly inherited?: Usage } | undefined {
   const { data } = schema.safeParse(parseJson(new TextDecoder().decode(state)));
   if (data === undefined) return undefined;
-  const { agent = scope.agent, configFolder, cwd, executor, sessionId: id, spentMicros } = data;
+  const { agent = scope.agent, configFolder, cwd, executor, inherited, sessionId: id, spentMicros } = data;
   const isSame =
-    executor === scope.executor && cwd === scope.cwd && configFolder === scope.configFolder && agent === scope.agent;
-  return isSame ? { id, spent: data.spent ?? { ...NO_USAGE, costMicros: spentMicros } } : undefined;
+    executor === scope.executor &&
+    cwd === (scope.cwd ?? cwd) &&
+    configFolder === scope.configFolder &&
+    agent === scope.agent;
+  const spent = data.spent ?? { ...NO_USAGE, costMicros: spentMicros };
+  return isSame ? { id, spent, ...present({ inherited }) } : undefined;
 }

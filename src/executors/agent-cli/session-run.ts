@@ -5,6 +5,7 @@ import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
+import { textEntries, type WorkEntry } from '../history.ts';
 import { type ExecutionResult, WORK_VARIABLE } from '../port.ts';
 import {
   type AgentClient,
@@ -60,7 +61,7 @@ export class SessionRun {
     this.#saver = new TurnSaver({
       save: (turn) => checkpoint.save(turn),
       onLost: () => this.#stop.abort('lost'),
-      onError: (reason) => this.#report(`${reason}\n`),
+      onError: (reason) => this.#notify(reason),
     });
   }
 
@@ -68,7 +69,7 @@ export class SessionRun {
     const { call, command, program, timeoutMs } = this.#options;
     const { cwd, signal } = call.execution;
     const { args, environment: extraEnv, files = {}, input, notices = [] } = command;
-    for (const notice of notices) this.#report(`${notice}\n`);
+    for (const notice of notices) this.#notify(notice);
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(call.tempDir, name), text, { mode: 0o600 });
     }
@@ -88,6 +89,8 @@ export class SessionRun {
     clearTimeout(this.#linger);
     this.#onLine(this.#lines.rest());
     if (this.#expectsFollowUp(run)) this.#saveTurn();
+    this.#record(textEntries('notice', run.stderr));
+    this.#keepSession();
     // Clients run each command in a separate process session, and leave some running.
     await endMarked(mark);
     await this.#saver.settled();
@@ -103,9 +106,10 @@ export class SessionRun {
 
   #onLine(line: string): void {
     if (line.trim() === '') return;
-    const { text, isTurn } = this.#transcript.parseLine(line);
+    const { text, isTurn, entries = [] } = this.#transcript.parseLine(line);
     const hasResult = this.#transcript.end !== undefined;
     this.#report(text);
+    this.#record(entries);
     if (isTurn) this.#saveTurn();
     if (!hasResult && this.#exhaustion() !== undefined) this.#abort('budget');
     if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
@@ -142,8 +146,25 @@ export class SessionRun {
     const { sessionId, turns } = this.#transcript;
     const usage = this.#usage ?? NO_USAGE;
     if (sessionId === undefined) return;
-    const state = encodeSession(sessionId, call.session.spent, scope);
+    const state = encodeSession(sessionId, call.session.spent, scope, call.session.inherited);
     this.#saver.offer({ turn: call.session.turns + turns, usage, state });
+  }
+
+  /** A follow-up task inherits all usage so far, which some clients include in their totals. */
+  #keepSession(): void {
+    const { call, scope } = this.#options;
+    const { sessionId, turns, usage = NO_USAGE } = this.#transcript;
+    if (sessionId === undefined || turns === 0) return;
+    call.execution.history?.keep(encodeSession(sessionId, NO_USAGE, scope, addUsage(call.earlier, usage)));
+  }
+
+  #notify(text: string): void {
+    this.#report(`${text}\n`);
+    this.#record(textEntries('notice', text));
+  }
+
+  #record(entries: readonly WorkEntry[]): void {
+    for (const entry of entries) this.#options.call.execution.history?.record(entry);
   }
 
   #abort(why: StopReason): void {
@@ -172,7 +193,7 @@ export class SessionRun {
     const used = this.#usage;
     const usage = used === undefined ? {} : { usage: used };
     const errorText = `${verdict.reason}\n${run.stderr}`;
-    const isUnknown = call.session.kind === 'resumed' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
+    const isUnknown = call.session.kind !== 'new' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
     return { result: { ...verdict, output, ...usage, durationMs: run.durationMs }, resetsAt, wasFound: !isUnknown };
   }
 }

@@ -3,9 +3,16 @@ import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
-import { resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
+import { nextTaskPrompt, resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
-import { type Conversation, decodeConversation, settingOf, withoutThinking, withUserText } from './conversation.ts';
+import {
+  type Conversation,
+  decodeConversation,
+  encodeConversation,
+  settingOf,
+  withoutThinking,
+  withUserText,
+} from './conversation.ts';
 import { AgentLoop, type LoopEnd } from './loop.ts';
 import { ModelClient, type ModelClientOptions, missingKeyError } from './model-client.ts';
 import { hasPrice, modelOf } from './models.ts';
@@ -79,6 +86,8 @@ class Attempt {
     } catch (error) {
       if (!this.#signal.aborted) throw error;
       return { ...this.#aborted(), usage: loop.usage };
+    } finally {
+      if (loop.usage.turns > 0) this.#execution.history?.keep(encodeConversation(loop.conversation));
     }
   }
 
@@ -87,9 +96,9 @@ class Attempt {
     const earlier = await this.#loadConversation();
     const seen = new SeenFiles(earlier?.seen ?? {});
     const { tools, missing } = await openToolbox(execution, seen);
-    if (missing.length > 0) this.#report(`tools not supported by this executor: ${missing.join(', ')}\n`);
+    if (missing.length > 0) this.#notify(`tools not supported by this executor: ${missing.join(', ')}`);
     if (!hasPrice(this.#model))
-      this.#report(`no price is known for ${this.#model}; the cost of this task cannot be calculated\n`);
+      this.#notify(`no price is known for ${this.#model}; the cost of this task cannot be calculated`);
     const situation = earlier?.situation ?? situationOf(execution);
     const system = systemPrompt(execution, { reservations: 'tools', situation });
     const declarations = tools.map(({ declaration }) => declaration);
@@ -112,6 +121,7 @@ class Attempt {
         maxTurns: maxTurnsOf(execution),
         pauseMs: options.pauseMs,
         report: (text) => this.#report(text),
+        notify: (text) => this.#notify(text),
       },
       conversation,
     );
@@ -122,12 +132,19 @@ class Attempt {
     if (saved === undefined) return undefined;
     const earlier = decodeConversation(saved.state);
     if (earlier === undefined)
-      this.#report('cannot read the saved state of the previous attempt; starting a new conversation\n');
-    else this.#report(`resuming after turn ${earlier.turns}\n`);
+      this.#notify('cannot read the saved state of the previous attempt; starting a new conversation');
+    else this.#notify(`resuming after turn ${earlier.turns}`);
     return earlier;
   }
 
+  /** A follow-up task starts with the messages of its predecessor. Their thinking blocks belong to another setting. */
   #newConversation(opening: Pick<Conversation, 'situation' | 'setting'>): Conversation {
+    const state = this.#execution.history?.earlier();
+    const previous = state && decodeConversation(state);
+    if (previous !== undefined) {
+      const conversation = { ...withoutThinking(previous), ...opening, turns: 0, seen: {} };
+      return withUserText(conversation, { type: 'text', text: nextTaskPrompt(this.#execution) });
+    }
     const messages: Conversation['messages'] = [
       { role: 'user', content: [{ type: 'text', text: taskPrompt(this.#execution) }] },
     ];
@@ -138,6 +155,11 @@ class Attempt {
     const conversation = earlier.setting === setting ? earlier : withoutThinking(earlier);
     const text = resumePrompt(this.#execution, 'omit-task');
     return withUserText({ ...conversation, setting }, { type: 'text', text });
+  }
+
+  #notify(text: string): void {
+    this.#report(`${text}\n`);
+    this.#execution.history?.record({ type: 'notice', text });
   }
 
   #report(text: string): void {

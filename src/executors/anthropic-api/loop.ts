@@ -30,7 +30,7 @@ const MAX_LENGTH_RETRIES = 3;
 const TOO_LONG = `Your last response exceeded ${MAX_RESPONSE_TOKENS} tokens and was discarded. Its tool calls were not executed. Work in smaller steps, and write large files in several parts.`;
 
 export interface LoopOptions {
-  readonly execution: Pick<Execution, 'taskId' | 'budget' | 'checkpoint' | 'worktree'>;
+  readonly execution: Pick<Execution, 'taskId' | 'budget' | 'checkpoint' | 'history' | 'worktree'>;
   readonly client: Pick<ModelClient, 'send'>;
   readonly model: string;
   readonly system: string;
@@ -41,7 +41,10 @@ export interface LoopOptions {
   readonly signal: AbortSignal;
   /** Delay before an interrupted response is retried. It doubles with each retry. */
   readonly pauseMs: number;
+  /** Writes progress output. */
   report(text: string): void;
+  /** Writes one line to the progress output and the transcript. */
+  notify(text: string): void;
 }
 
 export type LoopEnd =
@@ -67,6 +70,11 @@ export class AgentLoop {
     return this.#usage;
   }
 
+  /** The conversation up to its last completed turn. */
+  get conversation(): Conversation {
+    return this.#conversation;
+  }
+
   /** @throws the abort reason; SwarmError when the lease is lost or the budget is exhausted. */
   async run(): Promise<LoopEnd> {
     const { maxTurns } = this.#options;
@@ -85,32 +93,37 @@ export class AgentLoop {
     if (response.kind === 'failed') return response;
     const { message } = response;
     const text = textOf(message);
-    if (text !== '') this.#lastText = text;
+    if (text !== '') {
+      this.#lastText = text;
+      this.#options.execution.history?.record({ type: 'text', text });
+    }
     const failure = this.#failureIn(message);
     if (failure?.code === 'MAX_TOKENS' && this.#lengthRetries++ < MAX_LENGTH_RETRIES) {
-      this.#options.report(`${failure.reason}; requesting a shorter one\n`);
+      this.#options.notify(`${failure.reason}; requesting a shorter one`);
       this.#conversation = withUserText(this.#conversation, { type: 'text', text: TOO_LONG });
       return undefined;
     }
     if (failure !== undefined) return { kind: 'failed', failure };
     this.#lengthRetries = 0;
     const results = await this.#runTools(message);
+    const seen = this.#options.seen.toJSON();
+    this.#conversation = withTurn(this.#conversation, { content: message.content, results, seen });
     const continues = results.length > 0 || message.stop_reason === 'pause_turn';
     if (!continues) {
       // In a worktree the conversation may be resumed with the result of a check. Saving a turn that exhausts the
       // budget would park a task that is already finished.
       const expectsFollowUp = this.#options.execution.worktree !== undefined && this.#exhaustion() === undefined;
-      if (expectsFollowUp) await this.#save(message, results);
+      if (expectsFollowUp) await this.#save();
       return { kind: 'done', answer: this.#lastText };
     }
-    await this.#save(message, results);
+    await this.#save();
     return undefined;
   }
 
   async #requestWithRetries(): Promise<
     Extract<ModelResponse, { kind: 'received' }> | Extract<LoopEnd, { kind: 'failed' }>
   > {
-    const { signal, pauseMs, report } = this.#options;
+    const { signal, pauseMs, notify } = this.#options;
     for (let retries = 0; ; ) {
       const response = await this.#request();
       signal.throwIfAborted();
@@ -119,12 +132,12 @@ export class AgentLoop {
       const { failure, stage } = response;
       if (failure.code === 'BAD_REQUEST' && hasThinking(this.#conversation)) {
         // The most likely cause is thinking blocks of an earlier attempt that used another account.
-        report('request rejected; retrying without earlier thinking blocks\n');
+        notify('request rejected; retrying without earlier thinking blocks');
         this.#conversation = withoutThinking(this.#conversation);
       } else if (stage === 'request' || failure.next !== 'retry' || retries >= MAX_STREAM_RETRIES) {
         return { kind: 'failed', failure };
       } else {
-        report(`${failure.reason}; retrying\n`);
+        notify(`${failure.reason}; retrying`);
         await delay(pauseMs * 2 ** retries++, undefined, { signal });
       }
     }
@@ -180,7 +193,11 @@ export class AgentLoop {
       signal.throwIfAborted();
       report(`${callLine(call)}\n`);
       const key = `${execution.taskId}/${turn}/${results.length}`;
-      results.push(resultOf(call, await this.#runTool(call, key)));
+      const { id, name, input } = call;
+      execution.history?.record({ type: 'tool-call', id, name, input });
+      const outcome = await this.#runTool(call, key);
+      execution.history?.record({ type: 'tool-result', id, text: outcome.text, isError: outcome.kind === 'refused' });
+      results.push(resultOf(call, outcome));
     }
     return results;
   }
@@ -194,9 +211,8 @@ export class AgentLoop {
     return outcome;
   }
 
-  async #save({ content }: Message, results: readonly ToolResultBlockParam[]): Promise<void> {
-    const { execution, seen, signal } = this.#options;
-    this.#conversation = withTurn(this.#conversation, { content, results, seen: seen.toJSON() });
+  async #save(): Promise<void> {
+    const { execution, signal } = this.#options;
     signal.throwIfAborted();
     await execution.checkpoint.save({
       turn: this.#conversation.turns,

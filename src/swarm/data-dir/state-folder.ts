@@ -35,7 +35,7 @@ export type Ownership =
  * What commands go by in a state folder, and in the folder of one swarm. Anything else there is no business of ours.
  */
 const OURS =
-  /^(swarm(\.json|\.recovering)?|runs|costs|joined|sessions|security|supervisor|incarnations|nodes|token|run\.json|mark\.json)$/i;
+  /^(swarm(\.json|\.recovering)?|runs|costs|transcripts|joined|sessions|security|supervisor|incarnations|nodes|token|run\.json|mark\.json)$/i;
 const IGNORE = '.gitignore';
 
 /** Between the plan of a swarm and its folder lie moments; what was cloned or unpacked is younger by far. */

@@ -22,6 +22,7 @@ import type { TaskWorktree } from '../../workspace/worktree.ts';
 import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
+import { AttemptHistory, type HistoryOptions } from './attempt-history.ts';
 import { taskEnvironment } from './task-environment.ts';
 import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
 
@@ -85,6 +86,8 @@ export interface AttemptOptions {
   /** Environment of this process. Tasks and hooks get a few variables of it. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   status(): NodeStatus;
+  /** Absent: no transcripts are written. */
+  readonly history?: HistoryOptions;
   /** Absent: no traces are sent. */
   readonly tracer?: Pick<TaskTracer, 'attemptOf'> | undefined;
   /** Holds the budget of all tasks together, and what people tell the agent while it works. */
@@ -98,7 +101,7 @@ export function createAttemptRunner(options: AttemptOptions): AttemptRunner {
   const failed = (error: unknown): AttemptEnd => {
     return { kind: 'failed', result: { output: '', hooks: [] }, reason: messageOf(error), next: 'retry' };
   };
-  return (attempt) => new AttemptRun(options, attempt).run().catch(failed);
+  return (attempt) => new AttemptRun(options, attempt).runRecorded(failed);
 }
 
 /** One attempt: pre hook, executor, post hook, in this order and each at most once. */
@@ -108,6 +111,7 @@ class AttemptRun {
   readonly #hooks: HookRecord[] = [];
   readonly #trace: AttemptTrace | undefined;
   readonly #measure: Measure;
+  #history: AttemptHistory | undefined;
   #worktree: TaskWorktree | undefined;
   /** Its worktree is removed when that is recorded. */
   #isMerged = false;
@@ -119,7 +123,18 @@ class AttemptRun {
     this.#measure = this.#trace?.measure ?? ((_part, work) => work());
   }
 
-  async run(): Promise<AttemptEnd> {
+  /** Runs the attempt and writes its transcript. `failed` converts an error to its end. */
+  async runRecorded(failed: (error: unknown) => AttemptEnd): Promise<AttemptEnd> {
+    const { executor, history, instanceId: agent } = this.#options;
+    const { fence, record } = this.#attempt;
+    const key = this.#context().SWARM_ID;
+    this.#history = history && new AttemptHistory(history, { record, fence, key, agent, executor: executor.name });
+    const end = await this.#runAndRelease().catch(failed);
+    await this.#history?.close('reason' in end ? end.reason : undefined);
+    return end;
+  }
+
+  async #runAndRelease(): Promise<AttemptEnd> {
     try {
       return await this.#run();
     } catch (error) {
@@ -229,7 +244,10 @@ class AttemptRun {
         measure: this.#measure,
         verifyJobs: this.#options.verifyJobs,
         mergeLock: context.mergeLock,
-        report: (text) => context.reportProgress(text),
+        report: (text) => {
+          this.#history?.record({ type: 'check', text });
+          context.reportProgress(text);
+        },
         note: (text) => context.swarm.note(text),
       }).run();
     } catch (error) {
@@ -245,7 +263,7 @@ class AttemptRun {
       execute: (execution) =>
         this.#measure(
           'work',
-          () => executor.execute(execution),
+          () => this.#history?.execute(executor, execution) ?? executor.execute(execution),
           ({ reason: error, usage }) => ({ error, usage }),
         ),
     };

@@ -1,12 +1,13 @@
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import type { Diffstat, WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import { readChanges } from '../../workspace/changes.ts';
 import { makeClean, markVerified } from '../../workspace/clean-checkout.ts';
 import { changedPaths, commitAll } from '../../workspace/commit.ts';
+import { readDiffstat } from '../../workspace/diffstat.ts';
 import { keepFor, keptPaths, missingFrom, untrackedIn } from '../../workspace/ignored-files.ts';
 import { type Merge, type MergeOutcome, mergeResultInto, mergeTask, publishMerge } from '../../workspace/merge.ts';
 import { gitAt, type Worktree } from '../../workspace/place.ts';
@@ -77,16 +78,13 @@ interface Rejection extends CheckFailure {
   readonly message: string;
 }
 
-/** The record of work that is not in the result. Without `commit`, the task has changed nothing. */
-export function unmergedWork(branch: string, commit?: string): WorktreeResult {
-  return { branch, merged: false, verified: false, ...present({ commit }) };
-}
-
 /** Takes the work in a task's worktree to the result branch. Instances and claimants both use it. */
 export class Delivery {
   readonly #options: DeliveryOptions;
   /** Ids of trees that have passed `verify` in the task's worktree. */
   readonly #passed = new Set<string>();
+  /** By commit. Read before the merge, which keeps it out of the merge lock. */
+  readonly #diffstats = new Map<string, Diffstat | undefined>();
   /** Untracked paths at the start of the attempt, after `setup`. */
   #untrackedBefore: ReadonlySet<string> = new Set();
   /** The last note about ignored files. */
@@ -128,6 +126,7 @@ export class Delivery {
     if (commit === undefined) return this.#withoutChange(output);
     const { remote } = this.#options.spec;
     if (remote !== undefined) await pushTask(worktree, remote, { commit, signal });
+    this.#diffstats.set(commit, await readDiffstat(worktree.place, commit));
     const files = await changedPaths(worktree, commit);
     const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: reservedTimeoutMs });
     if (reserved !== undefined) {
@@ -160,7 +159,7 @@ export class Delivery {
   async #withoutChange(output: string): Promise<Verdict> {
     const { task, worktree } = this.#options;
     const isExplained = !task.isPrompt || /^\W*NO CHANGES\W*:\W*\w/m.test(output);
-    if (isExplained) return { kind: 'done', work: unmergedWork(worktree.branch) };
+    if (isExplained) return { kind: 'done', work: this.unmergedWork() };
     const kept = await keptPaths(worktree);
     const isAgents = (path: string): boolean => !this.#untrackedBefore.has(path) || kept.includes(path);
     const ignored = (await untrackedIn(worktree)).filter(isAgents);
@@ -186,7 +185,7 @@ export class Delivery {
       while (rejection === undefined) {
         if (remote !== undefined) await fetchRun(worktree.place, remote, { signal });
         const merge = await mergeTask(worktree.place, finished, { signal });
-        if (merge.kind === 'merged-already') return { kind: 'done', work: this.mergedWork(commit) };
+        if (merge.kind === 'merged-already') return { kind: 'done', work: this.#mergedWork(commit) };
         const end = merge.kind === 'conflict' ? conflictIn(merge.files) : await this.#finish(merge, commit);
         if (end !== undefined && 'kind' in end) return end;
         rejection = end;
@@ -206,7 +205,7 @@ export class Delivery {
       await this.#narrowKept(merge.worktree);
       const commented = await this.#commented();
       if (commented !== undefined) return commented;
-      return (await this.#publish(merge)) ? { kind: 'done', work: this.mergedWork(commit) } : undefined;
+      return (await this.#publish(merge)) ? { kind: 'done', work: this.#mergedWork(commit) } : undefined;
     } finally {
       merge.worktree.release();
     }
@@ -297,10 +296,20 @@ export class Delivery {
     return (await gitAt(place, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
   }
 
-  /** The record of a commit that is in the result. */
-  mergedWork(commit: string): WorktreeResult {
-    const { spec, worktree } = this.#options;
-    return { branch: worktree.branch, commit, merged: true, verified: spec.verify !== undefined };
+  /** The record of a commit that an earlier attempt has merged. */
+  async recoveredWork(commit: string): Promise<WorktreeResult> {
+    this.#diffstats.set(commit, await readDiffstat(this.#options.worktree.place, commit));
+    return this.#mergedWork(commit);
+  }
+
+  /** The record of work that `deliver` did not merge. Without `commit`, the task has changed nothing. */
+  unmergedWork(commit?: string): WorktreeResult {
+    const diffstat = commit === undefined ? undefined : this.#diffstats.get(commit);
+    return { branch: this.#options.worktree.branch, merged: false, verified: false, ...present({ commit, diffstat }) };
+  }
+
+  #mergedWork(commit: string): WorktreeResult {
+    return { ...this.unmergedWork(commit), merged: true, verified: this.#options.spec.verify !== undefined };
   }
 }
 

@@ -12,7 +12,7 @@ import type {
   ResultValues,
   TaskFence,
 } from '../../tasks/command.ts';
-import { levelOf, NEXT_TASK_LEVEL, USAGE_LEVEL, usageAt, WORKTREE_LEVEL } from '../../tasks/level.ts';
+import { levelOf, NEXT_TASK_LEVEL, USAGE_LEVEL, usageAt, WORKTREE_LEVEL, workAt } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import type { Reservation } from '../../tasks/state.ts';
 import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task.ts';
@@ -316,7 +316,8 @@ export class Worker {
     const { level } = this.#options.machine;
     const { usage, code: _code, ...rest } = said;
     if (level < USAGE_LEVEL) return rest;
-    return usage === undefined ? said : { ...said, usage: usageAt(level, withUnpriced(usage)) };
+    const known = said.work === undefined ? said : { ...said, work: workAt(level, said.work) };
+    return usage === undefined ? known : { ...known, usage: usageAt(level, withUnpriced(usage)) };
   }
 
   /** The attempts that run here and what they have reserved; of an instance that claims by itself, all that it holds. */

@@ -9,7 +9,7 @@ import { beginAgain, openConflicts } from '../../workspace/merge.ts';
 import { commitOf, isMergedInto, resultBranch } from '../../workspace/place.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
 import { openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
-import { type CheckFailure, Delivery, type DeliveryOptions, unmergedWork } from './delivery.ts';
+import { type CheckFailure, Delivery, type DeliveryOptions } from './delivery.ts';
 import { conflictText } from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
@@ -74,7 +74,7 @@ export class WorktreeAttempt {
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
     // An earlier attempt ended between the merge and its record.
     if (tip !== undefined && tip !== worktree.start && (await this.#isMerged(tip))) {
-      const work = this.#delivery.mergedWork(tip);
+      const work = await this.#delivery.recoveredWork(tip);
       return { outcome: 'completed', ...ended, durationMs: performance.now() - startedAt, work };
     }
     const setup = await this.#delivery.prepare();
@@ -110,7 +110,7 @@ export class WorktreeAttempt {
   }
 
   #parked(result: ExecutionResult, { code, commit, reason: why }: CheckFailure): AttemptOutcome {
-    const work = unmergedWork(this.#options.worktree.branch, commit);
+    const work = this.#delivery.unmergedWork(commit);
     return { ...result, outcome: 'failed', reason: clip(why, MAX_LINE_CHARS), code, next: 'park', work };
   }
 

@@ -135,6 +135,11 @@ describe('a state folder without a mark', () => {
       harm: () => symlinkSync(join(elsewhere(), 'notes'), join(stateOf(top), '.gitignore')),
     },
     {
+      why: 'its transcripts are a link',
+      found: 'transcripts is a symbolic link',
+      harm: () => symlinkSync(elsewhere(), join(stateOf(top), 'transcripts')),
+    },
+    {
       why: 'the token is a file of the kernel',
       found: 'token is a symbolic link',
       harm: () => symlinkSync('/proc/self/auxv', join(stateOf(top), 'swarm/token')),

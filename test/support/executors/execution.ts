@@ -1,4 +1,5 @@
 import { lintAgent } from '../../../src/agents/load.ts';
+import type { TaskHistory, WorkEntry } from '../../../src/executors/history.ts';
 import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '../../../src/executors/port.ts';
 import { noTasks } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
@@ -33,6 +34,34 @@ export class MemoryCheckpoint implements Checkpoint {
 
   async save(turn: SavedTurn): Promise<void> {
     this.saved.push(turn);
+  }
+}
+
+/** The history of one task. `previous`: that of the task that it follows up. */
+export class MemoryHistory implements TaskHistory {
+  readonly entries: WorkEntry[] = [];
+  readonly #previous: MemoryHistory | undefined;
+  #kept: Uint8Array | undefined;
+
+  constructor(previous?: MemoryHistory) {
+    this.#previous = previous;
+  }
+
+  /** The entries without notices, which depend on the release of a client. */
+  get work(): readonly WorkEntry[] {
+    return this.entries.filter(({ type }) => type !== 'notice');
+  }
+
+  record(entry: WorkEntry): void {
+    this.entries.push(entry);
+  }
+
+  keep(state: Uint8Array): void {
+    this.#kept = state;
+  }
+
+  earlier(): Uint8Array | undefined {
+    return this.#previous === undefined ? undefined : this.#previous.#kept;
   }
 }
 

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { workAt } from '../../../src/tasks/level.ts';
 import { PROMPT_WORK, toJson, WORKTREE_WORK } from '../../../src/tasks/task.ts';
 import { Log } from '../../support/tasks/log.ts';
 
@@ -28,6 +29,17 @@ describe('a task in a worktree', () => {
   test('shows its commit and that it was merged', () => {
     log.ok({ kind: 'complete', taskId: 'a', fence: assign(), work: { ...work, merged: true } });
     expect(toJson(log.task('a'))).toMatchObject({ branch: work.branch, commit: COMMIT, merged: true, verified: true });
+  });
+
+  test('has a diffstat and follow-ups from level 6', () => {
+    const counted = { ...work, merged: true, diffstat: { files: 2, insertions: 3, deletions: 0 } };
+    const complete = { kind: 'complete', taskId: 'a', fence: assign(), work: counted } as const;
+    const followUp = { kind: 'submit', key: 'k', tasks: [{ id: 'b', prompt: 'more', continues: 'a' }] } as const;
+    expect([log.code(complete), log.code(followUp)]).not.toContain('ok');
+    expect(workAt(5, counted)).toEqual({ ...work, merged: true });
+    log.ok({ kind: 'raise-level', level: 6 });
+    expect([log.code(complete), log.code(followUp)]).toEqual(['ok', 'ok']);
+    expect(toJson(log.task('a')).diffstat).toEqual(counted.diffstat);
   });
 
   test('approval of a parked task applies to the commit that the person saw', () => {

@@ -14,7 +14,7 @@ import {
 import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
-import { readEvent, Transcript } from './events.ts';
+import { entriesOf, readEvent, Transcript } from './events.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf } from './outcome.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 
@@ -32,6 +32,7 @@ export const claudeCode: AgentClient = {
   configDirVariable: 'CLAUDE_CONFIG_DIR',
   login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
   reports: 'cost',
+  forks: 'anywhere',
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
   command: async ({ environment, execution, processEnv, session }) => {
     const { agent, budget, cwd, maxTurns, model, worktree } = execution;
@@ -103,6 +104,6 @@ class ClaudeReport implements Report {
       });
     }
     // A subagent's tool result does not end the session's turn.
-    return { text, isTurn: event.type === 'tool-result' && !event.isSubagent };
+    return { text, isTurn: event.type === 'tool-result' && !event.isSubagent, entries: entriesOf(event, text) };
   }
 }

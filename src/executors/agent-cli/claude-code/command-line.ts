@@ -9,7 +9,7 @@ import {
   serverOf,
   splitDenied,
 } from '../../restrictions.ts';
-import type { Environment } from '../client.ts';
+import type { ClientSession, Environment } from '../client.ts';
 import { type ClaudeSettings, isRestrictive } from './settings.ts';
 
 /** Linux limits one argument of a process to 128 KiB, including the final NUL. */
@@ -19,7 +19,7 @@ export interface ClaudeCall {
   readonly agent: AgentDefinition;
   /** Appended to the client's own system prompt. */
   readonly systemPrompt: string;
-  readonly session: { readonly kind: 'new' | 'resumed'; readonly id: string };
+  readonly session: Pick<ClientSession, 'kind' | 'id' | 'parent'>;
   readonly model: string | undefined;
   readonly maxTurns: number | undefined;
   /** Remaining budget of the task. */
@@ -40,7 +40,7 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     '-p',
     '--output-format=stream-json',
     '--verbose',
-    session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
+    ...sessionArguments(session),
     `--append-system-prompt=${systemPrompt}`,
     ...(model === undefined || model === 'inherit' ? [] : [`--model=${model}`]),
     ...(maxTurns === undefined ? [] : [`--max-turns=${maxTurns}`]),
@@ -51,6 +51,11 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     ...(preapproved.length === 0 ? [] : [`--allowedTools=${preapproved.join(',')}`]),
     ...(denied.length === 0 ? [] : [`--disallowedTools=${denied.join(',')}`]),
   ];
+}
+
+function sessionArguments({ id, kind, parent }: ClaudeCall['session']): readonly string[] {
+  if (parent !== undefined) return [`--resume=${parent}`, '--fork-session', `--session-id=${id}`];
+  return [kind === 'new' ? `--session-id=${id}` : `--resume=${id}`];
 }
 
 /**

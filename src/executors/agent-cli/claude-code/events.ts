@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { furthest, microsOf, tokensOf, type Usage } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 
 /** The events of the client's stream that this executor uses. */
 export type ClaudeEvent =
@@ -43,6 +44,7 @@ const tokensSchema = z
 
 const block = z.object({
   type: textSchema,
+  id: textSchema,
   text: textSchema,
   name: textSchema,
   input: z.record(z.string(), z.unknown()).catch({}),
@@ -85,16 +87,25 @@ const assistant = z
 
 export type AssistantEvent = Readonly<z.output<typeof assistant>>;
 
+const resultBlock = z.object({
+  type: textSchema,
+  tool_use_id: textSchema,
+  content: z.unknown().optional(),
+  is_error: z.boolean().catch(false),
+});
+
 /** Tool results. At this point the turn is complete and saved on disk. */
 const user = z
   .object({
+    message: z.object({ content: z.array(resultBlock) }).catch({ content: [] }),
     parent_tool_use_id: maybeText,
     /** `refused_by` is `hook` or `rule` if a user-defined hook or rule denied the call. */
     tool_result_meta: z.array(z.object({ id: textSchema, refused_by: maybeText })).catch([]),
   })
-  .transform(({ parent_tool_use_id, tool_result_meta }) => ({
+  .transform(({ message, parent_tool_use_id, tool_result_meta }) => ({
     type: 'tool-result' as const,
     isSubagent: parent_tool_use_id !== undefined,
+    results: message.content.filter(({ type }) => type === 'tool_result'),
     /** Calls that were denied by a decision of the user. */
     refused: tool_result_meta.filter(({ refused_by }) => refused_by !== undefined).map(({ id }) => id),
   }));
@@ -206,6 +217,21 @@ function readSystem(value: object): ClaudeEvent | undefined {
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
   if (data?.subtype !== 'api_retry') return undefined;
   return { type: 'retrying', attempt: data.attempt, status: data.error_status };
+}
+
+/** The transcript entries for an event with this progress output. A subagent appears as one tool call and its result. */
+export function entriesOf(event: ClaudeEvent, progress: string): readonly WorkEntry[] {
+  if (event.type !== 'assistant' && event.type !== 'tool-result') return textEntries('notice', progress);
+  if (event.isSubagent) return [];
+  if (event.type === 'tool-result') {
+    return event.results.map(({ tool_use_id: id, content, is_error: isError }) => {
+      return { type: 'tool-result', id, text: contentText(content), isError };
+    });
+  }
+  return [
+    ...event.texts.flatMap((text) => textEntries('text', text)),
+    ...event.calls.map(({ id, name, input }): WorkEntry => ({ type: 'tool-call', id, name, input })),
+  ];
 }
 
 /** Requests whose usage may still be updated: messages in several parts, and those of parallel subagents. */

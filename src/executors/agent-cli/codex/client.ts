@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -33,6 +34,7 @@ export const codex: AgentClient = {
   configDirVariable: 'CODEX_HOME',
   login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
   reports: 'tokens',
+  forks: 'anywhere',
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, session }) => {
     const model = modelOf(execution);
@@ -46,8 +48,8 @@ export const codex: AgentClient = {
         '--skip-git-repo-check',
         ...args,
         ...(model === undefined ? [] : [`--model=${model}`]),
-        // The flags above take effect only if they precede `resume`.
-        ...(session.kind === 'new' ? [] : ['resume', session.id]),
+        // The flags above take effect only if they precede the subcommand.
+        ...sessionArguments(session),
         '-',
       ],
       input: promptWithRules(execution, session),
@@ -58,10 +60,16 @@ export const codex: AgentClient = {
   createTranscript: (call) => new CodexTranscript(call),
 };
 
+function sessionArguments({ id, kind, parent }: ClientCall['session']): readonly string[] {
+  if (parent !== undefined) return ['fork', parent];
+  return kind === 'new' ? [] : ['resume', id];
+}
+
 const text = z.string().catch('');
 const count = z.number().nonnegative().catch(0);
 
 const itemSchema = z.object({
+  id: text,
   type: text,
   text: text,
   message: text,
@@ -70,6 +78,12 @@ const itemSchema = z.object({
   server: text,
   tool: text,
   changes: z.array(z.object({ path: text })).catch([]),
+  arguments: z.unknown().optional(),
+  status: text,
+  aggregated_output: text,
+  exit_code: z.number().optional().catch(undefined),
+  result: z.object({ content: z.unknown().optional() }).optional().catch(undefined),
+  error: z.object({ message: text }).optional().catch(undefined),
 });
 
 const eventSchema = z.object({
@@ -93,6 +107,8 @@ type CodexEvent = Readonly<z.output<typeof eventSchema>>;
 
 class CodexTranscript implements Transcript {
   readonly #earlier: Usage;
+  /** Ids of the tool calls that have started and not completed. */
+  readonly #running = new Set<string>();
   #answer = '';
   #threadId: string | undefined;
   #tokens = NO_USAGE;
@@ -116,12 +132,12 @@ class CodexTranscript implements Transcript {
         this.#threadId = event.thread_id;
         return IGNORED_LINE;
       case 'item.started':
-        return { text: callOf(event.item), isTurn: false };
+        return this.#start(callOf(event.item));
       case 'item.completed':
         return this.#parseItem(event.item);
       case 'error':
         // Also emitted for a request that is retried. Only `turn.failed` is fatal.
-        return { text: `${event.message}\n`, isTurn: false };
+        return notice(event.message);
       case 'turn.completed':
         this.#count(event);
         this.end = { kind: 'done', answer: this.#answer };
@@ -136,16 +152,29 @@ class CodexTranscript implements Transcript {
     }
   }
 
+  #start(call: ToolCall | undefined): ParsedLine {
+    if (call === undefined) return IGNORED_LINE;
+    this.#running.add(call.id);
+    return { text: `${callLine(call)}\n`, isTurn: false, entries: [call] };
+  }
+
+  /** Some calls, such as edits, are reported only when they complete. */
+  #complete(item: Item): Omit<ParsedLine, 'isTurn'> {
+    const call = callOf(item);
+    if (call === undefined) return { text: '' };
+    if (this.#running.delete(call.id)) return { text: '', entries: [resultOf(item)] };
+    return { text: `${callLine(call)}\n`, entries: [call, resultOf(item)] };
+  }
+
   #parseItem(item: CodexEvent['item']): ParsedLine {
     if (item === undefined || item.type === 'reasoning') return IGNORED_LINE;
-    if (item.type === 'error') return { text: `${item.message}\n`, isTurn: false };
+    if (item.type === 'error') return notice(item.message);
     this.turns += 1;
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#threadId;
-    if (item.type !== 'agent_message')
-      return { text: item.type === 'file_change' ? callOf(item) : '', isTurn: isFirst };
+    if (item.type !== 'agent_message') return { ...this.#complete(item), isTurn: isFirst };
     this.#answer = item.text;
-    return { text: `${item.text.trim()}\n`, isTurn: isFirst };
+    return { text: `${item.text.trim()}\n`, isTurn: isFirst, entries: textEntries('text', item.text) };
   }
 
   /** The client reports totals for the whole thread, and includes cached tokens in `input_tokens`. */
@@ -158,20 +187,34 @@ class CodexTranscript implements Transcript {
   }
 }
 
-/** Formats a tool call as progress output; empty for other items. */
-function callOf(item: CodexEvent['item']): string {
+type Item = NonNullable<CodexEvent['item']>;
+type ToolCall = Extract<WorkEntry, { readonly type: 'tool-call' }>;
+
+/** Undefined if the item is not a tool call. */
+function callOf(item: CodexEvent['item']): ToolCall | undefined {
+  const call = (name: string, input: unknown): ToolCall => ({ type: 'tool-call', id: item?.id ?? '', name, input });
   switch (item?.type) {
     case 'command_execution':
-      return `${callLine({ name: 'shell', input: { command: item.command.replace(/^\S*sh -l?c (['"]?)(.*)\1$/s, '$2') } })}\n`;
+      return call('shell', { command: item.command.replace(/^\S*sh -l?c (['"]?)(.*)\1$/s, '$2') });
     case 'file_change':
-      return `${callLine({ name: 'edit', input: { path: item.changes.map(({ path }) => path).join(', ') } })}\n`;
+      return call('edit', { path: item.changes.map(({ path }) => path).join(', ') });
     case 'mcp_tool_call':
-      return `${callLine({ name: `${item.server}.${item.tool}`, input: {} })}\n`;
+      return call(`${item.server}.${item.tool}`, item.arguments ?? {});
     case 'web_search':
-      return `${callLine({ name: 'web search', input: { query: item.query } })}\n`;
+      return call('web search', { query: item.query });
     default:
-      return '';
+      return undefined;
   }
+}
+
+function resultOf(item: Item): WorkEntry {
+  const { aggregated_output: output, error, exit_code: exitCode, id, result, status } = item;
+  const isError = status === 'failed' || status === 'declined' || (exitCode ?? 0) !== 0;
+  return { type: 'tool-result', id, text: error?.message ?? (output || contentText(result?.content)), isError };
+}
+
+function notice(message: string): ParsedLine {
+  return { text: `${message}\n`, isTurn: false, entries: textEntries('notice', message) };
 }
 
 /** Classifies the error of a failed turn. `now` is Unix time in ms. */

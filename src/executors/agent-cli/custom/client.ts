@@ -98,6 +98,6 @@ class PlainTranscript implements Transcript {
     this.turns = 1;
     this.sessionId = this.#session?.id;
     this.#answer.add(`${line}\n`);
-    return { text: `${line}\n`, isTurn: isFirst };
+    return { text: `${line}\n`, isTurn: isFirst, entries: [{ type: 'output', text: `${line}\n` }] };
   }
 }

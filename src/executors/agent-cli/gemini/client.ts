@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -65,6 +66,8 @@ const eventSchema = z.object({
   content: text,
   message: text,
   tool_name: text,
+  tool_id: text,
+  output: text,
   parameters: z.unknown().optional(),
   status: text,
   error: z.object({ message: text }).optional().catch(undefined),
@@ -102,16 +105,26 @@ class GeminiTranscript implements Transcript {
         return { text: event.content, isTurn: false };
       case 'tool_use': {
         const separator = this.#answer === '' ? '' : '\n';
+        const call = { type: 'tool-call', id: event.tool_id, name: event.tool_name, input: event.parameters } as const;
+        const entries = [...textEntries('text', this.#answer), call];
         this.#answer = '';
-        return { text: `${separator}${callLine({ name: event.tool_name, input: event.parameters })}\n`, isTurn: false };
+        return { text: `${separator}${callLine(call)}\n`, isTurn: false, entries };
       }
-      case 'tool_result':
-        return this.#endTurn(event.error === undefined ? '' : `  ${event.error.message}\n`);
+      case 'tool_result': {
+        const { error, output, status, tool_id: id } = event;
+        const result: WorkEntry = {
+          type: 'tool-result',
+          id,
+          text: error?.message ?? output,
+          isError: status === 'error',
+        };
+        return { ...this.#endTurn(error === undefined ? '' : `  ${error.message}\n`), entries: [result] };
+      }
       case 'error':
-        return { text: `${event.message}\n`, isTurn: false };
+        return { text: `${event.message}\n`, isTurn: false, entries: textEntries('notice', event.message) };
       case 'result':
         this.#finish(event);
-        return { text: '\n', isTurn: false };
+        return { text: '\n', isTurn: false, entries: textEntries('text', this.#answer) };
       default:
         return IGNORED_LINE;
     }

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
   type ClientEnd,
@@ -32,6 +33,7 @@ export const openCode: AgentClient = {
   configDirVariable: 'XDG_DATA_HOME',
   login: 'run "opencode auth login", or set the API key of your provider and restart the swarm',
   reports: 'cost',
+  forks: 'in-same-directory',
   validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),
   command: async ({ environment, execution, query, session }) => {
     const model = modelOf(execution);
@@ -41,7 +43,8 @@ export const openCode: AgentClient = {
         'run',
         '--format=json',
         ...(model === undefined ? [] : [`--model=${model}`]),
-        ...(session.kind === 'new' ? [] : [`--session=${session.id}`]),
+        ...(session.kind === 'new' ? [] : [`--session=${session.parent ?? session.id}`]),
+        ...(session.parent === undefined ? [] : ['--fork']),
       ],
       input: promptWithRules(execution, session),
       environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...permissions },
@@ -60,7 +63,8 @@ const eventSchema = z.object({
     .object({
       text,
       tool: text,
-      state: z.object({ input: z.unknown().optional(), error: text }).optional().catch(undefined),
+      callID: text,
+      state: z.object({ input: z.unknown().optional(), output: text, error: text }).optional().catch(undefined),
       reason: text,
       tokens: z
         .object({
@@ -106,11 +110,14 @@ class OpenCodeTranscript implements Transcript {
         return IGNORED_LINE;
       case 'text':
         this.#answer = event.part?.text.trim() ?? '';
-        return { text: `${this.#answer}\n`, isTurn: false };
+        return { text: `${this.#answer}\n`, isTurn: false, entries: textEntries('text', this.#answer) };
       case 'tool_use': {
-        const { state, tool: name = '' } = event.part ?? {};
+        const { callID: id = '', state, tool: name = '' } = event.part ?? {};
         const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
-        return { text: `${callLine({ name, input: state?.input })}\n${refusal}`, isTurn: false };
+        const call = { type: 'tool-call', id, name, input: state?.input } as const;
+        const output = state?.error || (state?.output ?? '');
+        const result: WorkEntry = { type: 'tool-result', id, text: output, isError: refusal !== '' };
+        return { text: `${callLine(call)}\n${refusal}`, isTurn: false, entries: [call, result] };
       }
       case 'step_finish':
         this.#endStep(event);

@@ -18,12 +18,12 @@ export interface Toolbox {
 }
 
 /**
- * The swarm's directory, and its sibling directories that contain tokens or keys. The rest of the state directory may
- * be a project (`--dir .`).
+ * The swarm's directory, and its sibling directories that contain tokens, keys or transcripts. The rest of the state
+ * directory may be a project (`--dir .`).
  */
 function secretsOf(swarm: string | undefined): readonly string[] {
   if (swarm === undefined) return [];
-  const siblings = ['swarm', 'runs', 'joined', 'sessions', 'security'];
+  const siblings = ['swarm', 'runs', 'joined', 'sessions', 'security', 'transcripts'];
   return [swarm, ...siblings.map((name) => join(stateAround(swarm), name))];
 }
 

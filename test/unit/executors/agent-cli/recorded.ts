@@ -73,7 +73,13 @@ export const CODEX: Recorded = {
       },
       {
         type: 'item.completed',
-        item: { id: 'item_1', type: 'command_execution', command: "/bin/bash -lc 'ls roses'", exit_code: 0 },
+        item: {
+          id: 'item_1',
+          type: 'command_execution',
+          command: "/bin/bash -lc 'ls roses'",
+          aggregated_output: 'red\n',
+          exit_code: 0,
+        },
       },
       { type: 'item.completed', item: { id: 'item_2', type: 'agent_message', text: 'The roses are pruned.' } },
       {
@@ -139,7 +145,7 @@ export const GEMINI: Recorded = {
       { type: 'message', role: 'assistant', content: 'I look', delta: true },
       { type: 'message', role: 'assistant', content: ' first.', delta: true },
       { type: 'tool_use', tool_name: 'write_file', tool_id: 'w', parameters: { file_path: 'roses', content: 'x' } },
-      { type: 'tool_result', tool_id: 'w', status: 'success' },
+      { type: 'tool_result', tool_id: 'w', status: 'success', output: 'written' },
       { type: 'message', role: 'assistant', content: 'The roses', delta: true },
       { type: 'message', role: 'assistant', content: ' are pruned.', delta: true },
       {
@@ -187,7 +193,11 @@ export const OPENCODE: Recorded = {
       {
         type: 'tool_use',
         sessionID: SESSION,
-        part: { tool: 'write', state: { status: 'completed', input: { filePath: 'roses', content: 'x' } } },
+        part: {
+          tool: 'write',
+          callID: 'w',
+          state: { status: 'completed', input: { filePath: 'roses', content: 'x' }, output: 'written' },
+        },
       },
       step('tool-calls', 0.25),
       { type: 'step_start', sessionID: SESSION, part: { type: 'step-start' } },

@@ -17,6 +17,7 @@ test('tasks work beside each other, and all of their changes are merged', async 
   const tasks = await swarm.work(Object.fromEntries(ids.map((id) => [id, edits({ [`${id}.txt`]: id })])));
   for (const id of ids) {
     expect(tasks[id]).toMatchObject({ state: 'completed', branch: `raft/r1/task/${id}`, merged: true, verified: true });
+    expect(tasks[id]?.diffstat).toEqual({ files: 1, insertions: 1, deletions: 0 });
     expect(result(swarm, `${id}.txt`)).toBe(id);
   }
   expect(swarm.repository.git('status', '--porcelain')).toBe('');
@@ -52,6 +53,7 @@ describe('verify', () => {
     const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
     expect(fix).toMatchObject({ state: 'parked', code: 'VERIFY_FAILED', merged: false, commit: expect.any(String) });
     expect(fix?.reason).toBe('"false" failed: exit code 1');
+    expect(fix?.diffstat).toEqual({ files: 1, insertions: 1, deletions: 0 });
     expect(swarm.told.get('fix')).toHaveLength(4);
     expect(() => result(swarm, 'b.txt')).toThrow();
   });
@@ -183,7 +185,7 @@ test('an attempt that lost its lease after the merge is not repeated', async () 
   };
   const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
   expect(lost).toBeGreaterThan(0);
-  expect(fix).toMatchObject({ state: 'completed', attempts: 2, merged: true });
+  expect(fix).toMatchObject({ state: 'completed', attempts: 2, merged: true, diffstat: { files: 1 } });
   expect(swarm.told.get('fix')).toHaveLength(1);
   expect(swarm.repository.git('rev-list', '--merges', '--count', 'raft/r1/result')).toBe('1');
 });

@@ -43,7 +43,7 @@ export class WorktreeSwarm {
     const remote = machines === 'one' ? {} : { remote: 'origin' };
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
-    this.log.ok({ kind: 'raise-level', level: 5 });
+    this.log.ok({ kind: 'raise-level', level: 6 });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);

@@ -1,0 +1,66 @@
+/** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
+import { plainLines } from '../shell/plain-text.ts';
+import type { Diffstat } from '../tasks/command.ts';
+import type { RunJson } from '../tasks/run.ts';
+import type { TaskJson } from '../tasks/task.ts';
+import { clip } from '../tasks/text.ts';
+import { costUsdOf } from './cost-rows.ts';
+
+/** A task with its results. */
+export interface TaskHistoryJson extends TaskJson {
+  /**
+   * One printable line of at most 300 characters: the start of the agent's final message, or the last line that a command
+   * printed. For a task that is not completed, the reason for its state. May be empty.
+   */
+  readonly summary: string;
+  /** Of the changes up to `commit`; null without a commit, or if an earlier release made it. */
+  readonly diffstat: Diffstat | null;
+  /** Of all attempts; null if no usage was reported or a price is unknown. */
+  readonly costUsd: number | null;
+  /** In the latest attempt; null if there is no `verify` command, no change to verify, or no final result yet. */
+  readonly verify: 'passed' | 'failed' | null;
+}
+
+export interface RunHistory {
+  readonly run: RunJson;
+  readonly tasks: readonly TaskHistoryJson[];
+  /** Of all tasks; null if no usage was reported or a price is unknown. */
+  readonly costUsd: number | null;
+}
+
+const MAX_SUMMARY_CHARS = 300;
+
+/** Describes the result of `RunService.get`. */
+export function describeRun({
+  run,
+  tasks,
+}: {
+  readonly run: RunJson;
+  readonly tasks: readonly TaskJson[];
+}): RunHistory {
+  const hasUsage = tasks.some(({ usage }) => usage !== null);
+  return { run, tasks: tasks.map(describeTask), costUsd: hasUsage ? costUsdOf(run.usage) : null };
+}
+
+export function describeTask(task: TaskJson): TaskHistoryJson {
+  const { code, diffstat = null, usage, verified } = task;
+  return {
+    ...task,
+    summary: summaryOf(task),
+    diffstat,
+    costUsd: usage === null ? null : costUsdOf(usage),
+    verify: verified ? 'passed' : code === 'VERIFY_FAILED' ? 'failed' : null,
+  };
+}
+
+/** `3 files +40 -2` */
+export function diffstatText({ files, insertions, deletions }: Diffstat): string {
+  return `${files} ${files === 1 ? 'file' : 'files'} +${insertions} -${deletions}`;
+}
+
+function summaryOf({ isPrompt, output, reason, state }: TaskJson): string {
+  const lines = plainLines(state === 'completed' ? output : reason);
+  const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
+  const line = text.replaceAll(/\s+/g, ' ').trim();
+  return line.length <= MAX_SUMMARY_CHARS ? line : `${clip(line, MAX_SUMMARY_CHARS - 1)}…`;
+}
