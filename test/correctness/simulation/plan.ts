@@ -92,6 +92,8 @@ export interface InstancePlan {
   readonly movesVoters: boolean;
   /** Longest pause between changes of a wall clock; undefined: there are none. */
   readonly clockJumpEveryMs: Millis | undefined;
+  /** The number of concurrent runs. */
+  readonly hosts: number;
 }
 
 export interface SteeringPlan {

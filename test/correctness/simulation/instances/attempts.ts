@@ -19,6 +19,8 @@ export interface Script {
   readonly path: string | undefined;
   /** The state of each turn is too large for the log. */
   readonly isLarge: boolean;
+  /** Default: none. */
+  readonly tokensPerTurn?: number;
 }
 
 /** The agent of all simulated instances. */
@@ -38,12 +40,21 @@ export class Attempts {
     this.#onViolation = onViolation;
   }
 
-  /** `life`: the process. */
-  executorOf(life: string, clock: Clock): Executor {
+  /** `life`: the process. `runKey`: the run that it works for. */
+  executorOf(life: string, clock: Clock, runKey?: string): Executor {
     return {
       name: 'simulated',
       refuse: () => undefined,
-      execute: (execution) => this.#execute(execution, life, clock),
+      execute: (execution) => {
+        const { RAFT_MANAGER_RUN: runId, SWARM_ID: key } = execution.environment;
+        if (runKey !== (runId === undefined ? undefined : key)) {
+          const message = `${life} works for ${runKey ?? 'no run'}, and executes ${execution.taskId} of ${key}`;
+          this.#onViolation(new Violation('Own tasks only', message));
+        }
+        if (runId !== undefined) this.#count('attempts in runs', 1);
+        const taskId = runId === undefined ? execution.taskId : `${runId}/${execution.taskId}`;
+        return this.#execute({ ...execution, taskId }, life, clock);
+      },
     };
   }
 
@@ -75,13 +86,14 @@ export class Attempts {
       const message = `${taskId} continues from [${text}], and turn ${saved.turn} was saved`;
       this.#onViolation(new Violation('Saved turns', message));
     }
-    const [first, usage] = [saved?.turn ?? 0, { ...NO_USAGE, turns: 0 }];
+    const [first, usage] = [saved?.turn ?? 0, { ...NO_USAGE, turns: 0, inputTokens: 0 }];
     if (first > 0) this.#count('attempts that continue', 1);
     for (let turn = 1; turn <= script.turns; turn += 1) {
       await pause(clock, script.turnMs, signal);
       if (signal.aborted) return over('cancelled', 'told to stop');
       onOutput?.(`turn ${turn}\n`);
       usage.turns = turn;
+      usage.inputTokens += script.tokensPerTurn ?? 0;
       const state = Buffer.from(`${taskId} ${first + turn}`.padEnd(script.isLarge ? MAX_TURN_STATE_BYTES + 1 : 0));
       await checkpoint.save({ turn: first + turn, usage: { ...usage }, state });
     }

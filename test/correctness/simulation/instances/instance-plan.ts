@@ -47,6 +47,7 @@ export function drawInstancePlan(chance: Chance): Plan {
       users: chance.integer(1, 4),
       userPauseMs: { min: 1, max: pace.pauseMs },
       clockJumpEveryMs: chance.happens(0.3) ? 4_000 : undefined,
+      hosts: chance.pick([0, 0, 0, 2, 3]),
     },
   };
 }

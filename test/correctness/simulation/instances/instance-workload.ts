@@ -16,14 +16,16 @@ import { Violation } from '../violation.ts';
 import type { Workload } from '../workload.ts';
 import { Attempts } from './attempts.ts';
 import type { End } from './client-network.ts';
+import { Crews } from './crews.ts';
+import { Host } from './hosts.ts';
 import { Ledger } from './ledger.ts';
 import { Book, User } from './users.ts';
 
 import { type InstanceProgram, WholeInstances } from './whole-instances.ts';
 
-type InstanceWorkloadOptions = Omit<ConstructorParameters<typeof WholeInstances>[0], 'attempts' | 'ledger'>;
+type InstanceWorkloadOptions = Omit<ConstructorParameters<typeof WholeInstances>[0], 'attempts' | 'crews' | 'ledger'>;
 
-/** Whole instances, and users who submit tasks, claim them, reserve paths and change shared documents. */
+/** Whole instances, hosts of runs, and users who submit tasks, claim them, reserve paths and change shared documents. */
 export class InstanceWorkload implements Workload<InstanceProgram> {
   readonly #options: InstanceWorkloadOptions;
   readonly #machines: WholeInstances;
@@ -31,16 +33,22 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   readonly #ledger: Ledger;
   readonly #book: Book;
   readonly #users: readonly User[];
+  readonly #crews: Crews;
+  readonly #hosts: readonly Host[];
   readonly #operator: Clock;
   #isOpen = true;
 
   constructor(options: InstanceWorkloadOptions) {
-    const { count, instances, onAlarm, time } = options;
+    const { chance, count, instances, onAlarm, swarm, time } = options;
     this.#options = options;
     this.#attempts = new Attempts(count, onAlarm);
     this.#ledger = new Ledger({ time, attempts: this.#attempts });
     this.#book = new Book(this.#ledger);
-    this.#machines = new WholeInstances({ ...options, attempts: this.#attempts, ledger: this.#ledger });
+    this.#crews = new Crews({ time, swarm, chance: chance.stream('crews') });
+    const parts = { attempts: this.#attempts, crews: this.#crews, ledger: this.#ledger };
+    this.#machines = new WholeInstances({ ...options, ...parts });
+    const deleted: string[] = [];
+    this.#hosts = Array.from({ length: instances.hosts }, (_, at) => this.#createHost(`host${at + 1}`, deleted));
     this.#users = Array.from({ length: instances.users }, (_, at) => this.#createUser(`user${at + 1}`));
     this.#operator = createNodeClock(time, nodeId('operator'), { offsetMs: 0, rate: 1 });
   }
@@ -66,6 +74,26 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     });
   }
 
+  #createHost(name: string, deleted: string[]): Host {
+    const { chance, count, instances, note, onAlarm, time } = this.#options;
+    const clock = createNodeClock(time, nodeId(name), { offsetMs: 0, rate: 1 });
+    const own = chance.stream(name);
+    const end: End = { id: nodeId(name), isAlive: () => true };
+    return new Host({
+      attempts: this.#attempts,
+      chance: own,
+      clock,
+      count,
+      crews: this.#crews,
+      deleted,
+      name,
+      note,
+      onAlarm,
+      openClient: () => new ClusterClient(this.#machines.clientOf(end, clock, own)),
+      pauseMs: instances.userPauseMs,
+    });
+  }
+
   start(station: Station): InstanceProgram {
     return this.#machines.start(station);
   }
@@ -75,7 +103,8 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   }
 
   begin(): void {
-    for (const user of this.#users) user.begin();
+    for (const user of [...this.#users, ...this.#hosts]) user.begin();
+    if (this.#hosts.length > 0) this.#crews.begin();
     const { clockJumpEveryMs, snapshotEveryMs } = this.#options.instances;
     this.#disturb('clock jumps', clockJumpEveryMs, (id, chance) => this.#setClock(id, chance));
     this.#disturb('snapshots asked for', snapshotEveryMs, (id) => this.#takeSnapshots(id));
@@ -120,7 +149,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
 
   end(): void {
     this.#isOpen = false;
-    for (const user of this.#users) user.leave();
+    for (const user of [...this.#users, ...this.#hosts]) user.leave();
     this.#operate().catch(this.#options.onAlarm);
   }
 
@@ -175,8 +204,9 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   }
 
   unfinished(): string | undefined {
-    const doing = this.#users.flatMap((user) => user.doing ?? []);
+    const doing = [...this.#users, ...this.#hosts].flatMap((user) => user.doing ?? []);
     if (doing.length > 0) return `users still wait: ${doing.join()}`;
+    if (!this.#crews.isSettled) return 'workers of ended runs are still running';
     const { swarm } = this.#options;
     const [machine] = swarm()
       .running.flatMap((id) => swarm().server(id)?.machine ?? [])
@@ -260,8 +290,8 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
 async function decideAll(client: ClusterClient): Promise<void> {
   const { paused } = await client.query({ kind: 'overview' });
   if (paused !== null) await client.execute({ kind: 'resume' });
-  for (const { id, reason, state } of await client.query({ kind: 'tasks' })) {
-    if (state !== 'parked') continue;
+  for (const { id, reason, runId, state } of await client.query({ kind: 'tasks' })) {
+    if (state !== 'parked' || runId !== null) continue;
     if (reason.startsWith('waits')) await client.execute({ kind: 'approve', taskId: id, by: 'operator' });
     else await client.execute({ kind: 'retry', taskId: id });
   }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SEED } from '../../../support/seed.ts';
+import type { Plan } from '../plan.ts';
 import { type SimulationReport, simulate } from '../simulation.ts';
 
 const SEEDS = 40;
@@ -16,6 +17,19 @@ const REQUIRED_EVENTS = [
   'attempts',
   'attempts that continue',
   'reservations of attempts',
+  'attempts in runs',
+  'runs finished',
+  'runs cancelled',
+  'runs interrupted',
+  'runs needs-review',
+  'run add ok',
+  'run close WRONG_STATE',
+  'run linger STALE_FENCE',
+  'run pause ok',
+  'run budget ok',
+  'run die ok',
+  'run delete ok',
+  'run add after the end WRONG_STATE',
   'clock jumps',
   'snapshots installed',
   'submit ok',
@@ -63,7 +77,9 @@ describe('seeds that found a bug', () => {
   test.each([
     { seed: 100_025, why: 'an instance that got the level of the log from a snapshot did not publish its URL' },
   ])('$seed: $why', async ({ seed }) => {
-    const report = await simulate({ seed, instances: true });
+    // They were found without runs, which give a seed another history.
+    const adjust = (plan: Plan): Plan => ({ ...plan, instances: plan.instances && { ...plan.instances, hosts: 0 } });
+    const report = await simulate({ seed, instances: true, adjust });
     expect(report.failure, describeFailure(report)).toBeUndefined();
   });
 });

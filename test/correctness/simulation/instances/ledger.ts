@@ -9,6 +9,7 @@ import { leaseOf } from '../../../../src/tasks/task.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts } from './attempts.ts';
+import { RunLedger } from './run-ledger.ts';
 
 interface Lease {
   readonly fence: number;
@@ -42,6 +43,7 @@ export class Ledger {
   /** Index at which each numbered command was first applied. */
   readonly #answered = new Map<string, number>();
   readonly #notes = new Map<string, number>();
+  readonly #runs = new RunLedger();
   #lastIndex = 0;
 
   constructor(options: LedgerOptions) {
@@ -65,14 +67,15 @@ export class Ledger {
     const envelope = decodeEnvelope(data);
     // A command above the log's level has no effect, and no answer that is kept: its client repeats it later.
     if (envelope === undefined || (!result.ok && result.code === 'MALFORMED')) return;
-    const isRepeated = this.#isRepeated(index, envelope, events);
+    if (this.#isRepeated(index, envelope, events)) return;
     for (const event of events) {
       if (event.type === 'task') this.#onTask(event, { index, body: envelope.body, machine });
       else if (event.type === 'note') this.#notes.set(event.text, this.timesNoted(event.text) + 1);
       else if (event.type === 'reservation' && event.change === 'granted') checkReservation(event, machine);
     }
+    this.#runs.onApplied(envelope.body, { events, result }, machine);
     const hasEffect = events.length > 0 || envelope.body.kind === 'renew';
-    if (result.ok && hasEffect && !isRepeated) this.#renew(envelope.body, result);
+    if (result.ok && hasEffect) this.#renew(envelope.body, result);
   }
 
   /** A repeated command gets its first answer, and has no effect. */

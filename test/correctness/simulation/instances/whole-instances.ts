@@ -32,6 +32,7 @@ import type { Program, SimulatedSwarm, Station } from '../swarm.ts';
 import { Violation } from '../violation.ts';
 import { AGENT, type Attempts } from './attempts.ts';
 import { ClientNetwork, type End } from './client-network.ts';
+import type { Crews } from './crews.ts';
 import { DocumentDisk } from './document-disk.ts';
 import type { Ledger } from './ledger.ts';
 import { createProcessClock } from './process-clock.ts';
@@ -43,6 +44,8 @@ export interface InstanceProgram extends Program {
   readonly url: string;
   /** Unique per start. */
   readonly life: string;
+  /** The run that it works for. */
+  readonly runKey: string | undefined;
   /** Its shared documents; undefined while they are being loaded. */
   readonly documents: () => Synchronizer | undefined;
 }
@@ -54,6 +57,7 @@ interface WholeInstancesOptions {
   readonly chance: Chance;
   readonly attempts: Attempts;
   readonly ledger: Ledger;
+  readonly crews: Pick<Crews, 'keyOf'>;
   readonly swarm: () => SimulatedSwarm<InstanceProgram>;
   readonly note: (who: string, what: string) => void;
   readonly count: Count;
@@ -141,11 +145,12 @@ export class WholeInstances {
   }
 
   start(station: Station): InstanceProgram {
-    const { attempts, chance, count, instances, ledger, plan, time } = this.#options;
+    const { attempts, chance, count, crews, instances, ledger, plan, time } = this.#options;
     const { disk, id, isFormer, node: settings, plan: machinePlan } = station;
     this.#starts += 1;
     const life = `${id} ${this.#starts}`;
     const url = `ws://${id}:${10_000 + this.#starts}`;
+    const runKey = crews.keyOf(id);
     let isAlive = true;
     let documents: Synchronizer | undefined;
     const keep = (opened: Synchronizer): void => {
@@ -174,6 +179,7 @@ export class WholeInstances {
       id,
       name: id,
       life,
+      runKey,
       machine,
       onTrouble,
       blobStore: place.blobs,
@@ -182,7 +188,8 @@ export class WholeInstances {
       capacity: 1 + (this.#starts % 2),
       leaseMs: instances.leaseMs,
       verifyEveryMs: instances.verifyEveryMs,
-      budget: {},
+      // Tasks without a run use no tokens, so only those of runs could exceed it.
+      budget: instances.hosts === 0 ? {} : { maxTokens: 1 },
       level: isFormer ? LATEST_LEVEL - 1 : LATEST_LEVEL,
       addresses: {
         onApplied: () => undefined,
@@ -207,7 +214,7 @@ export class WholeInstances {
         life,
         definition: AGENT,
         machine,
-        executor: attempts.executorOf(life, clock),
+        executor: attempts.executorOf(life, clock, runKey),
         hooks: { kind: 'allowed' },
         workspace: '/',
         environment: {},
@@ -270,6 +277,7 @@ export class WholeInstances {
       machine,
       url,
       life,
+      runKey,
       documents: () => documents,
       get digest() {
         return machine.stateHash;

@@ -1,0 +1,293 @@
+import { pause } from '../../../../src/node/clock.ts';
+import type { Clock } from '../../../../src/node/port.ts';
+import { SwarmError } from '../../../../src/protocol/errors.ts';
+import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import type { RunFence, TaskSpec } from '../../../../src/tasks/command.ts';
+import { choicesOf, commandFor, waitsForPerson } from '../../../../src/tasks/decision.ts';
+import { hasEnded, type RunJson } from '../../../../src/tasks/run.ts';
+import type { Chance } from '../../../support/simulation/chance.ts';
+import type { Count } from '../clients.ts';
+import { Violation } from '../violation.ts';
+import type { Attempts, Script } from './attempts.ts';
+import type { Crews } from './crews.ts';
+import { PATHS } from './ledger.ts';
+
+export interface HostOptions {
+  readonly name: string;
+  openClient(): ClusterClient;
+  readonly clock: Clock;
+  readonly chance: Chance;
+  readonly crews: Crews;
+  readonly attempts: Attempts;
+  /** Ids of deleted runs, shared by all hosts. A late command for such a run must not reach a new one. */
+  readonly deleted: string[];
+  readonly count: Count;
+  readonly note: (who: string, what: string) => void;
+  readonly pauseMs: { readonly min: number; readonly max: number };
+  onAlarm(error: unknown): void;
+}
+
+/** One run, as its host knows it. */
+interface Hosted {
+  readonly key: string;
+  /** Scoped to the run once that has an id. */
+  readonly client: ClusterClient;
+  /** Tasks whose submission was acknowledged. */
+  readonly tasks: string[];
+  /** Of the latest acknowledged start; undefined while the run has no host. */
+  held: RunFence | undefined;
+  /** The fences of its earlier hosts. */
+  readonly former: RunFence[];
+}
+
+/** Every run uses these task ids, in this order. */
+const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'];
+const TOKENS_PER_TURN = 10;
+
+const ACTS = {
+  close: 6,
+  decide: 4,
+  add: 3,
+  look: 2,
+  claim: 1,
+  pause: 1,
+  budget: 2,
+  interrupt: 1,
+  die: 1,
+  linger: 2,
+  cancel: 1,
+} as const;
+
+type Act = keyof typeof ACTS;
+
+const ACT_LIST = (Object.keys(ACTS) as Act[]).flatMap((act) => Array.from({ length: ACTS[act] }, () => act));
+
+/** Starts one run after another, and does to each what its host and its users do. */
+export class Host {
+  readonly #options: HostOptions;
+  readonly #acts: Readonly<Record<Act, (run: Hosted, held: RunFence) => Promise<unknown>>> = {
+    close: (run, held) => this.#close(run, held),
+    decide: (run) => this.#decide(run),
+    add: (run) => this.#add(run),
+    look: (run) => this.#look(run),
+    claim: (run, held) => this.#claim(run, held),
+    pause: (run) => this.#pause(run),
+    budget: ({ client }) => client.execute({ kind: 'configure', maxTokens: this.#drawBudget() }),
+    interrupt: ({ client }, held) => client.execute({ kind: 'stop-run', ...held }),
+    die: async (run) => this.#abandon(run),
+    linger: (run) => this.#linger(run),
+    cancel: ({ client }, { runId }) => client.execute({ kind: 'cancel-run', runId, reason: 'not needed' }),
+  };
+  #isOpen = true;
+  #sequence = 0;
+  /** What it is doing now; undefined when its last run has ended. */
+  doing: string | undefined = 'nothing yet';
+
+  constructor(options: HostOptions) {
+    this.#options = options;
+  }
+
+  begin(): void {
+    this.#live().catch((error: unknown) => this.#options.onAlarm(error));
+  }
+
+  /** It finishes its run, and starts no other. */
+  leave(): void {
+    this.#isOpen = false;
+  }
+
+  async #live(): Promise<void> {
+    const { chance, clock, crews, openClient, pauseMs } = this.#options;
+    while (this.#isOpen) {
+      const run: Hosted = { key: this.#newKey(), client: openClient(), tasks: [], held: undefined, former: [] };
+      let ended: RunJson | undefined;
+      while (ended === undefined) {
+        await pause(clock, this.#isOpen ? chance.integer(pauseMs.min, Math.ceil(pauseMs.max / 4)) : 200);
+        ended = await this.#try('step', () => this.#step(run));
+      }
+      crews.dismiss(run.key);
+      this.#options.count(`runs ${ended.state}`, 1);
+      await this.#afterEnd(run, ended.id);
+      await run.client.close();
+    }
+    this.doing = undefined;
+  }
+
+  #newKey(): string {
+    this.#sequence += 1;
+    return `${this.#options.name}-${this.#sequence}`;
+  }
+
+  /** Undefined if `work` fails with an operational error. */
+  async #try<T>(what: string, work: () => Promise<T>): Promise<T | undefined> {
+    const { count, name, note } = this.#options;
+    this.doing = what;
+    let code = 'ok';
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof SwarmError)) throw error;
+      code = error.code;
+      return undefined;
+    } finally {
+      note(name, `${what}: ${code}`);
+      count(`run ${what} ${code}`, 1);
+    }
+  }
+
+  /** Decides from the log, because any earlier command may have had an unknown outcome. Returns the run once it has ended. */
+  async #step(run: Hosted): Promise<RunJson | undefined> {
+    const known = (await run.client.query({ kind: 'runs' })).find(({ key }) => key === run.key);
+    const { held } = run;
+    if (known === undefined && run.client.runId !== undefined) {
+      throw new Violation('Nothing is lost', `run ${run.client.runId} is gone`);
+    }
+    if (known !== undefined && hasEnded(known.state)) return known;
+    if (held === undefined || known?.state !== 'running' || known.fence !== held.fence) await this.#start(run, known);
+    else if (run.tasks.length === 0) await this.#add(run);
+    else if (this.#isOpen) await this.#act(run, held);
+    else await this.#finish(run, held);
+    return undefined;
+  }
+
+  async #act(run: Hosted, held: RunFence): Promise<void> {
+    const act = this.#options.chance.pick(ACT_LIST);
+    await this.#try(act, () => this.#acts[act](run, held));
+  }
+
+  async #start(run: Hosted, known: RunJson | undefined): Promise<void> {
+    const { chance, count, crews, deleted } = this.#options;
+    if (run.held !== undefined) this.#abandon(run);
+    if (known?.state === 'needs-review' || known?.state === 'interrupted') {
+      count(`runs ${known.state}`, 1);
+      if (chance.happens(0.3)) await this.#try('add while stopped', () => this.#add(run));
+      else await this.#try('decide while stopped', () => this.#decide(run));
+    }
+    crews.hire(run.key, chance.integer(1, 2));
+    const plan = { settings: '{}', ...(chance.happens(0.5) ? { leaseMs: chance.pick([500, 3_000]) } : {}) };
+    const start = { key: run.key, name: 'plan', taken: [...deleted], plan, maxTokens: this.#drawBudget() };
+    run.held = await run.client.execute({ kind: 'start-run', ...start });
+    run.client.scopeTo(run.held.runId);
+  }
+
+  /** The host dies without a command. Its workers may outlive it. */
+  #abandon(run: Hosted): void {
+    if (run.held !== undefined) run.former.push(run.held);
+    run.held = undefined;
+    if (this.#options.chance.happens(0.3)) this.#options.crews.dismiss(run.key);
+  }
+
+  /** An earlier host was only paused, and continues. */
+  async #linger({ client, former }: Hosted): Promise<void> {
+    const { chance } = this.#options;
+    if (former.length === 0) return;
+    const kind = chance.pick(['close-run', 'stop-run', 'finish-run'] as const);
+    await client.execute({ kind, ...chance.pick(former) });
+  }
+
+  #drawBudget(): number | null {
+    return this.#options.chance.pick([null, null, TOKENS_PER_TURN, 4 * TOKENS_PER_TURN]);
+  }
+
+  async #add({ client, tasks }: Hosted): Promise<void> {
+    const { chance } = this.#options;
+    // A host that never learned the id of its run would add tasks without one.
+    if (client.runId === undefined) return;
+    const known = (await client.query({ kind: 'tasks' })).map(({ id }) => id);
+    const ids = NAMES.filter((id) => !known.includes(id)).slice(0, chance.integer(1, 3));
+    if (ids.length > 0) {
+      const specs = ids.map((id, at) => this.#drawTask(id, [...known, ...ids.slice(0, at)]));
+      const { taskIds } = await client.execute({ kind: 'submit', key: this.#newKey(), tasks: specs });
+      if (taskIds.join() !== ids.join()) throw new Violation('Submitted as asked', `${ids.join()}: ${taskIds.join()}`);
+    }
+    tasks.splice(0, tasks.length, ...known, ...ids);
+  }
+
+  #drawTask(id: string, earlier: readonly string[]): TaskSpec {
+    const { chance } = this.#options;
+    const script: Script = {
+      turns: chance.integer(0, 3),
+      turnMs: chance.pick([5, 50, 400]),
+      failures: chance.pick([0, 0, 0, 1]),
+      path: chance.happens(0.2) ? chance.pick(PATHS) : undefined,
+      isLarge: false,
+      tokensPerTurn: TOKENS_PER_TURN,
+    };
+    return {
+      id,
+      title: id,
+      run: JSON.stringify(script),
+      requires: [],
+      env: {},
+      priority: 'normal',
+      retries: chance.pick([0, 0, 1]),
+      dependsOn: earlier.length > 0 && chance.happens(0.4) ? [chance.pick(earlier)] : [],
+      ...(chance.happens(0.2) ? { gate: 'a person' } : {}),
+    };
+  }
+
+  /** A scoped client sees all tasks of its run, and no others. */
+  async #look({ client, tasks }: Hosted): Promise<void> {
+    const seen = await client.query({ kind: 'tasks' });
+    const foreign = seen.find(({ id, runId }) => runId !== client.runId || !NAMES.includes(id));
+    if (foreign !== undefined) throw new Violation('Scoped view', `${client.runId} shows ${foreign.id}`);
+    const lost = tasks.find((id) => !seen.some((task) => task.id === id));
+    if (lost !== undefined) throw new Violation('Nothing is lost', `${client.runId}/${lost} is gone`);
+  }
+
+  async #decide({ client }: Hosted): Promise<void> {
+    const { chance, name } = this.#options;
+    if (client.runId === undefined) return;
+    for (const task of await client.query({ kind: 'tasks' })) {
+      if (!waitsForPerson(task, 'run')) continue;
+      const choice = chance.pick(choicesOf(task));
+      await client.execute(commandFor(task.id, choice === 'answer' ? { choice, text: 'yes' } : { choice }, name));
+    }
+  }
+
+  /** An outside agent works on a task of the run. */
+  async #claim({ client }: Hosted, { runId }: RunFence): Promise<void> {
+    const { attempts, chance, clock, name } = this.#options;
+    const claimant = { id: name, capabilities: [] };
+    const claim = { kind: 'claim', requestId: this.#newKey(), claimant, leaseMs: 1_000 } as const;
+    const { fence, taskId } = await client.execute(claim);
+    await pause(clock, chance.integer(0, 1_200));
+    attempts.onClaimDone(`${runId}/${taskId}`, fence);
+    await client.execute({ kind: 'complete', taskId, fence, output: 'by hand', hooks: [] });
+  }
+
+  async #pause({ client }: Hosted): Promise<void> {
+    const { chance, clock } = this.#options;
+    await client.execute({ kind: 'pause', reason: 'lunch' });
+    await pause(clock, chance.integer(100, 1_000));
+    await client.execute({ kind: 'resume' });
+  }
+
+  /** Tries at any time: the log must refuse while a task can progress. */
+  async #close({ client }: Hosted, held: RunFence): Promise<void> {
+    const { phase } = await client.execute({ kind: 'close-run', ...held });
+    if (phase === 'stopped') return;
+    await client.execute({ kind: 'land-run', runId: held.runId, result: { into: 'main' } });
+    await client.execute({ kind: 'finish-run', ...held });
+  }
+
+  /** After the faults: removes whatever holds the run back. */
+  async #finish(run: Hosted, held: RunFence): Promise<void> {
+    const { budget, paused } = await run.client.query({ kind: 'overview' });
+    if (budget.maxTokens !== null) await run.client.execute({ kind: 'configure', maxTokens: null });
+    if (paused !== null) await run.client.execute({ kind: 'resume' });
+    await this.#try('decide', () => this.#decide(run));
+    await this.#close(run, held);
+  }
+
+  /** Tries what an ended run must refuse, and sometimes deletes it. */
+  async #afterEnd(run: Hosted, runId: string): Promise<void> {
+    const { chance, deleted } = this.#options;
+    run.client.scopeTo(runId);
+    await this.#try('add after the end', () => this.#add(run));
+    await this.#try('retry after the end', () => run.client.execute({ kind: 'retry', taskId: chance.pick(NAMES) }));
+    if (chance.happens(0.7)) return;
+    deleted.push(runId);
+    await this.#try('delete', () => run.client.execute({ kind: 'delete-run', runId }));
+  }
+}
