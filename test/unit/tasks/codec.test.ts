@@ -69,7 +69,7 @@ const COMMANDS = [
     key: 'k',
     name: 'r',
     taken: ['r-2'],
-    plan: { file: 'plan.yaml', base: 'c'.repeat(40), into: 'main', leaseMs: 500, settings: '{}' },
+    plan: { file: 'plan.yaml', base: 'c'.repeat(40), into: 'main', leaseMs: 500, sharesBudget: true, settings: '{}' },
     adopt: true,
     maxTokens: 1,
     maxCostMicros: null,

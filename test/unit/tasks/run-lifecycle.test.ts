@@ -202,9 +202,9 @@ test('a stopped run records the attempts that were running, and needs review onl
   const fence = log.claim('r/a');
   log.at += 7;
   log.ok({ kind: 'stop-run', ...held });
-  expect(log.run('r')).toMatchObject({ state: 'interrupted', endedAt: log.at, changedIndex: log.index });
+  expect(log.run('r')).toMatchObject({ state: 'interrupted', endedAt: log.at, settledIndex: 0 });
   log.ok({ kind: 'fail', taskId: 'r/a', fence, reason: 'no', next: 'park' });
-  expect(log.run('r').state).toBe('needs-review');
+  expect(log.run('r')).toMatchObject({ state: 'needs-review', settledIndex: log.index });
   log.ok({ kind: 'retry', taskId: 'r/a' });
   expect(log.run('r').state).toBe('interrupted');
 });

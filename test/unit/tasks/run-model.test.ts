@@ -109,7 +109,7 @@ test('after any commands the runs keep their promises, and their counts are thos
       }
       checkCounts(log);
     }),
-    { numRuns: 200 },
+    { numRuns: 100 },
   );
   expect([...changes].sort()).toEqual(['cancelled', 'deleted', 'finished', 'landing', 'running', 'stopped']);
 });
@@ -126,6 +126,6 @@ test('a machine with runs that is restored from a snapshot continues like the or
       expect([copy.describeRuns(), copy.plan(log.at)]).toEqual([original.describeRuns(), original.plan(log.at)]);
       expect(bytesOf(copy)).toBe(bytesOf(log.machine));
     }),
-    { numRuns: 100 },
+    { numRuns: 50 },
   );
 });

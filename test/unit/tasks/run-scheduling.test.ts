@@ -124,6 +124,17 @@ test('usage counts against one budget, and the total has all of it', () => {
   expect(planned(log)).toEqual(['two/b for-two']);
 });
 
+test('a run that shares the budget of the swarm is limited by it, and uses it up for others', () => {
+  const log = shared();
+  log.ok({ kind: 'configure', maxTokens: 5 });
+  log.start('one', { plan: { settings: '', sharesBudget: true } });
+  const { events } = log.apply({ kind: 'complete', taskId: 'one/a', fence: log.claim('one/a'), ...tokens(5) });
+  expect(events.flatMap((event) => (event.type === 'budget' ? [event.runId] : []))).toEqual([undefined, 'one']);
+  expect(planned(log)).toEqual(['two/a for-two']);
+  log.ok({ kind: 'configure', maxTokens: 6 });
+  expect(planned(log)).toEqual(['two/a for-two', 'a for-none', 'one/b for-one']);
+});
+
 test.each([
   { why: 'another run', id: 'one/c', on: 'two/a' },
   { why: 'a task without a run', id: 'one/c', on: 'a' },

@@ -21,6 +21,12 @@ interface Lease {
 
 type Event<Type extends TaskEvent['type']> = Extract<TaskEvent, { readonly type: Type }>;
 
+interface Applied {
+  readonly index: number;
+  readonly body: TaskCommand;
+  readonly machine: TaskMachine;
+}
+
 interface LedgerOptions {
   readonly time: VirtualTime;
   readonly attempts: Attempts;
@@ -68,14 +74,16 @@ export class Ledger {
     // A command above the log's level has no effect, and no answer that is kept: its client repeats it later.
     if (envelope === undefined || (!result.ok && result.code === 'MALFORMED')) return;
     if (this.#isRepeated(index, envelope, events)) return;
-    for (const event of events) {
-      if (event.type === 'task') this.#onTask(event, { index, body: envelope.body, machine });
-      else if (event.type === 'note') this.#notes.set(event.text, this.timesNoted(event.text) + 1);
-      else if (event.type === 'reservation' && event.change === 'granted') checkReservation(event, machine);
-    }
+    for (const event of events) this.#onEvent(event, { index, body: envelope.body, machine });
     this.#runs.onApplied(envelope.body, { events, result }, machine);
     const hasEffect = events.length > 0 || envelope.body.kind === 'renew';
     if (result.ok && hasEffect) this.#renew(envelope.body, result);
+  }
+
+  #onEvent(event: TaskEvent, applied: Applied): void {
+    if (event.type === 'task') this.#onTask(event, applied);
+    else if (event.type === 'note') this.#notes.set(event.text, this.timesNoted(event.text) + 1);
+    else if (event.type === 'reservation' && event.change === 'granted') checkReservation(event, applied.machine);
   }
 
   /** A repeated command gets its first answer, and has no effect. */
@@ -88,10 +96,7 @@ export class Ledger {
     throw new Violation('Exactly once', `"${body.kind}" took effect at ${before} and again at ${index}`);
   }
 
-  #onTask(
-    event: Event<'task'>,
-    { body, index, machine }: { readonly index: number; readonly body: TaskCommand; readonly machine: TaskMachine },
-  ): void {
+  #onTask(event: Event<'task'>, { body, index, machine }: Applied): void {
     const { taskId, to } = event;
     if (event.from === undefined) this.#submitted.set(taskId, index);
     const before = this.#leases.get(taskId);
