@@ -1,8 +1,10 @@
 /** The settings of a run, which the log stores as JSON so that any process of the project can resume it. */
+import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { parseJson } from '../protocol/stored-format.ts';
+import { isWithin } from '../shell/files.ts';
 import type { ProjectPlace } from '../swarm/data-dir/layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts';
@@ -17,6 +19,8 @@ const defaults = z.object({
 
 const schema = z.object({
   roster: z.unknown(),
+  /** The `runs` directory of the project that stored them. */
+  storedIn: z.string(),
   /** Defaults from options (`given`) and from agent files (`otherwise`), for reading the task file again. */
   besides: z.object({ given: defaults, otherwise: defaults }),
   /** Present if tasks run in git worktrees. */
@@ -33,7 +37,7 @@ const schema = z.object({
   ),
 });
 
-export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roster'>> {
+export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'roster' | 'storedIn'>> {
   /** The run's workers, as the swarm that they would form alone. */
   readonly roster: Roster;
 }
@@ -42,15 +46,32 @@ type Project = Pick<ProjectPlace, 'runs'>;
 
 /** Paths in the roster are relative to the run's directory, so that they stay valid when the project moves. */
 export function encodeSettings(project: Project, key: string, settings: RunSettings): string {
-  return JSON.stringify({ ...settings, format: 1, roster: toStored(runFolderOf(project, key), settings.roster) });
+  return JSON.stringify({
+    ...settings,
+    format: 1,
+    storedIn: project.runs,
+    roster: toStored(runFolderOf(project, key), settings.roster),
+  });
 }
 
-/** @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them. */
+/**
+ * A repository that has moved or was copied together with its state directory is found at its new location, so that a run
+ * in a copy never changes the original.
+ *
+ * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
+ */
 export function settingsOf(project: Project, { id, key, settings }: RunJson): RunSettings {
   const what = `the settings of run ${id}`;
   const parsed = schema.safeParse(parseJson(settings, what));
   if (!parsed.success) throw new SwarmError('DATA_DAMAGED', `${what} are invalid; delete the run`);
-  return { ...parsed.data, roster: fromStored(runFolderOf(project, key), parseRoster(parsed.data.roster, what)) };
+  const { storedIn, worktrees: stored, ...rest } = parsed.data;
+  const roster = fromStored(runFolderOf(project, key), parseRoster(rest.roster, what));
+  if (stored === undefined) return { ...rest, roster };
+  const [before, now] = [dirname(dirname(storedIn)), dirname(dirname(project.runs))];
+  if (before === now || !isWithin(before, stored.repository)) return { ...rest, roster, worktrees: stored };
+  const repository = join(now, relative(before, stored.repository));
+  const root = stored.root === `${stored.repository}.worktrees` ? `${repository}.worktrees` : stored.root;
+  return { ...rest, roster: { ...roster, worktrees: root }, worktrees: { ...stored, repository, root } };
 }
 
 /** Undefined for a run without worktrees. */

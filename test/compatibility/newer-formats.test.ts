@@ -16,20 +16,22 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
 import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
+import { settingsOf } from '../../src/runs/settings.ts';
 import { openUpdateStore } from '../../src/siblings/crdt-synchronizer/update-store.ts';
 import { holderOf } from '../../src/storage/folder-lock.ts';
 import { openWal } from '../../src/storage/wal.ts';
+import { loadAssignment } from '../../src/swarm/cluster/assignment.ts';
 import { decodeBackup } from '../../src/swarm/cluster/backup-file.ts';
 import { readHost, sessionFolder } from '../../src/swarm/data-dir/claude-session.ts';
 import { findEndpoint, knownAddresses } from '../../src/swarm/data-dir/endpoints.ts';
 import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
-import { locateProject, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
-import { findUnfinishedRun } from '../../src/swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../../src/swarm/data-dir/state-folder.ts';
+import { readArchive, readReleasedRun, readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
 import { readTranscriptFile } from '../../src/swarm/data-dir/transcript-file.ts';
 import { TaskMachine } from '../../src/tasks/machine.ts';
+import type { RunJson } from '../../src/tasks/run.ts';
 import { readRecord } from '../../src/workspace/record.ts';
 import { unpack } from './recording.ts';
 
@@ -104,7 +106,23 @@ const FORMATS: readonly Stored[] = [
   {
     format: 'run.json',
     path: 'state/runs/1/run.json',
-    read: (_, folder) => findUnfinishedRun(locateProject(join(folder, 'state'), {}, folder) as ProjectFolder),
+    read: (path) => readReleasedRun(swarmFolder(dirname(path))),
+  },
+  { format: 'order.json', path: 'state/runs/1/order.json', read: (path) => readRunOrder(swarmFolder(dirname(path))) },
+  {
+    format: 'history.json',
+    path: 'state/runs/1/history.json',
+    read: (path) => readArchive(swarmFolder(dirname(path))),
+  },
+  {
+    format: 'assignment.json',
+    path: 'state/swarm/supervisor/assignment.json',
+    read: (path) => loadAssignment(swarmFolder(dirname(dirname(path)))),
+  },
+  {
+    format: 'settings of a run',
+    path: 'settings.json',
+    read: (path, runs) => settingsOf({ runs }, { id: path, key: '1', settings: readFileSync(path, 'utf8') } as RunJson),
   },
   { format: 'costs/RUN.json', path: 'state/costs/1.json', read: readCosts },
   { format: 'transcript', path: 'state/transcripts/default/a.1.jsonl', read: readTranscriptFile },

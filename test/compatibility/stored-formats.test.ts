@@ -17,7 +17,7 @@ import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
-import { readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
+import { readReleasedRun } from '../../src/swarm/data-dir/run-folder.ts';
 import { readMark } from '../../src/swarm/data-dir/state-mark.ts';
 import { readRecord } from '../../src/workspace/record.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
@@ -87,7 +87,7 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
     quarantined: () =>
       expect(quarantineOf(crashed.swarm, crashed.quarantined as NodeId)?.why).toBe('its state differs'),
     'run.json'() {
-      expect(readRunOrder(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
+      expect(readReleasedRun(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
         tasks: run.tasks.map((task) => ({ id: task?.id })),
         worktrees: { repository, run: run.run, into: 'main' },
       });

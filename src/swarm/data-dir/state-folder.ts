@@ -247,6 +247,10 @@ function judgeUnmarked(folder: string, mark: FoundMark | undefined, isAccess: bo
 function doubtAbout(folder: string, mark: FoundMark | undefined): string | undefined {
   const undated = ['security', 'swarm.recovering'].find((name) => existsSync(join(folder, name)));
   if (undated !== undefined) return `the creation time of its ${undated} directory cannot be verified`;
+  // Only releases that write a mark keep archives of runs, whose commands `runs land` would execute.
+  const archive =
+    mark === undefined ? pathsIn(join(folder, 'runs')).find((run) => existsSync(join(run, 'history.json'))) : undefined;
+  if (archive !== undefined) return `the creation time of ${archive} cannot be verified`;
   const dated = swarmsIn(folder).map((root) => {
     const { createdAt } = readOwnJson(swarmFolder(root).roster) as { readonly createdAt?: unknown };
     return { path: root, stated: createdAt };
@@ -270,12 +274,14 @@ function wasBornAt(path: string, stated: unknown): boolean {
   return late >= -ROUNDING_MS && late <= LAYING_OUT_MS;
 }
 
+function pathsIn(folder: string): readonly string[] {
+  return existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
+}
+
 /** Every folder in a state folder that holds a roster. */
 function swarmsIn(state: string): readonly string[] {
-  const inside = (folder: string): readonly string[] =>
-    existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
-  const hosted = inside(join(state, 'sessions')).flatMap((session) => inside(join(session, 'nodes')));
-  const places = [state, join(state, 'swarm'), ...inside(join(state, 'runs')), ...inside(join(state, 'joined'))];
+  const hosted = pathsIn(join(state, 'sessions')).flatMap((session) => pathsIn(join(session, 'nodes')));
+  const places = [state, join(state, 'swarm'), ...pathsIn(join(state, 'runs')), ...pathsIn(join(state, 'joined'))];
   return [...places, ...hosted].filter((root) => existsSync(swarmFolder(root).roster));
 }
 

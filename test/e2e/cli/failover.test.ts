@@ -27,7 +27,7 @@ test('a client whose node is paused is answered by another', async () => {
     const pid = findEndpoint(folder, id)?.pid ?? 0;
     kill(pid, 'SIGSTOP');
     const task = await client.query({ kind: 'task', id: 'a' }, { timeoutMs: 60_000 });
-    expect(task).toMatchObject({ id: 'a' });
+    expect(task).toMatchObject({ title: 'a' });
     expect(await client.query({ kind: 'status' })).not.toMatchObject({ id });
     kill(pid, 'SIGCONT');
   } finally {

@@ -45,7 +45,7 @@ async function expectResumeToComplete(project: Project): Promise<void> {
 async function pauseInLog(project: Project): Promise<void> {
   const folder = await runFolder(project);
   await eventually('the pause to be in the log', async () => {
-    return (await ask(folder, { kind: 'overview' })).paused !== null;
+    return (await ask(folder, { kind: 'runs' })).some(({ paused }) => paused !== null);
   });
 }
 

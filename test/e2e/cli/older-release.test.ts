@@ -104,13 +104,17 @@ test.each(RELEASES)(
 );
 
 test.each(releasesWith('interrupted-run'))(
-  'an interrupted run of %s is reviewed, answered and resumed',
+  'an interrupted run of %s is listed, reviewed, answered and resumed',
   async (release) => {
     const project = openProject({ RAFT_MANAGER_DIR: undefined });
     const { run, tasks } = unpack<InterruptedRunFacts>(release, 'interrupted-run', project.folder);
     const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
     const cwd = join(project.folder, 'repository');
     const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
+    const list = async () => JSON.parse((await project.run(['runs', 'list', '--json'], { cwd })).stdout);
+    expect(await list()).toMatchObject([
+      { id: run, state: 'interrupted', counts: { completed: 1, parked: 1, failed: 1 } },
+    ]);
     const commands = new Map<string, Command>();
     const answers = await finishRun(project.folder, {
       start(args) {
@@ -135,6 +139,8 @@ test.each(releasesWith('interrupted-run'))(
     expect(files).toEqual(['early\n', 'blue\n', 'blue\n', 'begun\nresumed\n', 'fixed\n']);
     expect(git('status', '--porcelain')).toBe('');
     expect(git('branch', '--format=%(refname:short)')).toBe('main\n');
-    expect(readdirSync(join(cwd, '.raft-manager/runs'))).toEqual([]);
+    const directory = join(cwd, '.raft-manager/runs');
+    expect(readdirSync(directory).flatMap((key) => readdirSync(join(directory, key)))).toEqual(['history.json']);
+    expect(await list()).toMatchObject([{ id: run, state: 'finished', result: { into: 'main' } }]);
   },
 );

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
@@ -32,7 +32,8 @@ test('the release of this repository, from its own folder', async () => {
   const args = ['run', 'examples/release.yaml', '--json', '--keep', '--dir', project.state];
   const { exitCode, stdout, stderr } = await project.run(args, { cwd: ROOT });
   const folder = await runFolder(project);
-  const { name, nodes } = loadRoster(folder);
+  const { nodes } = loadRoster(folder);
+  const [name = ''] = readdirSync(join(project.state, 'runs'));
   onTestFinished(() => rmSync(join(ROOT, '.raft-manager/work', name), { recursive: true, force: true }));
 
   expect({ exitCode, stderr }, failuresIn(stdout)).toEqual({ exitCode: 0, stderr: '' });

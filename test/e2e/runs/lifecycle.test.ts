@@ -2,24 +2,20 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunEvent } from '../../../src/runs/events.ts';
-import { executeRun } from '../../../src/runs/lifecycle.ts';
-import { type PlannedRun, planRun } from '../../../src/runs/plan.ts';
+import type { PlannedRun } from '../../../src/runs/plan.ts';
 import { hasSucceeded } from '../../../src/runs/report.ts';
-import { planResume } from '../../../src/runs/resume.ts';
+import { RunService } from '../../../src/runs/service.ts';
 import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
-import { eventually, openProject, ROOT } from '../../support/process/harness.ts';
+import { eventually, openProject } from '../../support/process/harness.ts';
 
 const OPTIONS = { budget: {}, keep: false, withPatches: false, isAttended: false };
 
-async function execute(run: PlannedRun, signal: AbortSignal) {
+async function execute(runs: RunService, run: PlannedRun, signal: AbortSignal) {
   const events: RunEvent['type'][] = [];
-  const report = await executeRun(run, OPTIONS, {
-    version: '0.0.0',
-    nodeCommand: [process.execPath, join(ROOT, 'bin/raft-manager'), 'node'],
+  const report = await runs.execute(run, OPTIONS, {
     signal,
     haltSignal: new AbortController().signal,
     onEvent: ({ type }) => void (type === 'notice' || type === 'supervisor' || events.push(type)),
-    removeLog: () => Promise.reject(new Error('the log is not in etcd')),
   });
   return { events, report };
 }
@@ -39,12 +35,19 @@ test('a run is planned, interrupted by a signal and resumed without the command 
       }),
     );
   const project = await takeOverProject({ dir: path('.raft-manager') });
-  const context = { project, cwd: files.folder, environment: process.env, warn: expect.unreachable };
+  const runs = new RunService({
+    project,
+    cwd: files.folder,
+    environment: process.env,
+    identity: { name: 'test', version: '0.0.0' },
+    warn: expect.unreachable,
+    removeLog: () => Promise.reject(new Error('the log is not in etcd')),
+  });
 
   write('echo before');
-  const planned = await planRun(path('tasks.json'), { agents: 1, port: 0, lease: 300_000 }, context);
+  const planned = await runs.plan({ path: path('tasks.json') }, { agents: 1, port: 0, lease: 300_000 });
   const interrupt = new AbortController();
-  const running = execute(planned, interrupt.signal);
+  const running = execute(runs, planned, interrupt.signal);
   await eventually('the first task to start', () => files.read('started') !== '');
   interrupt.abort();
   const interrupted = await running;
@@ -53,11 +56,11 @@ test('a run is planned, interrupted by a signal and resumed without the command 
 
   write('echo after');
   files.write('go', '');
-  const resumed = await execute(await planResume({}, context), new AbortController().signal);
+  const resumed = await execute(runs, await runs.planResume({}, {}), new AbortController().signal);
   expect(resumed.report.tasks).toMatchObject([
     { id: 'a', state: 'completed' },
     { id: 'b', state: 'completed', output: 'after\n' },
   ]);
   expect(resumed.events).not.toContain('draining');
-  expect(existsSync(planned.folder.root)).toBe(false);
+  expect(existsSync(join(project.runs, planned.key))).toBe(false);
 });

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { eventually, kill, openProject, type Project, ROOT } from './harness.ts';
 import { expectEachCompletedOnce, readHistory } from './history.ts';
 import { ask, coordinatorOf, nextLife, runFolder, withClient } from './swarm-view.ts';
@@ -18,8 +17,8 @@ function lastTask(others: readonly string[]): string {
 }
 
 /** Lines that the tasks of `fan-out.yaml` have left so far: task, fence, instance. */
-function ledgerOf(project: Project, folder: SwarmFolder): readonly string[] {
-  const swarm = folder.root.split('/').at(-1) ?? '';
+function ledgerOf(project: Project): readonly string[] {
+  const [swarm = ''] = readdirSync(join(project.state, 'runs'));
   return project
     .read(join('.raft-manager/work', swarm, 'ledger'))
     .split('\n')
@@ -35,7 +34,7 @@ export async function killCoordinatorOfFanOut(after: number): Promise<void> {
   const file = project.write('fan-out.yaml', `${readFileSync(FAN_OUT, 'utf8')}${lastTask(BLOCKS)}\n`);
   const run = project.start(['run', file, '--json', '--keep']);
   const folder = await runFolder(project);
-  await eventually(`${after} executions`, () => ledgerOf(project, folder).length >= after);
+  await eventually(`${after} executions`, () => ledgerOf(project).length >= after);
   const killed = await coordinatorOf(folder);
   kill(killed.pid, 'SIGKILL');
   await coordinatorOf(folder, killed);
@@ -62,7 +61,7 @@ export async function killCoordinatorOfFanOut(after: number): Promise<void> {
   expect(history.commands).toContainEqual(
     expect.objectContaining({ kind: 'register', instanceId: killed.id, life: returned.life }),
   );
-  expectLedgerMatches(ledgerOf(project, folder), report.tasks.slice(0, BLOCKS.length));
+  expectLedgerMatches(ledgerOf(project), report.tasks.slice(0, BLOCKS.length));
 }
 
 /** At-least-once execution, each under a fence of its own; the recorded one is among them. */
@@ -114,7 +113,8 @@ export async function pauseCoordinator(): Promise<void> {
   expect(project.processes()).toEqual([]);
   const history = await readHistory(folder);
   expectEachCompletedOnce(history, [...HELD, 'last']);
-  expect(history.commands).toContainEqual(expect.objectContaining({ kind: 'expire', taskId, fence }));
+  const lease = { taskId: `${JSON.parse(stdout).run}/${taskId}`, fence };
+  expect(history.commands).toContainEqual(expect.objectContaining({ kind: 'expire', ...lease }));
   expect(history.refusals).toContainEqual({
     code: 'STALE_FENCE',
     command: expect.objectContaining({ kind: 'complete', taskId, fence }),

@@ -7,6 +7,7 @@ import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { decodeEnvelope } from '../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../src/tasks/command.ts';
 import { TaskMachine } from '../../../src/tasks/machine.ts';
+import { bareId } from '../../../src/tasks/task-id.ts';
 
 interface Refusal {
   readonly command: TaskCommand;
@@ -17,7 +18,7 @@ interface Refusal {
 export interface History {
   readonly machine: TaskMachine;
   readonly commands: readonly TaskCommand[];
-  /** How often each task went over to `completed`. */
+  /** How often each task became `completed`, by bare id. */
   readonly completions: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
 }
@@ -80,7 +81,7 @@ function replay(entries: readonly Entry[]): History {
     if (command !== undefined && !result.ok) refusals.push({ command, code: result.code });
     for (const event of events) {
       if (event.type !== 'task' || event.to !== 'completed') continue;
-      completions.set(event.taskId, (completions.get(event.taskId) ?? 0) + 1);
+      completions.set(bareId(event.taskId), (completions.get(bareId(event.taskId)) ?? 0) + 1);
     }
   }
   return { machine, commands, completions, refusals };

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
@@ -17,19 +17,10 @@ export interface Found extends Endpoint {
   readonly id: NodeId;
 }
 
-/** The folder of the run that is under way, or of the latest one that was. */
+/** The data directory of the swarm that a run has started, once it exists. */
 export async function runFolder(project: Project): Promise<SwarmFolder> {
-  return eventually('a run to lay out its folder', () => {
-    const runs = join(project.state, 'runs');
-    const names = existsSync(runs) ? readdirSync(runs) : [];
-    // A folder gets its name when all is in it; before that it is a draft.
-    const latest = names
-      .filter((name) => !name.endsWith('.draft'))
-      .sort()
-      .at(-1);
-    const folder = latest === undefined ? undefined : swarmFolder(join(runs, latest));
-    return folder !== undefined && existsSync(folder.roster) ? folder : undefined;
-  });
+  const folder = standingFolder(project);
+  return eventually('a run to create the swarm', () => existsSync(folder.roster) && folder);
 }
 
 export function standingFolder(project: Project): SwarmFolder {

@@ -1,186 +1,180 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { SwarmError } from '../../../src/protocol/errors.ts';
+import type { RunEvent } from '../../../src/runs/events.ts';
 import { RunFollower } from '../../../src/runs/follow.ts';
-import type { ClusterClient } from '../../../src/swarm/client/client.ts';
+import { noticeOfRun, withBareIds } from '../../../src/swarm/client/run-view.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
-import type { TaskJson, TaskState } from '../../../src/tasks/task.ts';
+import { overviewOf } from '../../../src/swarm/server/queries.ts';
+import { RUN_LEVEL } from '../../../src/tasks/run.ts';
+import { toJson } from '../../../src/tasks/task.ts';
+import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { Log } from '../../support/tasks/log.ts';
 
-function task(id: string, state: TaskState): TaskJson {
-  return {
-    id,
-    title: id,
-    source: null,
-    state,
-    agent: null,
-    attempts: 1,
-    failures: 0,
-    losses: 0,
-    fence: null,
-    exitCode: null,
-    startedAt: null,
-    endedAt: null,
-    output: '',
-    reason: '',
-    notBefore: null,
-    priority: 'normal',
-    requires: [],
-    dependsOn: [],
-    hooks: [],
-    notes: [],
-    submittedIndex: 1,
-    finishedIndex: null,
-    code: null,
-    usage: null,
-    turn: null,
-    branch: null,
-    commit: null,
-    merged: false,
-    verified: false,
+type Command = Parameters<Log['apply']>[0];
+
+/** A follower of the run `r` in a real state machine. The test decides when notices and task lists arrive. */
+async function followed(tasks: readonly Record<string, unknown>[], options: { readonly isAttended?: boolean } = {}) {
+  const log = new Log();
+  log.ok({ kind: 'raise-level', level: RUN_LEVEL });
+  const held = log.ok({ kind: 'start-run', key: 'k', name: 'r', plan: { settings: '{}' }, maxTokens: 10 });
+  log.submit(...tasks);
+  /** Applies a command, and returns its notice without delivering it. */
+  const apply = (command: Command): Notice => {
+    const { events, result } = log.apply(command);
+    if (!result.ok) throw new SwarmError(result.code, result.message);
+    const changed = events.flatMap((event) => (event.type === 'task' ? [toJson(log.task(event.taskId))] : []));
+    return (
+      noticeOfRun('r', { type: 'applied', index: log.index, events, tasks: changed }) ?? { type: 'restored', index: 0 }
+    );
   };
+  const hooks = { afterList: (): unknown => undefined };
+  const client = {
+    execute: async (command: Command) => follower.onNotice(apply(command)),
+    async query({ kind }: { readonly kind: string }) {
+      if (kind !== 'tasks') return kind === 'runs' ? log.machine.describeRuns() : overviewOf(log.machine, log.at);
+      const list = withBareIds('r', log.machine.tasksOfRun('r').map(toJson));
+      await hooks.afterList();
+      return list;
+    },
+  };
+  const events: RunEvent[] = [];
+  const follower = new RunFollower({
+    client: client as never,
+    key: 'k',
+    onEvent: (event) => events.push(event),
+    ...options,
+  });
+  const seen = { isSettled: false };
+  void follower.settled.then(() => {
+    seen.isSettled = true;
+  });
+  await follower.begin(held);
+  const phase = () => log.machine.runs.get('r')?.phase;
+  const completion = (id: string, more = {}): Command => ({
+    kind: 'complete',
+    taskId: id,
+    fence: log.task(id).attempts ? fenceOf(id) : log.claim(id),
+    ...more,
+  });
+  const fenceOf = (id: string) => toJson(log.task(id)).fence;
+  return { apply, completion, events, follower, hooks, log, phase, seen, send: client.execute };
 }
 
-const OPEN = { budget: { maxTokens: null, maxCostUsd: null, exhausted: null } };
+const TWO = [{ id: 'r/one' }, { id: 'r/two' }];
 
-const completed = (id: string): Notice => ({
-  type: 'applied',
-  index: 9,
-  events: [],
-  tasks: [task(id, 'completed')],
+test('a run is closed after its last task, and not before', async () => {
+  const { completion, follower, phase, seen, send } = await followed(TWO);
+  await follower.follow();
+  await send(completion('r/one'));
+  await turn();
+  expect([seen.isSettled, phase()]).toEqual([false, 'running']);
+  await send(completion('r/two'));
+  await follower.settled;
+  expect(phase()).toBe('landing');
 });
 
-const TASKS = [
-  { id: 'one', dependsOn: [] },
-  { id: 'two', dependsOn: [] },
-];
+test('a task that is added before the follower has heard of it keeps the run open', async () => {
+  const { apply, completion, follower, log, phase, seen, send } = await followed([{ id: 'r/one' }]);
+  await follower.follow();
+  const last = apply(completion('r/one'));
+  log.submit('r/added');
+  follower.onNotice(last);
+  await turn();
+  expect([seen.isSettled, phase()]).toEqual([false, 'running']);
+  await send(completion('r/added'));
+  await follower.settled;
+  expect(phase()).toBe('landing');
+});
 
-/** A session whose list of tasks is answered by `answer`, which may let notices overtake it. */
-function sessionWith(
-  answer: (session: RunFollower) => readonly TaskJson[] | Promise<readonly TaskJson[]>,
-  tasks: readonly Partial<TaskJson>[] = TASKS,
-  more: { readonly isAttended?: boolean } = {},
-): RunFollower {
-  const client: Pick<ClusterClient, 'execute' | 'query' | 'watch'> = {
-    watch: async () => undefined,
-    execute: async () => ({ repeated: false }) as never,
-    query: async ({ kind }) => (kind === 'overview' ? OPEN : answer(session)) as never,
-  };
-  const order = {
-    key: 'run',
-    taskFile: 'tasks.yaml',
-    tasks: tasks as never,
-  };
-  const session: RunFollower = new RunFollower({ client, order, onEvent: () => undefined, voters: ['n1'], ...more });
-  return session;
-}
-
-test('a notice that overtakes the list it belongs behind is not undone by it', async () => {
-  const session = sessionWith((self) => {
-    // One frame carried both: the list was put together before the last task was completed.
-    const list = [task('one', 'completed'), task('two', 'running')];
-    self.onNotice(completed('two'));
-    return list;
-  });
-  let isSettled = false;
-  void session.settled.then(() => {
-    isSettled = true;
-  });
-  await session.start();
-  await Promise.resolve();
-  expect(isSettled).toBe(true);
+test('a notice that overtakes an older task list is not undone by it', async () => {
+  const { completion, follower, hooks, log, phase, send } = await followed([{ id: 'r/one' }]);
+  log.claim('r/one');
+  hooks.afterList = () => send(completion('r/one'));
+  await follower.follow();
+  await follower.settled;
+  expect(phase()).toBe('landing');
 });
 
 test('a notice from before a reconnection does not undo the list from after it', async () => {
-  const list = [task('one', 'completed'), task('two', 'running')];
-  let isReconnected = false;
-  const session = sessionWith(async (self) => {
-    if (isReconnected) return list;
-    isReconnected = true;
-    self.onNotice({ type: 'applied', index: 3, events: [], tasks: [task('one', 'running')] });
-    self.onReconnected();
+  const { apply, completion, follower, hooks, phase, send } = await followed(TWO);
+  hooks.afterList = async () => {
+    hooks.afterList = () => undefined;
+    await send({ kind: 'claim', requestId: 'a', claimant: { id: 'c', capabilities: [] }, taskId: 'r/one' });
+    apply(completion('r/one'));
+    follower.onReconnected();
     // The first query is repeated after a pause, so the second is answered before it.
     await turn();
-    return list;
-  });
-  let isSettled = false;
-  void session.settled.then(() => {
-    isSettled = true;
-  });
-  await session.start();
-  session.onNotice(completed('two'));
+  };
+  await follower.follow();
+  await send(completion('r/two'));
+  await follower.settled;
+  expect(phase()).toBe('landing');
+});
+
+test('a run whose budget is used up stops when no task is running', async () => {
+  const { completion, follower, log, phase, seen, send } = await followed([...TWO, { id: 'r/three' }]);
+  log.claim('r/two');
+  await follower.follow();
+  await send(completion('r/one', { usage: { ...NO_USAGE, inputTokens: 10 } }));
   await turn();
-  expect(isSettled).toBe(true);
+  expect(seen.isSettled).toBe(false);
+  await send(completion('r/two'));
+  await follower.settled;
+  expect([phase(), log.state('r/three')]).toEqual(['stopped', 'queued']);
 });
 
-test('a run is not over before its last task is', async () => {
-  const session = sessionWith(() => [task('one', 'completed'), task('two', 'running')]);
-  let isSettled = false;
-  void session.settled.then(() => {
-    isSettled = true;
-  });
-  await session.start();
-  await Promise.resolve();
-  expect(isSettled).toBe(false);
-  session.onNotice(completed('two'));
-  await session.settled;
+test('a run stops when all remaining tasks depend on one that needs review', async () => {
+  const { follower, log, send } = await followed([{ id: 'r/one' }, { id: 'r/two', dependsOn: ['r/one'] }]);
+  await follower.follow();
+  await send({ kind: 'fail', taskId: 'r/one', fence: log.claim('r/one'), reason: 'which one?', next: 'park' });
+  await follower.settled;
+  expect(log.machine.describeRuns()).toMatchObject([{ state: 'needs-review' }]);
 });
 
-test('a run whose budget is used up is over when nothing is at work any more', async () => {
-  const session = sessionWith(() => [task('one', 'running'), task('two', 'queued')]);
-  let isSettled = false;
-  void session.settled.then(() => {
-    isSettled = true;
-  });
-  await session.start();
-  const events = [{ type: 'budget', exhausted: 'all is spent' }] as const;
-  session.onNotice({ type: 'applied', index: 8, events, tasks: [] });
-  await Promise.resolve();
-  expect([isSettled, session.exhausted]).toEqual([false, 'all is spent']);
-  session.onNotice(completed('one'));
-  await session.settled;
+test('a run that was cancelled while the connection was down settles after the reconnection', async () => {
+  const { apply, follower, phase } = await followed(TWO);
+  await follower.follow();
+  apply({ kind: 'cancel-run', runId: 'r' });
+  follower.onReconnected();
+  await follower.settled;
+  expect(phase()).toBe('cancelled');
 });
 
-test('a run is over when all that is left needs a task that waits for a person', async () => {
-  const tasks = [
-    { id: 'one', dependsOn: [] },
-    { id: 'two', dependsOn: ['one'] },
-    { id: 'three', dependsOn: ['two'] },
-  ];
-  const session = sessionWith(() => [task('one', 'running'), task('two', 'queued'), task('three', 'queued')], tasks);
-  let isSettled = false;
-  void session.settled.then(() => {
-    isSettled = true;
-  });
-  await session.start();
-  await Promise.resolve();
-  expect(isSettled).toBe(false);
-  session.onNotice({ type: 'applied', index: 9, events: [], tasks: [task('one', 'parked')] });
-  await session.settled;
+test('only new events of its own workers are reported', async () => {
+  const { events, follower, send } = await followed(TWO);
+  const worker = { kind: 'register', agent: 'a', capabilities: [], capacity: 1, life: 'first' } as const;
+  const replayed = { type: 'instance', instanceId: 'earlier', change: 'registered', runKey: 'k' } as const;
+  follower.onNotice({ type: 'applied', index: 1, events: [replayed], tasks: [] });
+  await send({ ...worker, instanceId: 'other', runKey: 'another' });
+  await send({ ...worker, instanceId: 'own', runKey: 'k' });
+  const reported = events.flatMap((event) =>
+    event.type === 'notice' && 'events' in event.notice ? event.notice.events : [],
+  );
+  expect(reported).toMatchObject([{ instanceId: 'own' }]);
 });
 
-describe('when a login has expired and no task can begin', () => {
+describe('when a login has expired and no task can start', () => {
   const hold = { code: 'LOGIN', until: 1, reason: 'log in with "claude login"' } as const;
   const expired: Notice = {
     type: 'applied',
-    index: 9,
+    index: 99,
     events: [{ type: 'account', account: 'claude-code@host', hold }],
     tasks: [],
   };
 
   test.each([
-    { why: 'ends without a terminal', other: 'completed', isAttended: false, ends: true },
-    { why: 'waits for the person at a terminal', other: 'completed', isAttended: true, ends: false },
-    { why: 'goes on while another account works', other: 'running', isAttended: false, ends: false },
-  ] as const)('a run $why', async ({ ends, isAttended, other }) => {
+    { why: 'ends without a terminal', isOtherRunning: false, isAttended: false, ends: true },
+    { why: 'waits for the user at a terminal', isOtherRunning: false, isAttended: true, ends: false },
+    { why: 'continues while another account works', isOtherRunning: true, isAttended: false, ends: false },
+  ])('a run $why', async ({ ends, isAttended, isOtherRunning }) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const session = sessionWith(() => [task('one', 'queued'), task('two', other)], TASKS, { isAttended });
-    let isSettled = false;
-    void session.settled.then(() => {
-      isSettled = true;
-    });
-    await session.start();
-    session.onNotice(expired);
+    const { follower, log, seen } = await followed(TWO, { isAttended });
+    if (isOtherRunning) log.claim('r/two');
+    await follower.follow();
+    follower.onNotice(expired);
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(isSettled).toBe(ends);
+    expect(seen.isSettled).toBe(ends);
   });
 });

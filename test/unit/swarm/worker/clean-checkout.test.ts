@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { landRun } from '../../../../src/runs/landing.ts';
+import { isFinal } from '../../../../src/tasks/completion.ts';
 import { toJson } from '../../../../src/tasks/task.ts';
 import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
@@ -23,11 +24,12 @@ const worktreeOf = ({ repository }: WorktreeSwarm, id: string): string => join(r
 /** As `run` ends with `into: main`. */
 function end({ log, repository }: WorktreeSwarm) {
   const records = [...log.machine.tasks.values()];
-  const specs = records.map(({ spec }) => spec);
+  const specOf = async (id: string) => log.machine.tasks.get(id)?.spec ?? null;
+  const tasks = records.map(toJson);
   const { signal } = new AbortController();
   return landRun(
     { ...repository.place, into: 'main' },
-    { signal, specs, tasks: records.map(toJson), onEvent: () => undefined },
+    { delivery: isFinal(tasks) ? 'all' : 'none', signal, specOf, tasks, onEvent: () => undefined },
   );
 }
 
