@@ -52,7 +52,7 @@ import { reportStatus, Service } from './swarm/server/service.ts';
 import { NodeMetrics } from './swarm/telemetry/node-metrics.ts';
 import type { TaskTracer, TracerOptions } from './swarm/telemetry/task-tracer.ts';
 import { createAttemptRunner } from './swarm/worker/attempt.ts';
-import { decideHooks } from './swarm/worker/hook-policy.ts';
+import { agentsOf } from './swarm/worker/instance-agents.ts';
 import { LATEST_LEVEL } from './tasks/level.ts';
 import { type ApplyResult, TaskMachine } from './tasks/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from './tasks/task.ts';
@@ -72,6 +72,8 @@ export interface ComposeOptions {
   readonly runKey?: string;
   /** Replaces what the roster says about its worker. */
   readonly assignment?: Assignment;
+  /** The user named its agent file, so tasks in worktrees use that one too. Default: as in the roster. */
+  readonly isAgentChosen?: boolean;
   /** Replaces the executor that the roster names. */
   readonly executor?: Executor;
   /** Called for errors that the instance recovers from. */
@@ -125,10 +127,9 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     history: { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble },
     instanceId: memberId,
     life,
-    definition,
     executor,
     machine,
-    hooks: await decideHooks(definition, roster.requireHooks),
+    ...(await agentsOf(state, options)),
     status: () => instance.status(),
   });
   const metrics = new NodeMetrics();

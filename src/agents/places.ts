@@ -53,6 +53,12 @@ export function userAgentFolder({ home, config }: ClientFolders): string {
 /** The agents of this package: beside `src/` in a clone, beside `dist/` when installed. */
 export const PACKAGE_AGENTS = fileURLToPath(new URL('../../agents', import.meta.url));
 
+/** The agent of instances for which the user names none. */
+export const DEFAULT_AGENT = join(PACKAGE_AGENTS, 'raft-manager.md');
+
+/** The default agent for tasks in worktrees. It may edit files, because the worktree isolates its changes. */
+export const WORKTREE_AGENT = join(PACKAGE_AGENTS, 'coder.md');
+
 /**
  * SHA-256 of every text that a release had in `agents/`, this one's among them. `init` replaces and removes only such
  * texts, and their hooks need no permission. Add a line when an agent file changes, and keep the released ones.

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
-import { PACKAGE_AGENTS } from '../agents/places.ts';
+import { DEFAULT_AGENT } from '../agents/places.ts';
 import type { Millis, NodeId } from '../protocol/ids.ts';
 import { DEFAULT_INSTANCES, DEFAULT_LEASE_MS } from '../protocol/limits.ts';
 import { makeTemporaryFolder, rmSync } from '../shell/files.ts';
@@ -20,7 +20,7 @@ import { SwarmClient } from './swarm-client.ts';
 export interface CreateSwarmOptions extends WorkOptions {
   /** Number of instances, 1 to 64. Default: 3, which tolerates one failure. Three or five are voters; the rest are learners. */
   readonly instances?: number;
-  /** Agent files, assigned to the instances round-robin. Default: the bundled raft-manager agent. */
+  /** Agent files, assigned to the instances round-robin. Default: the bundled raft-manager agent, and coder for worktrees. */
   readonly agents?: readonly string[];
   /**
    * State directory. Default: a temporary directory, which `stop` removes. If the directory already contains a swarm, that
@@ -103,11 +103,12 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
 }
 
 async function bootstrap(folder: SwarmFolder, dir: string, options: CreateSwarmOptions): Promise<void> {
-  const { agents = [resolve(PACKAGE_AGENTS, 'raft-manager.md')], instances = DEFAULT_INSTANCES } = options;
+  const { agents = [DEFAULT_AGENT], instances = DEFAULT_INSTANCES } = options;
   const definitions = await Promise.all(agents.map((file) => loadAgentFile(resolve(file))));
   const roster = planSwarm({
     name: 'swarm',
     definitions,
+    isAgentChosen: options.agents !== undefined,
     instances,
     port: 0,
     workspace: resolve(options.workspace ?? '.'),

@@ -21,6 +21,7 @@ export interface StartOptions {
   readonly folder: SwarmFolder;
   readonly name: NodeId;
   readonly executor: Executor | undefined;
+  readonly isAgentChosen?: boolean;
   readonly onTrouble: ((error: unknown) => void) | undefined;
 }
 
@@ -39,11 +40,12 @@ export interface StartedInstance extends SwarmInstance {
 }
 
 export async function startNamedInstance(options: StartOptions): Promise<StartedInstance> {
-  const { executor, folder, name, onTrouble } = options;
+  const { executor, folder, isAgentChosen = false, name, onTrouble } = options;
   const report = onTrouble ?? warn;
   const running = await startInstance({
     folder,
     id: name,
+    isAgentChosen,
     version: 'library',
     ...(executor === undefined ? {} : { executor }),
     onTrouble: (error) => onTrouble?.(error),

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
-import { PACKAGE_AGENTS } from '../agents/places.ts';
+import { DEFAULT_AGENT } from '../agents/places.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
@@ -53,7 +53,7 @@ const NAME_PATTERN = /^[A-Za-z0-9._-]{1,48}$/;
  *   swarm; BAD_INPUT for invalid options.
  */
 export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedInstance> {
-  const { agent = resolve(PACKAGE_AGENTS, 'raft-manager.md'), nodes = [], onTrouble } = options;
+  const { agent = DEFAULT_AGENT, nodes = [], onTrouble } = options;
   const { advertise, listen } = options;
   const definition = await loadAgentFile(resolve(agent));
   const name = options.name ?? idStem(definition.name).slice(0, 48);
@@ -72,7 +72,8 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
     project: await takeOverProject({ dir: options.dir }),
     ...present({ token, listen, advertised: advertise }),
   });
-  const instance = await startNamedInstance({ folder, name: name as NodeId, executor, onTrouble });
+  const isAgentChosen = options.agent !== undefined;
+  const instance = await startNamedInstance({ folder, name: name as NodeId, executor, isAgentChosen, onTrouble });
   const client = await SwarmClient.connect({ dir: folder.root, name: instance.id });
   const stop = async (): Promise<void> => {
     await client.close();

@@ -149,6 +149,7 @@ async function work(folder: SwarmFolder, name: NodeId, options: AgentOptions, in
   });
   void interrupts.first.then(() => end('stopped'));
   const running: RunningInstance = await startInstance({
+    isAgentChosen: true,
     folder,
     id: name,
     version: packageVersion(),

@@ -1,7 +1,7 @@
 /** Plans a new swarm from the user's options and agent files. */
 import { resolve } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { PACKAGE_AGENTS } from '../../agents/places.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
 import { engineIn } from '../../etcd/engine.ts';
 import type { ExecutorName } from '../../executors/port.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
@@ -66,6 +66,7 @@ export async function planFromOptions(
   const roster = planSwarm({
     name,
     definitions,
+    isAgentChosen: (options.agentFile ?? []).length > 0,
     instances: workers?.length ?? options.agents ?? Math.max(DEFAULT_INSTANCES, definitions.length),
     port: options.port,
     workspace: project.project,
@@ -108,7 +109,7 @@ function checkWorkers({ agents, executor, worker }: BootstrapOptions): void {
 
 async function loadDefinitions(files: readonly string[], warn: NewSwarm['warn']): Promise<readonly AgentDefinition[]> {
   const { loadWithWarnings } = await import('../../agents/load.ts');
-  const paths = (files.length > 0 ? files : [resolve(PACKAGE_AGENTS, 'raft-manager.md')]).map((path) => resolve(path));
+  const paths = (files.length > 0 ? files : [DEFAULT_AGENT]).map((path) => resolve(path));
   const agents = await Promise.all(paths.map(loadWithWarnings));
   for (const warning of agents.flatMap(({ warnings }) => warnings)) warn(warning);
   return agents.map(({ definition }) => definition);

@@ -1,4 +1,5 @@
 import { type AgentDefinition, electionTraits } from '../../agents/definition.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
 import type { ExecutorName } from '../../executors/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LEASE_MS, MAX_LOCAL_INSTANCES, MIN_LEASE_MS } from '../../protocol/limits.ts';
@@ -9,6 +10,8 @@ import { newClusterId, type Roster, type RosterNode, voterCount } from '../data-
 export interface FoundingPlan {
   readonly name: string;
   readonly definitions: readonly AgentDefinition[];
+  /** The user named the agent files. */
+  readonly isAgentChosen?: boolean;
   readonly instances: number;
   /** What they listen on; default: loopback. */
   readonly host?: string;
@@ -58,7 +61,17 @@ export function planSwarm(plan: FoundingPlan): Roster {
     const place = { port: nodePort, ...advertised };
     const executor = plan.workers?.[at] ?? plan.executors?.get(definition);
     const work = executor === undefined ? {} : { executor };
-    return { id, agent: name, agentFile: source.path, voter, ...place, ...electionTraits(definition), ...work };
+    const chosen = plan.isAgentChosen && source.path === DEFAULT_AGENT ? ({ isAgentChosen: true } as const) : {};
+    return {
+      id,
+      agent: name,
+      agentFile: source.path,
+      ...chosen,
+      voter,
+      ...place,
+      ...electionTraits(definition),
+      ...work,
+    };
   });
   return {
     format: 1,

@@ -24,6 +24,8 @@ const nodeSchema = z.strictObject({
   id,
   agent: z.string(),
   agentFile: z.string(),
+  /** Set if the user named the default agent's file. Tasks in worktrees then use it too, instead of `coder`. */
+  isAgentChosen: z.exactOptional(z.literal(true)),
   voter: z.boolean(),
   /** Election rank, from the agent file when the swarm was created. */
   rank: z.int().check(z.minimum(0)),
@@ -161,7 +163,7 @@ const FIRST_EXECUTORS: readonly string[] = ['command', 'claude', 'claude-code'];
 function formatOf({ engine, executor, nodes, verifyJobs, worktrees }: Roster): number {
   const isFirst =
     FIRST_EXECUTORS.includes(executor) &&
-    nodes.every((node) => node.executor === undefined) &&
+    nodes.every((node) => node.executor === undefined && node.isAgentChosen === undefined) &&
     engine === undefined &&
     verifyJobs === undefined &&
     worktrees === undefined;

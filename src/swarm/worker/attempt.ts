@@ -23,8 +23,10 @@ import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import { AttemptHistory, type HistoryOptions } from './attempt-history.ts';
+import { commentsIn, followUpOf } from './comments.ts';
 import { taskEnvironment } from './task-environment.ts';
 import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
+import { missingIncludeText } from './worktree-feedback.ts';
 
 /** How one attempt ended, for the log. `lost`: the lease is over, and nothing is reported. */
 export type AttemptEnd =
@@ -77,6 +79,8 @@ export interface AttemptOptions {
   readonly model?: string | undefined;
   readonly maxTurns?: number | undefined;
   readonly hooks: HookPolicy;
+  /** Replaces the agent for tasks in worktrees. */
+  readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
   /** Working folder of tasks and hooks, except of tasks in worktrees. */
   readonly workspace: string;
   /** Folder for worktrees. Default: beside the repository. */
@@ -101,7 +105,10 @@ export function createAttemptRunner(options: AttemptOptions): AttemptRunner {
   const failed = (error: unknown): AttemptEnd => {
     return { kind: 'failed', result: { output: '', hooks: [] }, reason: messageOf(error), next: 'retry' };
   };
-  return (attempt) => new AttemptRun(options, attempt).runRecorded(failed);
+  return (attempt) => {
+    const agent = attempt.record.spec.worktree === undefined ? undefined : options.worktreeAgent;
+    return new AttemptRun({ ...options, ...agent }, attempt).runRecorded(failed);
+  };
 }
 
 /** One attempt: pre hook, executor, post hook, in this order and each at most once. */
@@ -185,7 +192,7 @@ class AttemptRun {
     const open = () => openTaskWorktree(spec, { cwd, worktrees, taskId: bareId(record.id), signal });
     this.#worktree = await this.#measure('worktree', open, () => ({}));
     for (const pattern of this.#worktree.missing) {
-      context.reportProgress(`.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`);
+      context.reportProgress(missingIncludeText(pattern));
     }
   }
 
@@ -379,19 +386,6 @@ class AttemptRun {
   #result(output: string, { exitCode, usage, work }: Partial<AttemptOutcome>): AttemptResult {
     return { output, hooks: this.#hooks, ...present({ exitCode, usage, work }) };
   }
-}
-
-/** What people have said since the last attempt. */
-export function followUpOf({ notes }: Pick<TaskRecord, 'notes'>): Pick<Execution, 'followUp'> {
-  const followUp = commentsIn(notes.slice(notes.findLastIndex(({ isAnswer }) => isAnswer !== true) + 1));
-  return followUp === undefined ? {} : { followUp };
-}
-
-export function commentsIn(notes: TaskRecord['notes']): string | undefined {
-  const said = notes
-    .filter(({ isAnswer }) => isAnswer === true)
-    .map(({ agent, text }) => `Comment from ${agent}: ${text}`);
-  return said.length === 0 ? undefined : said.join('\n\n');
 }
 
 function recordOf({ phase, outcome, exitCode, durationMs, stdout, stderr }: HookReport): HookRecord {

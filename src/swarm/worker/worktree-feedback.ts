@@ -16,6 +16,10 @@ export function conflictText(conflicts: readonly Conflict[]): string {
   ].join('\n');
 }
 
+export function missingIncludeText(pattern: string): string {
+  return `.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`;
+}
+
 /** `setup` or `verify` has failed in the clean checkout. */
 interface CleanFailure {
   readonly reason: string;
