@@ -210,8 +210,8 @@ export class TaskMachine {
   }
 
   /** Ids of the tasks without a run that are ready at wall clock `at`, best first. */
-  readyTasks(at: number): readonly string[] {
-    return readyTasks(this.#state, at);
+  readyTasks(at: number, runId?: string): readonly string[] {
+    return readyTasks(this.#state, at, runId);
   }
 
   /** The assignments that the coordinator should propose at wall clock `at`. */

@@ -40,6 +40,7 @@ const schema = z.discriminatedUnion('kind', [
     holders: z.array(z.string()).max(MAX_HOLDERS),
     capabilities: z.array(z.string()).max(MAX_CAPABILITIES),
     since: z.int().min(0).nullable(),
+    runId: z.string().exactOptional(),
   }),
   z.object({ kind: z.literal('checkpoint'), index: z.int().positive() }),
   z.object({ kind: z.literal('records'), namespace: z.string() }),

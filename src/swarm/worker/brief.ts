@@ -14,6 +14,8 @@ export interface BriefQuery {
   readonly capabilities: readonly string[];
   /** Report changes of tasks after this log index; null: none. */
   readonly since: number | null;
+  /** The run that `ready` and `paused` are about. Default: the tasks without a run. */
+  readonly runId?: string;
 }
 
 export interface Brief {
@@ -69,12 +71,12 @@ export function briefOf(query: BriefQuery, { machine, node, now }: Asked): Brief
     coordinator: leaderId ?? null,
     term,
     role,
-    paused: machine.paused ?? null,
+    paused: (query.runId === undefined ? machine.paused : machine.runs.get(query.runId)?.paused) ?? null,
     counts: { ...machine.counts },
     appliedIndex: machine.appliedIndex,
     held: query.holders.flatMap((holder) => heldBy(machine, holder)),
     reservations: [...machine.reservations.values()].map((one) => noticeOf(one, node)),
-    ready: bestReady(machine, [...query.capabilities, PROMPT_WORK], now),
+    ready: bestReady(machine, query, now),
     changes: query.since === null ? [] : changesSince(machine, query.since, query.holders),
   };
 }
@@ -97,8 +99,9 @@ function noticeOf(
   return { id, holder, paths, mode, fence, until: renewal === undefined ? null : renewal.at + durationMs };
 }
 
-function bestReady(machine: TaskMachine, capabilities: readonly string[], now: number): Brief['ready'] {
-  for (const id of machine.readyTasks(now)) {
+function bestReady(machine: TaskMachine, query: BriefQuery, now: number): Brief['ready'] {
+  const capabilities = [...query.capabilities, PROMPT_WORK];
+  for (const id of machine.readyTasks(now, query.runId)) {
     const record = machine.tasks.get(id);
     if (record === undefined || !needsOf(record.spec).every((need) => capabilities.includes(need))) continue;
     return { id, title: record.spec.title };

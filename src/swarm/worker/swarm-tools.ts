@@ -8,8 +8,10 @@ import type { SubmitCommand, TaskFence } from '../../tasks/command.ts';
 import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import { toJson } from '../../tasks/task.ts';
+import { qualifiedId, splitTaskId } from '../../tasks/task-id.ts';
 import { isLarge, submitLarge } from '../client/large-submission.ts';
 import { settled } from '../client/retry.ts';
+import { commandInRun, overviewOfRun, withBareIds } from '../client/run-view.ts';
 import type { CommandSession } from '../client/session.ts';
 import { type OtherProject, pathFrom, surroundingsOf } from '../data-dir/discovery.ts';
 import { locateProject, type SwarmFolder } from '../data-dir/layout.ts';
@@ -30,11 +32,16 @@ export interface SwarmToolsOptions {
 /** The swarm operations that an executor may use, through its own node. */
 export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): SwarmTools {
   const { instanceId, machine, session } = options;
+  // An agent sees only its own run, with bare ids.
+  const { run: runId } = splitTaskId(task.taskId);
+  const seen = <T>(value: T): T => (runId === undefined ? value : withBareIds(runId, value));
   const ask = <Kind extends 'overview' | 'reservations'>(kind: Kind): Promise<Answers[Kind]> =>
     queryNode(options, { kind }) as Promise<Answers[Kind]>;
   return {
     async status() {
-      const { paused, counts, instances, usage } = await ask('overview');
+      const overview = await ask('overview');
+      const [run] = runId === undefined ? [] : machine.describeRuns(runId);
+      const { paused, counts, instances, usage } = run === undefined ? overview : overviewOfRun(overview, run);
       const { leaderId, term } = options.node().status();
       const reservations = await ask('reservations');
       return { coordinator: leaderId ?? null, term, paused, counts, instances, usage, reservations };
@@ -54,7 +61,8 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       return Promise.all([here(), ...others.map(elsewhere)]);
     },
     async submit(tasks, key = randomUUID()) {
-      const command = parseCommand({ kind: 'submit', key, tasks }) as SubmitCommand;
+      const given = parseCommand({ kind: 'submit', key, tasks });
+      const command = (runId === undefined ? given : commandInRun(runId, given)) as SubmitCommand;
       const swarm = {
         execute: session.execute.bind(session),
         query: async () => {
@@ -62,7 +70,7 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
           return [...machine.tasks.values()].map(toJson) as never;
         },
       };
-      return (await (isLarge(command) ? submitLarge(swarm, command) : session.execute(command))).taskIds;
+      return seen(await (isLarge(command) ? submitLarge(swarm, command) : session.execute(command))).taskIds;
     },
     async note(text) {
       await session.execute({ kind: 'note', ...task, text });
@@ -86,8 +94,9 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       }
       await session.execute({ kind: 'release-reservation', reservationId, fence });
     },
-    async task(id) {
-      return ((await queryNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
+    async task(name) {
+      const id = runId === undefined ? name : qualifiedId(runId, name);
+      return seen((await queryNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
     },
   };
 }
