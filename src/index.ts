@@ -28,6 +28,7 @@ export { SwarmClient } from './api/swarm-client.ts';
 export type { Assignment, Work, WorkResult } from './api/work.ts';
 export type { HookReport } from './hooks/runner.ts';
 export { type ErrorCode, SwarmError } from './protocol/errors.ts';
+export type { AssignedWorktree } from './runs/claim.ts';
 export {
   type CrdtClient,
   type CrdtOptions,

@@ -1,4 +1,5 @@
 import type { Millis } from '../protocol/ids.ts';
+import type { OpenedClaim } from '../runs/claim.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Overview } from '../swarm/port.ts';
 import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/command.ts';
@@ -9,7 +10,7 @@ import type { Usage } from '../tasks/usage.ts';
 export type NewTask = Partial<TaskSpec>;
 
 /** A lease on one task. It expires after `leaseMs` unless it is renewed. */
-export interface Claim extends TaskFence {
+export interface Claim extends TaskFence, OpenedClaim {
   readonly leaseMs: Millis;
   readonly task: TaskDetail;
 }

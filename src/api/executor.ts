@@ -1,8 +1,8 @@
-import type { Execution, ExecutionResult, Executor, ExecutorName } from '../executors/port.ts';
+import type { Execution, Executor, ExecutorName } from '../executors/port.ts';
 import { checkExecutor, createExecutor } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { type Assignment, runWork, type Work, type WorkEnd } from './work.ts';
+import { type Assignment, resultOf, runWork, type Work } from './work.ts';
 
 /**
  * What executes the tasks assigned to an instance: a function, which receives both scripts and prompts, or the name of a
@@ -57,18 +57,13 @@ function executorOf(work: Work): Executor {
 
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
+  const { cwd: path, followUp, worktree: own } = execution;
   const note = (text: string): Promise<void> => swarm.note(text);
-  return { taskId, title, prompt, run, worker: instanceId, fence, attempt, notes, note };
+  const extras = present({ followUp, worktree: own && { path, verify: own.verify } });
+  return { taskId, title, prompt, run, worker: instanceId, fence, attempt, notes, note, ...extras };
 }
 
 function abortReason({ signal, taskId }: Execution): SwarmError {
   if (signal.reason === 'stopping') return new SwarmError('STOPPED', 'the instance is stopping');
   return new SwarmError('STALE_FENCE', `task ${taskId} was cancelled or reassigned to another worker`);
-}
-
-function resultOf(end: WorkEnd): Omit<ExecutionResult, 'durationMs'> {
-  const defaults = { exitCode: undefined, reason: undefined, output: '' };
-  if (end.kind === 'abandoned') return { ...defaults, outcome: 'cancelled' };
-  const { kind: outcome, usage, ...rest } = end;
-  return { ...defaults, outcome, ...rest, ...present({ usage }) };
 }

@@ -2,6 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
+import { completeClaim, openClaim } from '../runs/claim.ts';
+import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { NO_TASK_NOW } from '../swarm/client/retry.ts';
 import { buildTask, newId } from '../swarm/client/task-requests.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
@@ -48,7 +50,7 @@ export class SwarmClient implements Swarm {
   readonly #keeper: LeaseKeeper;
   /** Ends the renewals of a reservation, by its id. */
   readonly #reserved = new Map<string, () => void>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   private constructor(name: string, folder: SwarmFolder, swarm: Swarm, capabilities: readonly string[]) {
     this.name = name;
@@ -90,13 +92,23 @@ export class SwarmClient implements Swarm {
    * no task is ready. Only one client can hold a claim. It expires after `leaseMs` (default: the swarm's setting, five
    * minutes) unless it is renewed; `work` renews it automatically.
    *
-   * @throws SwarmError NOT_CLAIMABLE or UNKNOWN_TASK if `taskId` is given; PAUSED, LIMIT_EXCEEDED
+   * A task that runs in a worktree comes with it, after `setup`: see `Claim.worktree`. Without `taskId`, such a task is
+   * claimed only by a client with the capability `worktree-work`.
+   *
+   * @throws SwarmError NOT_CLAIMABLE or UNKNOWN_TASK if `taskId` is given; PAUSED, LIMIT_EXCEEDED; SETUP_FAILED, which
+   *   counts as a failed attempt; BAD_INPUT if the worktree cannot be created on this machine.
    */
   async claim(options: { readonly taskId?: string; readonly leaseMs?: Millis } = {}): Promise<Claim | undefined> {
     const claimant = { id: this.name, capabilities: this.#capabilities };
     const claiming = this.execute({ kind: 'claim', requestId: randomUUID(), claimant, ...options });
     const claimed = await claiming.catch(ifCode('NOTHING_READY'));
-    return claimed && { ...claimed, task: await this.task(claimed.taskId) };
+    if (claimed === undefined) return undefined;
+    const task = await this.task(claimed.taskId);
+    return { ...claimed, task, ...(await openClaim(this.#claimContext, fenceOf(claimed), task)) };
+  }
+
+  get #claimContext(): ClaimContext {
+    return { swarm: this.#swarm, folder: this.#folder, environment: process.env, signal: this.#closing.signal };
   }
 
   /**
@@ -124,24 +136,36 @@ export class SwarmClient implements Swarm {
   async #claimIfReady(wanted: { readonly leaseMs?: Millis }): Promise<Claim | undefined> {
     const { counts, paused } = await this.query({ kind: 'overview' });
     if (counts.queued === 0 || paused !== null) return undefined;
-    return this.claim(wanted).catch(ifCode(...NO_TASK_NOW));
+    return this.claim(wanted).catch(ifCode(...NO_TASK_NOW, 'SETUP_FAILED'));
   }
 
   /**
    * Runs `work` for a claimed task and records the result. Renews the lease while `work` runs, and aborts its signal if the
    * lease is lost. If `work` fails, the failure is returned as an outcome and not thrown.
    *
+   * In a worktree, the changes are verified and merged. As on an instance, `work` is called again with `followUp` if that
+   * fails, and the task is parked for review if it keeps failing.
+   *
    * @throws SwarmError NO_QUORUM or OUTCOME_UNKNOWN if the result could not be recorded.
    */
   async work(claim: ClaimedTask, work: Work): Promise<WorkOutcome> {
     const { fence, leaseMs, taskId } = claim;
     const { end, lost } = await this.#keeper.keep({ kind: 'task', id: taskId, fence, durationMs: leaseMs });
-    return workOn(this, { claim, lost, work }).finally(end);
+    return workOn(this, { claim, lost, work, context: this.#claimContext }).finally(end);
   }
 
-  /** Completes a claimed task. @throws SwarmError STALE_FENCE if the claim is no longer valid. */
-  async complete(claim: TaskFence, ending: Ending = {}): Promise<void> {
-    await this.execute({ kind: 'complete', ...fenceOf(claim), output: '', hooks: [], ...ending });
+  /**
+   * Completes a claimed task. The changes in its worktree, if it has one, are committed, verified and merged first, while
+   * the claim is renewed.
+   *
+   * @throws SwarmError STALE_FENCE if the claim is no longer valid. VERIFY_FAILED, MERGE_CONFLICT, NO_CHANGES,
+   *   COMMIT_REFUSED, SETUP_FAILED, RESERVED or NEW_COMMENTS: the task stays claimed, and the message says what to fix.
+   *   NEEDS_APPROVAL: the changes weaken tests, and the task was parked for review.
+   */
+  async complete(claim: TaskFence & { readonly task?: ClaimedTask['task'] }, ending: Ending = {}): Promise<void> {
+    const result = { output: '', ...ending };
+    if (claim.task?.worktree !== null) return completeClaim(this.#claimContext, claim, result);
+    await this.execute({ kind: 'complete', ...fenceOf(claim), hooks: [], ...result });
   }
 
   /** Fails the attempt with a one-line reason, and returns the task's new state. @throws SwarmError STALE_FENCE */
@@ -271,7 +295,7 @@ export class SwarmClient implements Swarm {
 
   /** Ends all watches and aborts the signals of running work. Leases that were not released expire. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#keeper.stop();
     await this.#notices.close();
     await this.#swarm.close();
@@ -279,7 +303,7 @@ export class SwarmClient implements Swarm {
 
   #throwIfOver(signal: AbortSignal | undefined): void {
     signal?.throwIfAborted();
-    if (this.#isClosed) throw new SwarmError('STOPPED', 'the client is closed');
+    if (this.#closing.signal.aborted) throw new SwarmError('STOPPED', 'the client is closed');
   }
 }
 

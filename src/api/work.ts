@@ -1,12 +1,16 @@
+import type { ExecutionResult } from '../executors/port.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { type AssignedWorktree, workOnClaim } from '../runs/claim.ts';
+import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { afterAwake } from '../shell/awake-timer.ts';
+import { recordOf } from '../swarm/client/task-requests.ts';
 import type { FailCommand, ResultValues, TaskFence } from '../tasks/command.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { clip } from '../tasks/text.ts';
-import type { Usage } from '../tasks/usage.ts';
+import { addUsage, NO_USAGE, type Usage } from '../tasks/usage.ts';
 import type { ClaimedTask, Ending, Failure, WorkOutcome } from './client-port.ts';
 
 /** One attempt at a task, as passed to a `Work` function. */
@@ -25,6 +29,16 @@ export interface Assignment {
   readonly attempt: number;
   /** Notes of earlier attempts, oldest first. */
   readonly notes: TaskJson['notes'];
+  /**
+   * Set if the task runs in a git worktree. Change files only there: they are committed, verified and merged when the
+   * function returns. For a prompt that requires no changes, end the output with the line `NO CHANGES: <reason>`.
+   */
+  readonly worktree?: AssignedWorktree;
+  /**
+   * What to fix: the output of a failed `verify`, merge conflicts, or comments of users. The function is called again with
+   * it in the same attempt, with its earlier changes in the worktree. Contains text by others.
+   */
+  readonly followUp?: string;
   /**
    * Aborted when the work must stop immediately: the task was cancelled, lost its lease or timed out, or the worker is
    * stopping. The abort reason is a `SwarmError` (`STALE_FENCE`, `TIMEOUT`, `STOPPED`). A result returned after that is
@@ -119,6 +133,14 @@ function endOf(result: WorkResult): WorkEnd {
   return { kind: 'failed', reason: clip(failed, MAX_LINE_CHARS), next, output, usage };
 }
 
+/** The end of a work function in the terms of an executor. */
+export function resultOf(end: WorkEnd): Omit<ExecutionResult, 'durationMs'> {
+  const defaults = { exitCode: undefined, reason: undefined, output: '' };
+  if (end.kind === 'abandoned') return { ...defaults, outcome: 'cancelled' };
+  const { kind: outcome, usage, ...rest } = end;
+  return { ...defaults, outcome, ...rest, ...present({ usage }) };
+}
+
 /** Resolves `ABORT_GRACE_MS` after `stop`, unless the work ends before. */
 async function abandonAfterGrace(stop: AbortSignal, ended: AbortSignal): Promise<WorkEnd> {
   await new Promise<void>((resolve) => {
@@ -149,18 +171,37 @@ interface ClaimedWork {
   /** Aborted when the claim is lost, with a `SwarmError` STALE_FENCE as its reason. */
   readonly lost: AbortSignal;
   readonly work: Work;
+  readonly context: ClaimContext;
 }
 
 /** Runs `work` for a claimed task and records the result. */
-export async function workOn(worker: Worker, { claim, lost, work }: ClaimedWork): Promise<WorkOutcome> {
-  const assignment = assignmentOf(claim, worker);
-  const end = await runWork(work, assignment, { signal: lost, timeoutMs: claim.task.timeoutMs });
+export async function workOn(worker: Worker, claimed: ClaimedWork): Promise<WorkOutcome> {
+  const { claim, context, lost, work } = claimed;
+  // A claim that a program has constructed may not say whether the task has a worktree.
+  const task = claim.task.worktree === null ? undefined : await recordOf(context.swarm, claim.taskId);
   try {
+    if (task?.worktree != null) {
+      const inWorktree = { claim: { taskId: task.id, fence: claim.fence }, spec: task.worktree, task };
+      return await workOnClaim({ ...context, signal: lost }, inWorktree, roundsOf(worker, claimed));
+    }
+    const end = await runWork(work, assignmentOf(claim, worker), { signal: lost, timeoutMs: claim.task.timeoutMs });
     return await record(worker, claim, end, lost);
   } catch (error) {
     if (!hasCode(error, 'STALE_FENCE')) throw error;
     return { outcome: 'lost', reason: error.message };
   }
+}
+
+/** Calls `work` once for each round in a worktree, and adds up its usage. */
+function roundsOf(worker: Worker, { claim, work }: ClaimedWork): Parameters<typeof workOnClaim>[2] {
+  let usage: Usage | undefined;
+  return async (opened, signal) => {
+    const assignment = { ...assignmentOf(claim, worker), ...opened };
+    const result = resultOf(await runWork(work, assignment, { signal, timeoutMs: claim.task.timeoutMs }));
+    signal.throwIfAborted();
+    if (result.usage !== undefined) usage = addUsage(usage ?? NO_USAGE, result.usage);
+    return { ...result, durationMs: 0, ...present({ usage }) };
+  };
 }
 
 async function record(worker: Worker, claim: ClaimedTask, end: WorkEnd, lost: AbortSignal): Promise<WorkOutcome> {

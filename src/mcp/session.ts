@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isId, type Millis, type NodeId } from '../protocol/ids.ts';
+import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -66,6 +67,12 @@ export class Session {
   async siblings(): Promise<{ readonly by: string; readonly swarm: Swarm; readonly folder: SwarmFolder }> {
     const { client, folder } = await this.#options.link.linked();
     return { by: this.name ?? 'mcp', swarm: client, folder };
+  }
+
+  /** What opening and completing a claim needs. */
+  async claimContext(): Promise<ClaimContext> {
+    const { folder } = await this.#options.link.linked();
+    return { swarm: this, folder, environment: process.env };
   }
 
   /** Asks every node for its state, which works without a quorum. */

@@ -104,6 +104,8 @@ export interface Answer<Data> {
   readonly text: string;
 }
 
+const COMPLETE_AGAIN = 'Fix this in the worktree, then call task_update with action complete and the same fence.';
+
 /** What the model should do next, for errors whose message is not enough. */
 const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   NOT_RUNNING:
@@ -126,6 +128,13 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   PAUSED: 'The swarm is paused. Wait, or ask the user to run "raft-manager swarm resume".',
   BUDGET_EXHAUSTED: 'Tell the user that the budget is exhausted; only the user can raise it.',
   LIMIT_EXCEEDED: 'Send a smaller request, or wait for other work to finish.',
+  VERIFY_FAILED: COMPLETE_AGAIN,
+  MERGE_CONFLICT: COMPLETE_AGAIN,
+  NO_CHANGES: COMPLETE_AGAIN,
+  COMMIT_REFUSED: COMPLETE_AGAIN,
+  NEW_COMMENTS: COMPLETE_AGAIN,
+  SETUP_FAILED: `If the task is still claimed: ${COMPLETE_AGAIN} Otherwise tell the user that its setup command fails.`,
+  NEEDS_APPROVAL: 'Stop working on the task, and tell the user that it needs review.',
   BAD_INPUT: 'Fix the arguments and retry; nothing was changed.',
 };
 

@@ -50,6 +50,14 @@ export const RETRY_SAFETY = {
   UNKNOWN_BLOB: 'useless',
   STALE_VERSION: 'useless',
   UNKNOWN_DOCUMENT: 'useless',
+  // Work in a worktree
+  SETUP_FAILED: 'useless',
+  NO_CHANGES: 'useless',
+  COMMIT_REFUSED: 'useless',
+  VERIFY_FAILED: 'useless',
+  MERGE_CONFLICT: 'useless',
+  NEW_COMMENTS: 'useless',
+  NEEDS_APPROVAL: 'useless',
   // Storage and transport
   DATA_LOCKED: 'useless',
   DATA_DAMAGED: 'useless',

@@ -216,6 +216,10 @@ export interface TaskDetail extends TaskJson {
   readonly maxCostUsd: number | null;
   /** Null: works in the folder that all share. */
   readonly worktree: WorktreeSpec | null;
+  /** Duration of the current lease; absent without one, and in answers of earlier releases. */
+  readonly leaseMs?: number;
+  /** The commit that a user has approved for merging, if there is one. */
+  readonly approvedCommit?: string;
   /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
   readonly session?: AgentSession | null;
 }
@@ -228,7 +232,7 @@ export function leaseOf(record: TaskRecord): Lease | undefined {
 /** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
 export const PROMPT_WORK = 'prompt-work';
 
-/** The capability to work in a worktree and merge it. Only instances have it. */
+/** The capability to work in a worktree and merge it. Instances have it; a claimant may name it. */
 export const WORKTREE_WORK = 'worktree-work';
 
 export function needsOf(spec: TaskSpec): readonly string[] {
@@ -388,5 +392,6 @@ export function toDetail(record: TaskRecord): TaskDetail {
     maxTokens: maxTokens ?? null,
     maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
     worktree: worktree ?? null,
+    ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
   };
 }

@@ -22,6 +22,16 @@ const recordSchema = z.object({
   prepared: z.string().optional(),
   /** Ignored paths of which it may have the only copy. See `keepFor`. */
   kept: z.array(z.string()).optional(),
+  /** The state of a claimant's attempt, which spans several processes. */
+  claim: z
+    .object({
+      fence: z.number(),
+      /** Untracked paths after `setup`. */
+      untracked: z.array(z.string()).readonly(),
+      /** Log index up to which the claimant has received the comments of users. */
+      commentsUpTo: z.number(),
+    })
+    .optional(),
 });
 
 /** What is stored about a worktree, in the directory of its record. */

@@ -45,6 +45,11 @@ export interface OpenOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface OpenTaskOptions extends OpenOptions {
+  /** Called when the worktree is locked, before it is created or changed. The wait may have been long. */
+  readonly onLocked?: (() => Promise<unknown>) | undefined;
+}
+
 /** An attempt that has lost its lease takes a few seconds to stop. */
 const BUSY_TIMEOUT_MS = 60_000;
 /** Enough to check out a very large repository on a slow disk. */
@@ -77,10 +82,10 @@ export function isNeverCommitted(path: string): boolean {
 export async function openWorktree(
   place: RunPlace,
   taskId: string,
-  { signal }: OpenOptions = {},
+  { onLocked, signal }: OpenTaskOptions = {},
 ): Promise<TaskWorktree> {
   const branch = taskBranch(place.run, taskId);
-  const worktree = await openFolder(place, { name: refName(taskId), branch, signal });
+  const worktree = await openFolder(place, { name: refName(taskId), branch, onLocked, signal });
   try {
     const head = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
     return { ...worktree, branch, start: await startOf(place, head) };
@@ -90,7 +95,7 @@ export async function openWorktree(
   }
 }
 
-interface Target {
+interface Target extends Pick<OpenTaskOptions, 'onLocked'> {
   /** Name of its directory. */
   readonly name: string;
   /** Undefined for a detached HEAD. */
@@ -105,6 +110,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
   const record = recordFolder(place, target.name);
   const release = await lockOneOf([record], { signal: target.signal, timeoutMs: BUSY_TIMEOUT_MS });
   try {
+    await target.onLocked?.();
     const known = await readRecord(record);
     const isOwn = known !== undefined && (await isRegistered(record, known));
     const { path, state } = await locate(place, target.name, isOwn ? known.path : undefined);

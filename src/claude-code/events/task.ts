@@ -31,7 +31,17 @@ export async function onTaskCompleted(input: HookInput, session: Session): Promi
   if (entry === undefined) return NOTHING;
   if (input.agentId !== undefined && hasPaused(session.folder, input.agentId)) return NOTHING;
   const names = namesIn(session, input);
-  return session.withNode(WRITE_TIMEOUT, async (node) => complete(node, await taskOf(node, entry), names));
+  return session.withNode(WRITE_TIMEOUT, async (node) => {
+    const task = await taskOf(node, entry);
+    return task.awaitsMerge ? blockUnverified(task) : complete(node, task, names);
+  });
+}
+
+/** Claude Code ends a hook after seconds and then lets the event pass, so `verify` cannot run here. */
+function blockUnverified({ id }: ListedTask): Answer {
+  return block(
+    `${id} runs in a worktree, and is completed only after its changes are verified and merged. Claim it with the task_next tool if you have not, do the work in its worktree, and complete it with task_update first`,
+  );
 }
 
 /** Errors of a claim that need a look at the task. */
@@ -109,11 +119,14 @@ interface Entry {
 /** An entry of Claude Code's task list, as a task. */
 interface ListedTask extends Entry {
   readonly id: string;
+  /** It runs in a worktree and is not completed. */
+  readonly awaitsMerge: boolean;
 }
 
 async function taskOf(node: NodeLink, entry: Entry): Promise<ListedTask> {
   const known = await Promise.all(entry.ids.map((id) => node.ask({ kind: 'task', id })));
-  return { ...entry, id: known.find((task) => task !== null)?.id ?? entry.ids[0] };
+  const task = known.find((one) => one !== null);
+  return { ...entry, id: task?.id ?? entry.ids[0], awaitsMerge: task?.worktree != null && task.state !== 'completed' };
 }
 
 /**

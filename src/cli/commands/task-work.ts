@@ -3,22 +3,28 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { plain } from '../../shell/plain-text.ts';
+import type { ClaimContext } from '../../runs/claim-worktree.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import type { ClaimCommand, ResultValues } from '../../tasks/command.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
+import { Interrupts } from '../exit.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
-import { printResult, withSwarm } from '../reach.ts';
+import { folderOfSwarm, printResult, withTasks } from '../reach.ts';
 import { claimantName, type FenceOptions, fenceOption, textOf } from '../task-requests.ts';
-import { workLines } from '../view/task-record.ts';
+import { section, workLines } from '../view/task-record.ts';
 import { change, onTask } from './task-change.ts';
 
 /** The subcommands of `task` for workers outside the swarm's instances. */
 export function workCommands(): Command[] {
   return [
     new Command('claim')
-      .description('claim a task and print its command or prompt, and the fence')
-      .argument('[id]', 'task id (default: the next ready task)')
+      .description('claim a task and print its command or prompt, the fence, and its worktree if it has one')
+      .argument(
+        '[id]',
+        'task id (default: the next ready task; one in a worktree requires the capability worktree-work)',
+      )
       .option('--as <name>', 'name to claim it under (default: RAFT_MANAGER_AGENT, or USER-HOST)')
       .option('--capabilities <capability>', 'capability that you offer; repeatable', collect)
       .option('--lease <time>', 'how long the claim lasts without renewal', parseTime)
@@ -38,7 +44,7 @@ export function workCommands(): Command[] {
         await change(id, { kind: 'note', taskId: id, fence, text }, options, () => `note added to ${id}`);
       }),
     new Command('complete')
-      .description('mark a claimed task as completed')
+      .description('complete a claimed task; the changes in its worktree are committed, verified and merged first')
       .argument('<id>', 'task id')
       .addOption(fenceOption())
       .option('--output <text>', 'task output; "-" reads standard input')
@@ -72,12 +78,44 @@ const CLAIM_POLL_MS = 200;
 async function claimTask(id: string | undefined, options: ClaimOptions): Promise<void> {
   const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
   const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
-  await withSwarm(options, async (client) => {
-    const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0);
+  await withTasks(options, async (client) => {
+    const { openClaim, worktreeHint } = await import('../../runs/claim.ts');
+    const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0).catch(async (error: unknown) => {
+      if (!hasCode(error, 'NOTHING_READY')) throw error;
+      const hint = await worktreeHint(client, claimant.capabilities);
+      throw hint === undefined ? error : new SwarmError(error.code, `${error.message}. ${hint}`);
+    });
     const record = await recordOf(client, taskId);
-    const head = `${taskId} claimed with fence ${fence}: ${plain(record.title)}`;
-    printResult(options, record, () => [head, ...workLines(record)]);
+    const { followUp, worktree } = await withClaimContext(client, options, (context) =>
+      openClaim(context, { taskId, fence }, record),
+    );
+    const opened = present({ followUp, worktree: worktree && { ...record.worktree, path: worktree.path } });
+    printResult(options, { ...record, ...opened }, () => [
+      `${taskId} claimed with fence ${fence}: ${plain(record.title)}`,
+      ...workLines(record),
+      ...section('worktree (change files only here)', plainLines(worktree?.path ?? '')),
+      ...section('verify (must pass to complete the task)', plainLines(worktree?.verify ?? '')),
+      ...section('follow-up', plainLines(followUp ?? '')),
+    ]);
   });
+}
+
+/** Ctrl-C stops `setup` and `verify`. Their output is shown on a terminal; scripts get its end in the error. */
+async function withClaimContext<T>(
+  swarm: ClusterClient,
+  options: ReachOptions,
+  use: (context: ClaimContext) => Promise<T>,
+): Promise<T> {
+  const folder = await folderOfSwarm(options);
+  const interrupts = new Interrupts();
+  const onOutput = (text: string): void => {
+    if (process.stderr.isTTY) process.stderr.write(`${plainLines(text).join('\n')}${text.endsWith('\n') ? '\n' : ''}`);
+  };
+  try {
+    return await use({ swarm, folder, onOutput, environment: process.env, signal: interrupts.signal });
+  } finally {
+    interrupts.close();
+  }
 }
 
 /** Retries the claim until a task is ready or `waitMs` has elapsed. */
@@ -114,8 +152,19 @@ interface EndOptions extends FenceOptions {
 }
 
 async function completeTask(id: string, options: EndOptions): Promise<void> {
-  const command = { kind: 'complete', taskId: id, fence: options.fence, ...(await resultOf(options)) } as const;
-  await change(id, command, options, () => `${id} is completed`);
+  const { completeClaim } = await import('../../runs/claim.ts');
+  const result = await resultOf(options);
+  await withTasks(options, async (client) => {
+    const claim = { taskId: id, fence: options.fence };
+    await withClaimContext(client, options, (context) => completeClaim(context, claim, result));
+    const record = await recordOf(client, id);
+    printResult(options, record, `${id} is completed${mergeText(record)}`);
+  });
+}
+
+function mergeText({ merged, verified, worktree }: TaskDetail): string {
+  if (worktree === null) return '';
+  return merged ? `; its changes were ${verified ? 'verified and ' : ''}merged` : ' without changes';
 }
 
 async function failTask(id: string, options: EndOptions): Promise<void> {

@@ -2,6 +2,9 @@ import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '../../runs/claim.ts';
+import type { ClaimContext } from '../../runs/claim-worktree.ts';
+import { plainLines } from '../../shell/plain-text.ts';
 import { buildTask } from '../../swarm/client/task-requests.ts';
 import type { TaskFence, TaskSpec } from '../../tasks/command.ts';
 import { secretWarning } from '../../tasks/secrets.ts';
@@ -95,7 +98,8 @@ export const taskTools: readonly Tool[] = [
       const waiting = { claim, capabilities, waitMs: wanted.waitSeconds * 1_000 };
       const claimed = first.kind === 'claimed' ? first.claim : await claimWhenReady(waiting, call);
       if (claimed !== undefined) return claimResult(claimed, call);
-      const text = `no task became ready within ${wanted.waitSeconds} s; call task_next again to keep waiting, or check task_list`;
+      const hint = await worktreeHint(session, capabilities);
+      const text = `no task became ready within ${wanted.waitSeconds} s; ${hint ?? 'call task_next again to keep waiting, or check task_list'}`;
       return { data: { task: null }, text };
     },
   }),
@@ -107,8 +111,8 @@ export const taskTools: readonly Tool[] = [
     annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: false, openWorldHint: false },
     input: updateInput,
     output: z.object({ taskId: z.string(), state: z.string() }),
-    async run(update, { session }) {
-      const state = await applyUpdate(update, session);
+    async run(update, call) {
+      const state = await applyUpdate(update, call);
       return { data: { taskId: update.taskId, state }, text: `${update.taskId} is ${state}` };
     },
   }),
@@ -180,7 +184,8 @@ function outputOf({ output: text }: TaskDetail): string {
 }
 
 /** @throws SwarmError STALE_FENCE if a repeated request claimed a task that ended since */
-async function claimResult({ taskId: id, fence }: TaskFence, { session, signal }: Call) {
+async function claimResult({ taskId: id, fence }: TaskFence, call: Call) {
+  const { session, signal } = call;
   if (signal.aborted) {
     // The client never receives the response, so the task would stay claimed.
     await session.execute({ kind: 'release', taskId: id, fence, reason: 'the client cancelled its request' });
@@ -191,7 +196,24 @@ async function claimResult({ taskId: id, fence }: TaskFence, { session, signal }
     const state = task === null ? 'no longer exists' : `is now ${task.state}`;
     throw new SwarmError('STALE_FENCE', `task ${id}, which this requestId claimed with fence ${fence}, ${state}`);
   }
-  return { data: { task: workOf(task, fence) }, text: textOf(task, fence) };
+  const opened = await openClaim(await contextOf(call), { taskId: id, fence }, task);
+  return { data: { task: { ...workOf(task, fence), ...opened } }, text: textOf(task, fence) + worktreeText(opened) };
+}
+
+/** An upper bound for progress notifications: two runs each of `setup` and `verify`. */
+const MAX_CHECK_SECONDS = 2 * 3_600;
+
+/** Cancelling the call stops `setup` and `verify`. Their output is reported as progress. */
+async function contextOf({ reportProgress, session, signal }: Call): Promise<ClaimContext> {
+  const onOutput = (text: string): void => reportProgress(plainLines(text).at(-1) ?? '', MAX_CHECK_SECONDS);
+  return { ...(await session.claimContext()), signal, onOutput };
+}
+
+function worktreeText({ followUp, worktree }: OpenedClaim): string {
+  if (worktree === undefined) return '';
+  const rule =
+    'Change files only in this git worktree. Completing the task commits, verifies and merges them, so do not switch branches, stash or push';
+  return `\n${rule}: ${asData(worktree)}${followUp === undefined ? '' : `\nFollow-up: ${asData(followUp)}`}`;
 }
 
 function workOf(task: TaskDetail, fence: number) {
@@ -222,7 +244,8 @@ function textOf({ id, title, prompt, run, notes, attempts }: TaskDetail, fence: 
 type Update = z.output<typeof updateInput>;
 
 /** Returns the new state of the task. */
-async function applyUpdate(update: Update, session: Session): Promise<string> {
+async function applyUpdate(update: Update, call: Call): Promise<string> {
+  const { session } = call;
   const { action, text } = update;
   if (action === 'cancel') {
     await session.execute({ kind: 'cancel', taskId: update.taskId, reason: text });
@@ -236,7 +259,7 @@ async function applyUpdate(update: Update, session: Session): Promise<string> {
     case 'renew':
       return renew(held, session);
     case 'complete':
-      await session.execute({ kind: 'complete', ...held, output: text, hooks: [] });
+      await completeClaim(await contextOf(call), held, { output: text });
       return 'completed';
     case 'release':
       await session.execute({ kind: 'release', ...held, reason: text });

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -29,7 +30,6 @@ import {
 
 export interface DeliveryOptions {
   readonly task: {
-    /** Without its run. */
     readonly id: string;
     readonly title: string;
     readonly isPrompt: boolean;
@@ -67,7 +67,7 @@ export type Verdict =
   | (CheckFailure & { readonly kind: 'needs-review' });
 
 export interface CheckFailure {
-  readonly code: string;
+  readonly code: ErrorCode;
   readonly reason: string;
   readonly commit?: string | undefined;
 }
@@ -278,7 +278,7 @@ export class Delivery {
 
   #failureOf(
     { kind, output, reason }: StepResult,
-    { code, command }: { readonly code: string; readonly command: string },
+    { code, command }: { readonly code: ErrorCode; readonly command: string },
   ): CheckFailure | undefined {
     this.#options.signal.throwIfAborted();
     if (kind === 'passed') return undefined;

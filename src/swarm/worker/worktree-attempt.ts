@@ -8,7 +8,7 @@ import { checkRepository, ensureResult, findRepository } from '../../workspace/c
 import { beginAgain, openConflicts } from '../../workspace/merge.ts';
 import { commitOf, isMergedInto, resultBranch } from '../../workspace/place.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
-import { openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
+import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import { type CheckFailure, Delivery, type DeliveryOptions } from './delivery.ts';
 import { conflictText } from './worktree-feedback.ts';
 
@@ -35,10 +35,11 @@ export async function openTaskWorktree(
   spec: WorktreeSpec,
   {
     cwd,
+    onLocked,
     signal,
     taskId,
     worktrees,
-  }: {
+  }: OpenTaskOptions & {
     readonly cwd: string;
     readonly signal: AbortSignal;
     readonly taskId: string;
@@ -52,7 +53,7 @@ export async function openTaskWorktree(
   const { repository, root } = await checkRepository(cwd, { base, worktrees });
   const place = { repository, root, run };
   await ensureResult(place, base);
-  const worktree = await openWorktree(place, taskId, { signal });
+  const worktree = await openWorktree(place, taskId, { onLocked, signal });
   if (remote !== undefined && !worktree.isNew) await catchUp(worktree, remote, { signal });
   return worktree;
 }

@@ -89,7 +89,7 @@ export interface SmallSwarm {
 }
 
 /** A swarm of one instance in this process, with a client beside it. Both end with the test. */
-export async function startSwarm({ project }: Playground, agents = 0): Promise<SmallSwarm> {
+export async function startSwarm({ project }: Pick<Playground, 'project'>, agents = 0): Promise<SmallSwarm> {
   const definition = await loadAgentFile(join(PACKAGE_AGENTS, 'raft-manager.md'));
   const roster = planSwarm({
     name: 'swarm',

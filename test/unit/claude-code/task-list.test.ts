@@ -55,6 +55,15 @@ describe('an entry of the task list', () => {
     expect(await swarm.client.query({ kind: 'tasks' })).toHaveLength(3);
   });
 
+  test('cannot be completed without verify once it runs in a worktree', async () => {
+    const { id, play, swarm } = await withTask();
+    const spec = await swarm.client.query({ kind: 'spec', id });
+    if (spec === null) throw new Error('there is no task');
+    await swarm.client.execute({ kind: 'revise', task: { ...spec, worktree: { run: 'r1', base: 'a'.repeat(40) } } });
+    expect(await play.hook(COMPLETED)).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('task_update') });
+    expect(await onlyTask(swarm)).toMatchObject({ state: 'queued', attempts: 0 });
+  });
+
   test('is the same task for a whole team', async () => {
     const play = openPlayground();
     const swarm = await startSwarm(play);

@@ -1,0 +1,165 @@
+/** Gives a claimant what an instance has during an attempt in a worktree. */
+import { type Environment, lackingVariable } from '../hooks/environment.ts';
+import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { locateProject, type SwarmFolder } from '../swarm/data-dir/layout.ts';
+import { loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
+import { commentsIn } from '../swarm/worker/comments.ts';
+import type { DeliveryOptions } from '../swarm/worker/delivery.ts';
+import { ProgressFeed } from '../swarm/worker/progress-feed.ts';
+import { taskEnvironment } from '../swarm/worker/task-environment.ts';
+import { openTaskWorktree } from '../swarm/worker/worktree-attempt.ts';
+import { missingIncludeText } from '../swarm/worker/worktree-feedback.ts';
+import type { TaskFence, TaskSpec, WorktreeSpec } from '../tasks/command.ts';
+import { WORKTREE_LEVEL } from '../tasks/level.ts';
+import type { TaskDetail } from '../tasks/task.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { untrackedIn } from '../workspace/ignored-files.ts';
+import { changeRecord, readRecord } from '../workspace/record.ts';
+import { ClaimLease, type ClaimSwarm } from './claim-lease.ts';
+import { settingsOf } from './settings.ts';
+
+export interface ClaimContext {
+  readonly swarm: ClaimSwarm;
+  /** Its roster says where the repository is on this machine. */
+  readonly folder: SwarmFolder;
+  /** `setup` and `verify` get the same variables of it as on an instance. */
+  readonly environment: Environment;
+  /** Ends `setup`, `verify` and all waiting. */
+  readonly signal?: AbortSignal;
+  /** Receives the output of `setup` and `verify`. */
+  onOutput?(text: string): void;
+}
+
+/** A claim on a task that runs in a worktree. */
+export interface WorktreeClaim {
+  readonly claim: TaskFence;
+  readonly task: TaskDetail;
+  readonly spec: WorktreeSpec;
+}
+
+export interface ClaimAttempt {
+  readonly options: Omit<DeliveryOptions, 'reservedTimeoutMs'>;
+  /** Untracked paths when the claimant got the worktree; undefined before that. */
+  readonly untracked: readonly string[] | undefined;
+  /** Stores what later processes of this claim need. */
+  save(): Promise<void>;
+}
+
+/**
+ * Opens and locks the worktree of a claimed task, and renews the claim, until `use` ends.
+ *
+ * @throws SwarmError STALE_FENCE if the claim has ended; STOPPED after the signal; BAD_INPUT if this machine lacks the
+ *   repository or a variable of the task; DATA_LOCKED if another process keeps using the worktree.
+ */
+export async function withClaimAttempt<T>(
+  context: ClaimContext,
+  claimed: WorktreeClaim,
+  use: (attempt: ClaimAttempt) => Promise<T>,
+): Promise<T> {
+  const { onOutput, swarm } = context;
+  const lease = new ClaimLease(swarm, claimed.claim, claimed.task);
+  const signal = AbortSignal.any([lease.lost, ...(context.signal === undefined ? [] : [context.signal])]);
+  const feed = new ProgressFeed({ machine: { level: WORKTREE_LEVEL }, session: swarm }, claimed.claim);
+  const report = (text: string): void => {
+    feed.add(text);
+    onOutput?.(text);
+  };
+  let attempt: ClaimAttempt | undefined;
+  try {
+    await lease.renew();
+    attempt = await openAttempt(context, claimed, { lease, report, signal });
+    return await use(attempt);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    if (signal.reason instanceof SwarmError) throw signal.reason;
+    throw new SwarmError('STOPPED', `interrupted while working on ${claimed.task.id}; its worktree is kept`);
+  } finally {
+    attempt?.options.worktree.release();
+    await feed.close({ signal, output: '' });
+    lease.close();
+  }
+}
+
+async function openAttempt(
+  context: ClaimContext,
+  { claim, spec, task }: WorktreeClaim,
+  { lease, report, signal }: Pick<DeliveryOptions, 'report' | 'signal'> & { readonly lease: ClaimLease },
+): Promise<ClaimAttempt> {
+  const { environment, folder, swarm } = context;
+  const { name, verifyJobs, workspace: cwd, worktrees } = await settingsFor(context, task);
+  const id = bareId(task.id);
+  const variables = await variablesOf(context, task);
+  // The process that had the lock may have completed the task, and removed its worktree.
+  const onLocked = () => lease.task();
+  const worktree = await openTaskWorktree(spec, { cwd, onLocked, signal, taskId: id, worktrees });
+  try {
+    for (const pattern of worktree.missing) report(missingIncludeText(pattern));
+    const { fence } = claim;
+    const stored = (await readRecord(worktree.record))?.claim;
+    const saved = stored?.fence === fence ? stored : undefined;
+    let commentsUpTo = saved?.commentsUpTo ?? fence;
+    const options: ClaimAttempt['options'] = {
+      task: { id, title: task.title, isPrompt: task.isPrompt === true, approvedCommit: task.approvedCommit },
+      environment: {
+        ...taskEnvironment(variables, environment, worktree),
+        TASK_ID: id,
+        TASK_ATTEMPT: String(task.attempts),
+        AGENT_ID: lease.holder,
+        SWARM_ID: name,
+        FENCE: String(fence),
+        RAFT_MANAGER_DIR: folder.root,
+        ...present({ RAFT_MANAGER_RUN: task.runId ?? undefined }),
+      },
+      mergeLock: lease.mergeLock,
+      measure: (_part, work) => work(),
+      note: async (text) => void (await swarm.execute({ kind: 'note', ...claim, text })),
+      // The query also keeps a task that was just cancelled from being merged.
+      takeComments: async () => {
+        const since = (await lease.task()).notes.filter(({ index }) => index > commentsUpTo);
+        commentsUpTo = since.at(-1)?.index ?? commentsUpTo;
+        return commentsIn(since);
+      },
+      report,
+      signal,
+      spec,
+      verifyJobs,
+      worktree,
+    };
+    const save = async (): Promise<void> => {
+      const untracked = saved?.untracked ?? (await untrackedIn(worktree));
+      await changeRecord(worktree.record, { claim: { fence, untracked, commentsUpTo } });
+    };
+    return { options, save, untracked: saved?.untracked };
+  } catch (error) {
+    worktree.release();
+    throw error;
+  }
+}
+
+/** The settings with which a worker on this machine would run the task. */
+async function settingsFor(
+  { folder, swarm }: ClaimContext,
+  { runId }: TaskDetail,
+): Promise<Pick<Roster, 'name' | 'verifyJobs' | 'workspace' | 'worktrees'>> {
+  const own = loadRoster(folder);
+  const [run] = runId == null ? [] : await swarm.query({ kind: 'runs', runId });
+  if (run === undefined) return own;
+  // The paths of a run are those of its host's machine.
+  const isElsewhere = own.seeds !== undefined && own.beside === undefined;
+  const roster = isElsewhere ? own : settingsOf(locateProject(folder.root, {}, own.workspace), run).roster;
+  return { ...roster, name: run.key };
+}
+
+/** @throws SwarmError BAD_INPUT if a variable of `envFrom` is not available here. */
+async function variablesOf(
+  { environment, swarm }: ClaimContext,
+  { id }: TaskDetail,
+): Promise<Pick<TaskSpec, 'env' | 'envFrom'>> {
+  // A node of an earlier release does not know this query.
+  const spec = (await swarm.query({ kind: 'spec', id }).catch(ifCode('MALFORMED'))) ?? { env: {}, envFrom: [] };
+  const lacking = lackingVariable(environment, spec.envFrom ?? []);
+  if (lacking === undefined) return spec;
+  const unset = spec.envFrom?.find((name) => environment[name] === undefined);
+  throw new SwarmError('BAD_INPUT', unset === undefined ? lacking : `task ${id} requires ${unset}; set it and retry`);
+}
