@@ -6,10 +6,11 @@ import {
   MAX_PROGRESS_CHARS,
 } from '../protocol/limits.ts';
 import { accept, type Change, findHeld, putTask, refuse, unknownTask } from './change.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult } from './command.ts';
+import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec, WorktreeResult } from './command.ts';
 import { countUsage, holdAccount, taskExhaustion } from './controls.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
+import { RUN_LEVEL } from './run.ts';
 import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
 import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord } from './task.ts';
@@ -54,10 +55,24 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   if (endedAs(change.state, command, 'completed')) return accept({ ...done, ...grantedBefore(change.state, command) });
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
+  if (change.state.level >= RUN_LEVEL && !isDelivered(held.record.spec, command.work)) {
+    const remedy = 'complete it with "raft-manager task complete", task_update or SwarmClient of the current release';
+    return refuse(
+      'WRONG_STATE',
+      `${command.taskId} runs in a worktree, and its work was not verified and merged; ${remedy}`,
+    );
+  }
   const ended = endLease(change, held, { outcome: 'completed', result: command });
   finishTask(change, ended, { state: 'completed', reason: '' });
   const next = command.claimNext === undefined ? undefined : grantNext(change, held, command.claimNext);
   return accept(next === undefined ? done : { ...done, next });
+}
+
+/** Whether a report says that the work in a task's worktree is verified and merged, or that there is none. */
+function isDelivered({ worktree }: TaskSpec, work: WorktreeResult | undefined): boolean {
+  if (worktree === undefined) return true;
+  if (work === undefined) return false;
+  return work.commit === undefined || (work.merged && (work.verified || worktree.verify === undefined));
 }
 
 export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fail'> {

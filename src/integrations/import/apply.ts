@@ -2,9 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { hasCode, type SwarmError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
-import { execute } from '../../swarm/client/task-requests.ts';
+import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import { ABANDONED } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
+import { bareId } from '../../tasks/task-id.ts';
+import { taskBranch } from '../../workspace/place.ts';
 import { type ImportPlan, ownTasks, planImport } from './plan.ts';
 import type { ParsedSource } from './source.ts';
 
@@ -101,6 +103,9 @@ async function completeWithoutRunning(client: Client, { id, requires }: TaskJson
   );
   if (lease === undefined) return false;
   const output = 'marked as done at the source; no agent executed this task';
-  await execute(client, { kind: 'complete', taskId: id, fence: lease.fence, output, hooks: [] });
+  const { worktree } = await recordOf(client, id);
+  const branch = worktree == null ? undefined : taskBranch(worktree.run, bareId(id));
+  const unchanged = branch === undefined ? {} : { work: { branch, merged: false, verified: false } };
+  await execute(client, { kind: 'complete', taskId: id, fence: lease.fence, output, hooks: [], ...unchanged });
   return true;
 }

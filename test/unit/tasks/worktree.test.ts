@@ -21,9 +21,27 @@ function assign(): number {
 }
 
 describe('a task in a worktree', () => {
-  test('is not for outside agents, which would work in the folder of the user', () => {
+  test('is only for outside agents that ask for it, as others would work in the folder of the user', () => {
     const claimant = { id: 'session', capabilities: [] };
     expect(log.code({ kind: 'claim', requestId: 'r', claimant })).toBe('NOTHING_READY');
+    const able = { ...claimant, capabilities: [WORKTREE_WORK] };
+    expect(log.ok({ kind: 'claim', requestId: 'r', claimant: able }).taskId).toBe('a');
+  });
+
+  const merged = { ...work, merged: true };
+  const unchanged = { branch: work.branch, merged: false, verified: false };
+  test.each([
+    { why: 'merged and verified', level: 6, report: { work: merged }, state: 'completed' },
+    { why: 'unchanged', level: 6, report: { work: unchanged }, state: 'completed' },
+    { why: 'silent about its work', level: 6, report: {}, state: 'assigned' },
+    { why: 'not merged', level: 6, report: { work }, state: 'assigned' },
+    { why: 'merged without verify', level: 6, report: { work: { ...merged, verified: false } }, state: 'assigned' },
+    { why: 'silent, as in the logs of level 5', level: 5, report: {}, state: 'completed' },
+  ])('is $state after a completion that is $why', ({ level, report, state }) => {
+    log.ok({ kind: 'raise-level', level });
+    const code = log.code({ kind: 'complete', taskId: 'a', fence: assign(), ...report });
+    expect(code).toBe(state === 'completed' ? 'ok' : 'WRONG_STATE');
+    expect(log.task('a').phase.state).toBe(state);
   });
 
   test('shows its commit and that it was merged', () => {
