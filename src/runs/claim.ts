@@ -13,6 +13,7 @@ import { conflictText, outputTail } from '../swarm/worker/worktree-feedback.ts';
 import type { AttemptResult, FailCommand, ResultValues, TaskFence, WorktreeResult } from '../tasks/command.ts';
 import { workAt } from '../tasks/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task.ts';
+import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
 import { closeWorktree } from '../workspace/clean-up.ts';
 import { openConflicts } from '../workspace/merge.ts';
@@ -84,7 +85,7 @@ async function firstFollowUp({ options }: ClaimAttempt, task: TaskDetail): Promi
  *   Otherwise as `withClaimAttempt`.
  */
 export async function completeClaim(context: ClaimContext, given: TaskFence, result: ClaimResult): Promise<void> {
-  const task = await recordOf(context.swarm, given.taskId);
+  const task = await claimedTask(context.swarm, given);
   const claim = { taskId: task.id, fence: given.fence };
   const { worktree: spec } = task;
   // Without the lease, the log either recognizes a repeated completion or says why the fence is stale.
@@ -97,6 +98,19 @@ export async function completeClaim(context: ClaimContext, given: TaskFence, res
     return record(context, claim, result);
   });
   if (rejection !== undefined) throw rejection;
+}
+
+/** The task of a claim, also if another run has since added a task with the same bare id. @throws SwarmError UNKNOWN_TASK */
+export async function claimedTask(swarm: ClaimSwarm, { fence, taskId }: TaskFence): Promise<TaskDetail> {
+  try {
+    return await recordOf(swarm, taskId);
+  } catch (error) {
+    if (!hasCode(error, 'UNKNOWN_TASK')) throw error;
+    const all = await swarm.query({ kind: 'tasks' });
+    const [task, ...others] = all.filter((one) => one.fence === fence && bareId(one.id) === taskId);
+    if (task === undefined || others.length > 0) throw error;
+    return recordOf(swarm, task.id);
+  }
 }
 
 interface OpenAttempt {

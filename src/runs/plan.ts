@@ -1,7 +1,7 @@
 /** Validates a new run. Nothing is changed, and no process is started. */
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
-import { PACKAGE_AGENTS } from '../agents/places.ts';
+import { WORKTREE_AGENT } from '../agents/places.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { DEFAULT_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
@@ -54,9 +54,6 @@ export interface PlannedRun {
   readonly retentionMs?: Millis;
 }
 
-/** The default agent for tasks in worktrees. It may edit files, because the worktree isolates its changes. */
-const CODER = join(PACKAGE_AGENTS, 'coder.md');
-
 /** @throws SwarmError BAD_INPUT for an invalid file or options, or tasks that no instance can run; HOOK_DENIED; DISK_FULL. */
 export async function planRun(source: PlanSource, options: PlanOptions, context: RunContext): Promise<PlannedRun> {
   const { cwd, environment, warn } = context;
@@ -72,7 +69,8 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   if (warning !== undefined) warn(warning);
 
   const key = newRunKey();
-  const swarmOptions = worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [CODER] };
+  const swarmOptions =
+    worktrees === undefined ? options : { ...options, agentFile: options.agentFile ?? [WORKTREE_AGENT] };
   const planned = await planFromOptions(swarmOptions, { ...context, name: key, secured: false });
   const roster: Roster = { ...planned, ...present({ worktrees: worktrees?.root, verifyJobs: options.verifyJobs }) };
   checkCapabilities(taskFile, await capabilitiesOf(roster));

@@ -4,6 +4,7 @@ import type { Refusal, TaskCommand, TaskFence } from './command.ts';
 import { hasEnded } from './run.ts';
 import { whySealed } from './run-lifecycle.ts';
 import type { MachineState } from './state.ts';
+import { leaseOf } from './task.ts';
 
 const MAX_LISTED = 10;
 
@@ -16,6 +17,16 @@ export function tasksNamed({ index, runs, tasks }: MachineState, name: string): 
   const all = [...index.named(name)];
   const unfinished = all.filter((id) => !hasEnded(runs.get(tasks.get(id)?.runId ?? '')?.phase ?? 'finished'));
   return unfinished.length > 0 ? unfinished : all;
+}
+
+/** A bare id can become ambiguous while its task is claimed, when another run starts. The fence still identifies it. */
+function tasksMeant(state: MachineState, { fence, taskId }: TaskFence): readonly string[] {
+  const named = tasksNamed(state, taskId);
+  const fenced = named.filter((id) => {
+    const record = state.tasks.get(id);
+    return record !== undefined && (leaseOf(record) ?? record.last)?.fence === fence;
+  });
+  return fenced.length === 1 ? fenced : named;
 }
 
 export function ambiguousTask(name: string, candidates: readonly string[]): Refusal {
@@ -31,14 +42,14 @@ const REQUEUEING: ReadonlySet<TaskCommand['kind']> = new Set(['retry', 'approve'
 export function resolveTasks(state: MachineState, command: TaskCommand): TaskCommand | Refusal {
   if (state.runs.size === 0) return command;
   const resolve = (held: TaskFence): TaskFence => {
-    const [taskId, ...others] = tasksNamed(state, held.taskId);
+    const [taskId, ...others] = tasksMeant(state, held);
     return taskId === undefined || others.length > 0 ? held : { ...held, taskId };
   };
   if (command.kind === 'renew') return { ...command, tasks: command.tasks.map(resolve) };
   if (command.kind === 'reserve' && command.task !== undefined) return { ...command, task: resolve(command.task) };
   if (command.kind === 'revise') return whyNotRequeued(state, command.task.id) ?? command;
   if (!('taskId' in command) || command.taskId === undefined) return command;
-  const candidates = tasksNamed(state, command.taskId);
+  const candidates = 'fence' in command ? tasksMeant(state, command) : tasksNamed(state, command.taskId);
   if (candidates.length > 1) return ambiguousTask(command.taskId, candidates);
   const [taskId = command.taskId] = candidates;
   const refusal = REQUEUEING.has(command.kind) ? whyNotRequeued(state, taskId) : undefined;

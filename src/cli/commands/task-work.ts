@@ -152,12 +152,12 @@ interface EndOptions extends FenceOptions {
 }
 
 async function completeTask(id: string, options: EndOptions): Promise<void> {
-  const { completeClaim } = await import('../../runs/claim.ts');
+  const { claimedTask, completeClaim } = await import('../../runs/claim.ts');
   const result = await resultOf(options);
   await withTasks(options, async (client) => {
     const claim = { taskId: id, fence: options.fence };
     await withClaimContext(client, options, (context) => completeClaim(context, claim, result));
-    const record = await recordOf(client, id);
+    const record = await claimedTask(client, claim);
     printResult(options, record, `${id} is completed${mergeText(record)}`);
   });
 }

@@ -1,7 +1,6 @@
 /** What the instances of a data directory work on while a host supervises them, instead of what their roster says. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { PACKAGE_AGENTS } from '../../agents/places.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
 import { present } from '../../protocol/present.ts';
 import { parseStored } from '../../protocol/stored-format.ts';
 import { rmSync } from '../../shell/files.ts';
@@ -43,11 +42,13 @@ export function applyAssignment(
   const at = roster.nodes.findIndex((node) => node.id === id);
   const assigned = workers?.nodes[at];
   const { maxTurns: _turns, model: _model, verifyJobs: _jobs, worktrees: _worktrees, ...cluster } = roster;
-  const withAgent = (agent: Pick<RosterNode, 'agent' | 'agentFile' | 'executor'>): RosterNode[] =>
-    roster.nodes.map((node, position) => (position === at ? { ...node, ...agent } : node));
+  const withAgent = (agent: Pick<RosterNode, 'agent' | 'agentFile' | 'executor' | 'isAgentChosen'>): RosterNode[] =>
+    roster.nodes.map(({ isAgentChosen: _replaced, ...node }, position) =>
+      position === at ? { ...node, ...agent } : node,
+    );
   if (workers === undefined || assigned === undefined) {
     // Its own agent file and executor may be unavailable to this host.
-    const idle = { agent: 'raft-manager', agentFile: join(PACKAGE_AGENTS, 'raft-manager.md') };
+    const idle = { agent: 'raft-manager', agentFile: DEFAULT_AGENT };
     return { roster: { ...cluster, nodes: withAgent({ ...idle, executor: 'command' }) }, worker: { capacity: 0 } };
   }
   const { executor, maxTurns, model, requireHooks, verifyJobs, workspace, worktrees } = workers;
@@ -55,6 +56,7 @@ export function applyAssignment(
     agent: assigned.agent,
     agentFile: assigned.agentFile,
     executor: assigned.executor ?? executor,
+    ...present({ isAgentChosen: assigned.isAgentChosen }),
   });
   return {
     roster: {
