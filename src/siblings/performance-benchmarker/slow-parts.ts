@@ -8,7 +8,16 @@ import type { Measurements, NodeMeasurement } from './requests.ts';
 export interface SwarmFacts extends Measurements {
   readonly machine: Pick<
     TaskMachine,
-    'tasks' | 'instances' | 'reservations' | 'paused' | 'exhausted' | 'holds' | 'settings' | 'counts' | 'heldBy'
+    | 'tasks'
+    | 'instances'
+    | 'reservations'
+    | 'paused'
+    | 'exhausted'
+    | 'holds'
+    | 'settings'
+    | 'counts'
+    | 'heldBy'
+    | 'describeRuns'
   >;
   /** Wall clock in ms. */
   readonly now: Millis;

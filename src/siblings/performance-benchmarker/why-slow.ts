@@ -1,6 +1,7 @@
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MERGE } from '../../tasks/glob.ts';
+import { hasEnded, type RunJson } from '../../tasks/run.ts';
 import { needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
 
@@ -48,7 +49,7 @@ export function whySlow(facts: SwarmFacts): WhySlow {
   for (const task of facts.machine.tasks.values()) {
     const reason = waits.of(task);
     if (reason === undefined) continue;
-    const key = `${reason.cause} ${reason.on}`;
+    const key = `${reason.cause} ${reason.on} ${reason.run?.id}`;
     const group = groups.get(key) ?? { reason, tasks: 0, examples: [], longestMs: 0 };
     groups.set(key, group);
     group.tasks += 1;
@@ -76,6 +77,8 @@ interface Reason {
   readonly cause: Cause;
   /** A task, capabilities, an account, or what a person has to decide; empty where the cause says all. */
   readonly on: string;
+  /** For a pause, a budget and instances, which each run has separately. */
+  readonly run?: RunJson | undefined;
 }
 
 /** Finds what single tasks wait for. */
@@ -84,8 +87,10 @@ class Waits {
   readonly #merging: ReadonlySet<string>;
   /** By the id of a task that waits for others: the one at the end of the chain. */
   readonly #roots = new Map<string, TaskRecord>();
+  readonly #runs: ReadonlyMap<string | undefined, RunJson>;
 
   constructor(facts: SwarmFacts) {
+    this.#runs = new Map(facts.machine.describeRuns().map((run) => [run.id, run]));
     this.#facts = facts;
     this.#merging = new Set(facts.nodes.flatMap(({ waitingForMerge }) => waitingForMerge));
   }
@@ -93,6 +98,8 @@ class Waits {
   /** Undefined for a task that has ended, or is worked on. */
   of(task: TaskRecord): Reason | undefined {
     const { phase } = task;
+    const run = this.#runs.get(task.runId);
+    if (run !== undefined && hasEnded(run.state)) return undefined;
     switch (phase.state) {
       case 'running':
         return this.#merging.has(task.id) ? { cause: 'merge', on: '' } : undefined;
@@ -112,8 +119,9 @@ class Waits {
     const root = this.#rootOf(task);
     if (root !== task) return { cause: 'dependency', on: root.id };
     if (!hasQuorum) return { cause: 'quorum', on: '' };
-    if (machine.paused !== undefined) return { cause: 'pause', on: '' };
-    if (machine.exhausted !== undefined) return { cause: 'budget', on: '' };
+    const run = this.#runs.get(task.runId);
+    const hold = this.#pauseOrBudget(run);
+    if (hold !== undefined) return hold;
     if (notBefore > now) {
       const account = this.#heldAccount();
       const isHeld = task.last?.outcome === 'released' && account !== undefined;
@@ -128,7 +136,15 @@ class Waits {
     if (machine.counts.assigned + machine.counts.running >= machine.settings.maxActive) {
       return { cause: 'limit', on: '' };
     }
-    return { cause: 'instance', on: needsOf(task.spec).join(', ') };
+    return { cause: 'instance', on: needsOf(task.spec).join(', '), run };
+  }
+
+  #pauseOrBudget(run: RunJson | undefined): Reason | undefined {
+    const { machine } = this.#facts;
+    const isPaused = run === undefined ? machine.paused !== undefined : run.state !== 'running' || run.paused !== null;
+    if (isPaused) return { cause: 'pause', on: '', run };
+    const exhausted = run === undefined ? machine.exhausted : run.budget.exhausted;
+    return exhausted == null ? undefined : { cause: 'budget', on: exhausted, run };
   }
 
   /** The unfinished task that holds up `task`, or `task` itself when all that it depends on is completed. */
@@ -158,21 +174,27 @@ class Waits {
     }
   }
 
-  #ableTo({ spec }: TaskRecord) {
+  #ableTo({ runId, spec }: TaskRecord) {
     const needs = needsOf(spec);
-    return this.#workers().filter(({ capabilities }) => needs.every((need) => capabilities.includes(need)));
+    return this.#workers(this.#runs.get(runId)).filter(({ capabilities }) =>
+      needs.every((need) => capabilities.includes(need)),
+    );
   }
 
-  /** Instances that take tasks, without those that do not answer. */
-  #workers() {
+  /** Instances that take the tasks of `run`, or those without a run, except instances that do not answer. */
+  #workers(run: RunJson | undefined) {
     const { machine, silent } = this.#facts;
-    return [...machine.instances.values()].filter(({ capacity, id }) => capacity > 0 && !silent.includes(id));
+    return [...machine.instances.values()].filter(
+      ({ capacity, id, runKey }) => runKey === run?.key && capacity > 0 && !silent.includes(id),
+    );
   }
 
   /** What the instance lacks that comes closest. */
-  #lacking({ spec }: TaskRecord): readonly string[] {
+  #lacking({ runId, spec }: TaskRecord): readonly string[] {
     const needs = needsOf(spec);
-    const lacks = this.#workers().map(({ capabilities }) => needs.filter((need) => !capabilities.includes(need)));
+    const lacks = this.#workers(this.#runs.get(runId)).map(({ capabilities }) =>
+      needs.filter((need) => !capabilities.includes(need)),
+    );
     return lacks.sort((a, b) => a.length - b.length)[0] ?? needs;
   }
 
@@ -195,7 +217,7 @@ class Waits {
     return Math.min(this.#facts.now, Math.max(submittedAt, last?.endedAt ?? 0, ...ends));
   }
 
-  text({ cause, on }: Reason): Pick<Wait, 'what' | 'advice'> {
+  text({ cause, on, run }: Reason): Pick<Wait, 'what' | 'advice'> {
     const { machine } = this.#facts;
     switch (cause) {
       case 'dependency':
@@ -205,7 +227,7 @@ class Waits {
       case 'capability':
         return lackingText(on);
       case 'instance':
-        return this.#instanceText(on);
+        return this.#instanceText(on, run);
       case 'account':
         return { what: `account ${on}`, advice: machine.holds.find(({ account }) => account === on)?.reason ?? '' };
       case 'person':
@@ -213,12 +235,9 @@ class Waits {
       case 'merge':
         return { what: this.#mergeText(), advice: 'merges run one at a time; speed up "verify"' };
       case 'pause':
-        return {
-          what: `scheduling to resume${machine.paused === '' ? '' : ` (${machine.paused})`}`,
-          advice: 'raft-manager swarm resume',
-        };
+        return pauseText(run === undefined ? machine.paused : run.paused, run);
       case 'budget':
-        return { what: `a budget increase: ${machine.exhausted}`, advice: 'raft-manager swarm budget' };
+        return { what: `a budget increase: ${on}`, advice: `raft-manager swarm budget${runFlag(run)}` };
       case 'quorum':
         return { what: 'a quorum of voters', advice: 'raft-manager status' };
       case 'limit':
@@ -239,13 +258,16 @@ class Waits {
     return phase?.state === 'parked' ? 'which needs review' : 'which has not started';
   }
 
-  #instanceText(needs: string): Pick<Wait, 'what' | 'advice'> {
+  #instanceText(needs: string, run: RunJson | undefined): Pick<Wait, 'what' | 'advice'> {
     const required = needs === '' ? [] : needs.split(', ');
-    const able = this.#workers().filter(({ capabilities }) => required.every((need) => capabilities.includes(need)));
+    const able = this.#workers(run).filter(({ capabilities }) => required.every((need) => capabilities.includes(need)));
     const busy = able.filter(({ capacity, id }) => this.#facts.machine.heldBy(id).size >= capacity).length;
     const who = required.length === 0 ? '' : ` with the required capabilities (${needs})`;
     const what = `a free instance${who}: ${busy} of ${able.length} are busy`;
-    return { what, advice: 'add instances: raft-manager agent FILE' };
+    return {
+      what,
+      advice: run === undefined ? 'add instances: raft-manager agent FILE' : 'start runs with more --agents',
+    };
   }
 
   #mergeText(): string {
@@ -261,6 +283,18 @@ const PERSON: Readonly<Record<string, string>> = {
   losses: 'several workers were lost while running it',
   budget: 'task budget exhausted',
 };
+
+function runFlag(run: RunJson | undefined): string {
+  return run === undefined ? '' : ` --run ${run.id}`;
+}
+
+function pauseText(reason: string | null | undefined, run: RunJson | undefined): Pick<Wait, 'what' | 'advice'> {
+  if (run !== undefined && run.state !== 'running') {
+    return { what: `run ${run.id} to resume`, advice: `raft-manager runs resume ${run.id}` };
+  }
+  const what = `scheduling to resume${reason == null || reason === '' ? '' : ` (${reason})`}`;
+  return { what, advice: `raft-manager swarm resume${runFlag(run)}` };
+}
 
 function lackingText(lacking: string): Pick<Wait, 'what' | 'advice'> {
   const named = lacking.split(', ').filter((one) => one !== PROMPT_WORK);
