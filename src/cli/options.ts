@@ -19,6 +19,19 @@ export interface ReachOptions extends PlaceOptions {
   readonly timeout: number;
 }
 
+export interface RunChoice extends ReachOptions {
+  /** The value of `runOption`. */
+  readonly run?: string;
+}
+
+export const runOption = (description = 'look for the task in this run'): Option =>
+  new Option('--run <run>', description);
+
+export const detachOption = (description: string): Option => new Option('--detach', description);
+
+/** The description of an argument that names a task. */
+export const TASK_NAME = 'task id, or RUN/TASK';
+
 export const dirOption = (): Option =>
   new Option(
     '--dir <dir>',
@@ -92,6 +105,14 @@ export function parseInteger(min: number, max: number): (text: string) => number
 /** Gathers the values of an option that may be given several times. */
 export function collect(value: string, earlier: readonly string[] | undefined): string[] {
   return [...(earlier ?? []), value];
+}
+
+/** Like `collect`. A parser replaces the check of `Option.choices`, so this one repeats it. */
+export function collectChoice(choices: readonly string[]): typeof collect {
+  return (value, earlier) => {
+    if (choices.includes(value)) return collect(value, earlier);
+    throw new InvalidArgumentError(`expected one of ${choices.join(', ')}`);
+  };
 }
 
 /** Who does the work, and how. */

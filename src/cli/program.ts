@@ -16,9 +16,13 @@ interface ListedCommand {
 const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   run: {
     group: 'Work:',
-    summary: 'run a task file on a temporary local swarm and print a report',
+    summary: 'run a task file and print a report, or start it in the background',
     takes: '[options] [file]',
     load: async () => (await import('./commands/run.ts')).defineRun,
+  },
+  runs: {
+    summary: 'list, show, resume, cancel, land and delete runs',
+    load: async () => (await import('./commands/runs.ts')).defineRuns,
   },
   review: {
     summary: 'approve, answer, retry or drop tasks that need review',
@@ -36,7 +40,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     load: async () => (await import('./commands/down.ts')).defineDown,
   },
   status: {
-    summary: 'show nodes, roles, term, coordinator, lag and task counts',
+    summary: 'show nodes, roles, term, coordinator, lag, task counts and runs',
     takes: '[options]',
     load: async () => (await import('./commands/status.ts')).defineStatus,
   },
@@ -193,7 +197,8 @@ export async function createProgram(args?: readonly string[]): Promise<Command> 
       `
 Examples:
   raft-manager run - <<< 'tasks: [{id: hello, run: echo hello}]'
-  raft-manager run tasks.yaml     run a task file on a temporary swarm
+  raft-manager run tasks.yaml     run a task file
+  raft-manager runs               list current and past runs
   raft-manager up --agents 3      start a background swarm
   raft-manager status             show the coordinator, nodes and tasks
 

@@ -1,8 +1,7 @@
 /** The `RunContext` of this process. */
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
-import { takeOverProject } from '../swarm/cluster/take-over.ts';
-import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { openProject, type ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { warn } from './exit.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
 import { packageVersion } from './own-package.ts';
@@ -12,7 +11,13 @@ type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
 
 /** For commands that may start a swarm. @throws SwarmError DATA_FOREIGN */
 export async function runContext(options: Options): Promise<RunContext> {
+  const { takeOverProject } = await import('../swarm/cluster/take-over.ts');
   return contextOf(await takeOverProject({ dir: options.dir }), options);
+}
+
+/** For commands that leave the state directory as they find it. @throws SwarmError DATA_FOREIGN */
+export function readContext(options: Options): RunContext {
+  return contextOf(openProject({ dir: options.dir }), options);
 }
 
 export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Options): RunContext {

@@ -3,21 +3,26 @@ import { basename, resolve } from 'node:path';
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
 import type { RunEvent } from '../runs/events.ts';
-import { executeRun, type RunHost, type RunOptions } from '../runs/lifecycle.ts';
+import type { RunHost, RunOptions } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/report.ts';
+import { RunService } from '../runs/service.ts';
 import type { Review } from '../runs/start.ts';
+import { listRuns } from '../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import { isUnfinished, keyOfRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../tasks/run.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, tableOptions } from './reach.ts';
 import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
+import { detachedLines } from './view/runs.ts';
 
 export interface RunFlags extends PlaceOptions, BudgetOptions {
+  readonly detach?: true;
   readonly keep?: true;
   readonly notify?: string;
   readonly report?: string;
@@ -30,7 +35,7 @@ interface Invocation {
 
 const STATUS_TIMEOUT_MS = 1_000;
 
-export function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
+function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
   return {
     budget: budgetOf(flags),
     keep: flags.keep === true,
@@ -40,10 +45,21 @@ export function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
   };
 }
 
-/** Executes a run, shows its progress and report, and sets the exit code. */
-export function runInTerminal(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
+/** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
+export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
   const { context, flags } = invocation;
-  return hostInTerminal(run, invocation, (host) => executeRun(run, runOptionsOf(flags, review), host, context));
+  const service = new RunService(context);
+  const options = runOptionsOf(flags, review);
+  if (!flags.detach) return hostInTerminal(run, invocation, (host) => service.execute(run, options, host));
+  const started = await service.detach(run, options);
+  const verb = run.resumedIn === undefined ? 'started' : 'resumed';
+  printResult(flags, started, () => detachedLines(started, { command: ownCommand(), verb }));
+}
+
+/** `run --resume` picks the latest stopped run, so the run is named if the project has another unfinished one. */
+function resumeCommand({ id, key }: Pick<RunJson, 'id' | 'key'>, { project }: RunContext): string {
+  const isAlone = !listRuns(project).some((folder) => keyOfRun(folder) !== key && isUnfinished(folder));
+  return `${ownCommand()} ${isAlone ? 'run --resume' : `runs resume ${id}`}`;
 }
 
 /** Calls `execute` with this process as the host. A run that does not succeed sets exit code 1. */
@@ -53,6 +69,7 @@ export async function hostInTerminal(
   execute: (host: RunHost) => Promise<RunReport>,
 ): Promise<void> {
   let swarm: SwarmFolder | undefined;
+  let runId = run.name;
   const display = openRunDisplay({
     swarm: run.name,
     startedAt: Date.now(),
@@ -64,12 +81,12 @@ export async function hostInTerminal(
   const halt = new AbortController();
   const onSecondInterrupt = (): void => {
     display.close();
-    warn(`stopped immediately; resume with "${ownCommand()} run --resume"`);
+    warn(`stopped immediately; resume with "${resumeCommand({ id: runId, key: run.key }, invocation.context)}"`);
     halt.abort();
   };
   const onEvent = (event: RunEvent): void => {
     if (event.type === 'launched') interrupts.onSecond(onSecondInterrupt);
-    if (event.type === 'started') swarm = event.folder;
+    if (event.type === 'started') ({ folder: swarm, runId } = event);
     if (event.type === 'halted') process.exit(EXIT.failed);
     display.onEvent(event);
   };
@@ -86,7 +103,7 @@ export async function hostInTerminal(
 async function printReport(report: RunReport, { context, flags }: Invocation): Promise<void> {
   const { file, id, key } = report.run;
   const outputFile = (taskId: string): string => failureOutputFile(runFolderOf(context.project, key), taskId);
-  const options = { resume: `${ownCommand()} run --resume`, outputFile, ...tableOptions() };
+  const options = { resume: resumeCommand(report.run, context), outputFile, ...tableOptions() };
   printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
   if (flags.report === undefined) return;
   const { runPage } = await import('./view/run-page.ts');

@@ -103,7 +103,7 @@ export class Catalog {
     const rank = ({ run }: TaskEntry): number => (run === undefined ? 0 : hasEnded(run.state) ? 2 : 1);
     const best = found.filter((entry) => found.every((other) => rank(entry) <= rank(other)));
     const [first] = best;
-    if (first === undefined) throw await this.#unknownTask(name);
+    if (first === undefined) throw unknownTaskAmong(name, await this.tasks());
     if (best.length === 1) return first;
     const candidates = best.map(({ task }) => task.id);
     throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
@@ -111,13 +111,6 @@ export class Catalog {
 
   async close(): Promise<void> {
     await Promise.all(this.sources.map(({ log }) => (log instanceof SwarmLog ? log.close() : undefined)));
-  }
-
-  async #unknownTask(name: string): Promise<SwarmError> {
-    const candidates = (await this.tasks()).map(({ id }) => id).toReversed();
-    const listed = candidates.slice(0, MAX_LISTED).join(', ') + (candidates.length > MAX_LISTED ? ', …' : '');
-    const known = candidates.length === 0 ? '' : ` (tasks: ${listed})`;
-    return new SwarmError('UNKNOWN_TASK', `task ${name} does not exist; see "raft-manager task list"${known}`);
   }
 
   #open(folder: SwarmFolder): LogSource | undefined {
@@ -167,6 +160,14 @@ export class Catalog {
 }
 
 const MAX_LISTED = 10;
+
+/** The error for a task that does not exist, with the latest of `tasks`. */
+export function unknownTaskAmong(name: string, tasks: readonly TaskJson[]): SwarmError {
+  const candidates = tasks.map(({ id }) => id).toReversed();
+  const listed = candidates.slice(0, MAX_LISTED).join(', ') + (candidates.length > MAX_LISTED ? ', …' : '');
+  const known = candidates.length === 0 ? '' : ` (tasks: ${listed})`;
+  return new SwarmError('UNKNOWN_TASK', `task ${name} does not exist; see "raft-manager task list"${known}`);
+}
 
 function maySkip({ folder, kind }: LogSource, { code }: SwarmError): boolean {
   return kind === 'project' ? code === 'NOT_RUNNING' && !isUp(folder) : code !== 'UNKNOWN_TASK';

@@ -73,7 +73,7 @@ export function checkChoice(task: TaskJson, choice: Choice): void {
 }
 
 /** False if another process has resumed the run first. */
-async function tryResume(context: RunContext, run: string, review: Review): Promise<boolean> {
+export async function tryResume(context: RunContext, run: string, review: Review): Promise<boolean> {
   try {
     const options = { budget: {}, keep: false, withPatches: false, isAttended: false, review };
     await detachRun(await planResume({ run }, {}, context), options, context);

@@ -16,9 +16,12 @@ import { type Catalog, type LogSource, type RunEntry, withCatalog } from './cata
 import type { RunContext } from './context.ts';
 import { checkChoice, decideTask } from './decide.ts';
 import { settingsOf } from './settings.ts';
+import { defaultRun, type TaskFilter } from './task-access.ts';
 
 /** A task that needs review. */
 export interface ReviewItem {
+  /** The bare id if `find` resolves it to this task, and `RUN/TASK` otherwise. */
+  readonly name: string;
   /** With its bare id. */
   readonly task: TaskDetail;
   /** Its worktree and commits; undefined if it has none on this machine. */
@@ -44,32 +47,33 @@ export class ReviewQueue {
   /** Decisions on tasks of stopped runs, by run and bare task id. They take effect only when the run is resumed with them. */
   readonly deferred = new Map<string, Map<string, Decision>>();
   readonly #sources: readonly ReviewSource[];
+  readonly #preferredRun: string | undefined;
 
-  constructor(sources: readonly ReviewSource[]) {
+  /** `preferredRun`: its tasks take precedence when a bare id is resolved. */
+  constructor(sources: readonly ReviewSource[], preferredRun: string | undefined) {
     this.#sources = sources;
+    this.#preferredRun = preferredRun;
   }
 
   async list(): Promise<readonly ReviewItem[]> {
+    const pending = await this.#pending();
     const items: ReviewItem[] = [];
-    for (const source of this.#sources) {
-      for (const id of await pendingIn(source)) items.push(await itemOf(source, id));
-    }
+    for (const one of pending) items.push(await this.#itemOf(one, pending));
     return items;
   }
 
   /**
-   * Yields each task once, with the number of tasks left in its swarm. The queue is read again before each item, so it
+   * Yields each task once, with the number of tasks left. The queue is read again before each item, so it
    * reflects earlier decisions.
    */
   async *items(): AsyncGenerator<ReviewItem & { readonly remaining: number }> {
-    for (const source of this.#sources) {
-      const seen = new Set<string>();
-      for (;;) {
-        const [id, ...others] = (await pendingIn(source)).filter((one) => !seen.has(one));
-        if (id === undefined) break;
-        seen.add(id);
-        yield { ...(await itemOf(source, id)), remaining: others.length };
-      }
+    const seen = new Set<string>();
+    for (;;) {
+      const pending = await this.#pending();
+      const [next, ...others] = pending.filter(({ fullId }) => !seen.has(fullId));
+      if (next === undefined) return;
+      seen.add(next.fullId);
+      yield { ...(await this.#itemOf(next, pending)), remaining: others.length };
     }
   }
 
@@ -79,35 +83,19 @@ export class ReviewQueue {
    * @throws SwarmError UNKNOWN_TASK if no such task needs review, or several do; WRONG_STATE if `choice` does not apply.
    */
   async find(name: string, choice: Choice): Promise<ReviewItem> {
-    const pending: { readonly source: ReviewSource; readonly id: string; readonly fullId: string }[] = [];
-    for (const source of this.#sources) {
-      for (const id of await pendingIn(source)) pending.push({ source, id, fullId: fullIdOf(source, id) });
-    }
-    const exact = pending.filter(({ fullId }) => fullId === name);
-    const [found, ...others] = exact.length > 0 ? exact : pending.filter(({ id }) => id === name);
+    const pending = await this.#pending();
+    const matches = this.#named(name, pending);
+    const [found] = matches;
     if (found === undefined) {
-      const listed =
-        pending.length === 0
-          ? ''
-          : ` (${pending
-              .slice(0, MAX_LISTED)
-              .map(({ fullId }) => fullId)
-              .join(', ')})`;
-      throw new SwarmError(
-        'UNKNOWN_TASK',
-        `${name} does not need review; list the tasks that do with "raft-manager review"${listed}`,
-      );
+      const ids = pending.slice(0, MAX_LISTED).map(({ fullId }) => fullId);
+      const advice = `list the tasks that do with "raft-manager review"${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`;
+      throw new SwarmError('UNKNOWN_TASK', `${name} does not need review; ${advice}`);
     }
-    if (others.length > 0) {
-      throw new SwarmError(
-        'UNKNOWN_TASK',
-        ambiguousTask(
-          name,
-          [found, ...others].map(({ fullId }) => fullId),
-        ).message,
-      );
+    if (matches.length > 1) {
+      const candidates = matches.map(({ fullId }) => fullId).toReversed();
+      throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
     }
-    const item = await itemOf(found.source, found.id);
+    const item = await this.#itemOf(found, pending);
     checkChoice(item.task, choice);
     return item;
   }
@@ -125,17 +113,58 @@ export class ReviewQueue {
     else this.deferred.set(source.run.id, (this.deferred.get(source.run.id) ?? new Map()).set(task.id, decision));
     return dependents;
   }
+
+  async #pending(): Promise<readonly Pending[]> {
+    const pending: Pending[] = [];
+    for (const source of this.#sources) {
+      for (const id of await pendingIn(source)) pending.push({ source, id, fullId: fullIdOf(source, id) });
+    }
+    return pending;
+  }
+
+  #named(name: string, pending: readonly Pending[]): readonly Pending[] {
+    const matches = pending.filter(({ fullId, id }) => fullId === name || id === name);
+    const best =
+      matches.find(({ source }) => source.run?.id === this.#preferredRun) ??
+      matches.find(({ fullId }) => fullId === name);
+    return best === undefined ? matches : [best];
+  }
+
+  async #itemOf({ fullId, id, source }: Pending, pending: readonly Pending[]): Promise<ReviewItem> {
+    const name = this.#named(id, pending).every((one) => one.fullId === fullId) ? id : fullId;
+    const task = await source.detail(id);
+    return { name, source, task, work: await findWork(task, source.repository) };
+  }
+}
+
+interface Pending {
+  readonly source: ReviewSource;
+  readonly id: string;
+  readonly fullId: string;
 }
 
 const MAX_LISTED = 10;
 
-/** Calls `use` with the queue of all unfinished runs and of the running swarm, then disconnects. */
-export function withReviewQueue<T>(context: RunContext, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
+/**
+ * Calls `use` with the queue of all unfinished runs and of the running swarm, or of the filter's run, then disconnects.
+ *
+ * @throws SwarmError UNKNOWN_RUN
+ */
+export function withReviewQueue<T>(
+  context: RunContext,
+  filter: TaskFilter,
+  use: (queue: ReviewQueue) => Promise<T>,
+): Promise<T> {
   return withCatalog(context, async (catalog) => {
+    if (filter.run !== undefined) {
+      const entry = await catalog.run(filter.run);
+      return use(new ReviewQueue(hasEnded(entry.run.state) ? [] : [sourceOfRun(context, entry)], entry.run.id));
+    }
     const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
     const runs = unfinished.map((entry) => sourceOfRun(context, entry));
     const sources = [...runs.filter(({ isRunning }) => isRunning), ...runs.filter(({ isRunning }) => !isRunning)];
-    return use(new ReviewQueue([...(await withoutRun(context, catalog)), ...sources]));
+    const preferred = runs.some(({ isRunning }) => isRunning) ? await defaultRun(context) : undefined;
+    return use(new ReviewQueue([...(await withoutRun(context, catalog)), ...sources], preferred));
   });
 }
 
@@ -146,11 +175,6 @@ function fullIdOf({ run }: ReviewSource, id: string): string {
 async function pendingIn(source: ReviewSource): Promise<readonly string[]> {
   const place = source.run === undefined ? 'service' : 'run';
   return (await source.tasks()).filter((task) => waitsForPerson(task, place)).map(({ id }) => id);
-}
-
-async function itemOf(source: ReviewSource, id: string): Promise<ReviewItem> {
-  const task = await source.detail(id);
-  return { source, task, work: await findWork(task, source.repository) };
 }
 
 async function detailIn({ log }: LogSource, id: string): Promise<TaskDetail> {

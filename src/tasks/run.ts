@@ -40,7 +40,8 @@ export interface RunRecord {
 }
 
 /** `needs-review` and `interrupted` runs have no workers until they are resumed. */
-export type RunState = 'running' | 'needs-review' | 'interrupted' | 'finished' | 'cancelled';
+export type RunState = (typeof RUN_STATES)[number];
+export const RUN_STATES = ['running', 'needs-review', 'interrupted', 'finished', 'cancelled'] as const;
 
 /** A run as printed by `--json`. */
 export interface RunJson {

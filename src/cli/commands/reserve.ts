@@ -1,10 +1,13 @@
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { changeTask } from '../../runs/task-access.ts';
+import type { ClusterClient } from '../../swarm/client/client.ts';
 import { execute, newId } from '../../swarm/client/task-requests.ts';
 import type { ReserveCommand } from '../../tasks/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
-import { printResult, tableLines, withTasks } from '../reach.ts';
+import { printResult, tableLines, withSwarm, withTasks } from '../reach.ts';
+import { readContext } from '../run-context.ts';
 import { claimantName, type FenceOptions, fenceOption, parseFence } from '../task-requests.ts';
 
 /** Reserves files, so that two agents do not edit the same one. */
@@ -13,7 +16,7 @@ export function defineReserve(command: Command): void {
     .argument('[paths...]', 'paths or globs, relative to the repository root')
     .option('--as <name>', 'name of the holder (default: RAFT_MANAGER_AGENT, or USER-HOST)')
     .option('--shared', 'make a shared reservation (default: exclusive)')
-    .option('--task <id>', "tie the reservation to this task's lease, so that both end together")
+    .option('--task <id>', 'tie the reservation to the lease of this task (id or RUN/TASK), so that both end together')
     .option('--fence <n>', "fence of the task's lease; required with --task", parseFence)
     .option('--lease <time>', 'how long the reservation lasts without renewal', parseTime)
     .option('--id <id>', 'reservation id (default: generated)')
@@ -30,14 +33,18 @@ async function reservePaths(paths: readonly string[], options: ReserveOptions): 
   if (options.list) return listReservations(options);
   const command = reserveCommandOf(paths, options);
   const { holder, mode } = command;
-  const granted = await withTasks(options, (client) => execute(client, command));
+  const reserve = (client: ClusterClient) => execute(client, command);
+  const granted =
+    options.task === undefined
+      ? await withSwarm(options, reserve)
+      : (await changeTask(readContext(options), { name: options.task }, reserve)).result;
   const words = `${granted.reservationId} reserved with fence ${granted.fence}: ${command.paths.join(' ')}`;
   printResult(options, { ...granted, holder, paths: command.paths, mode }, words);
 }
 
 async function releaseReservation(reservationId: string, options: FenceOptions): Promise<void> {
   const command = { kind: 'release-reservation', reservationId, fence: options.fence } as const;
-  const released = await withTasks(options, (client) => execute(client, command));
+  const released = await withSwarm(options, (client) => execute(client, command));
   printResult(options, released, `${reservationId} is released`);
 }
 

@@ -1,25 +1,31 @@
 import { Command } from 'commander';
 import { hasCode } from '../../protocol/errors.ts';
 import { type ReviewItem, type ReviewQueue, withReviewQueue } from '../../runs/review.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/decision.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
 import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
-import { type ReachOptions, withReach } from '../options.ts';
+import { reportError } from '../exit.ts';
+import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
 import { printJson, printLine, tableOptions } from '../reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from '../review-dialogue.ts';
-import { contextOf, runContext } from '../run-context.ts';
+import { readContext, runContext } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from '../view/review.ts';
 
+interface ReviewOptions extends RunChoice {
+  readonly detach?: true;
+}
+
 /** Shows the tasks that need review, and applies the user's decisions. */
 export function defineReview(review: Command): void {
-  withReach(
+  withFlags(
     review.addHelpText(
       'after',
       `
-Reviews the tasks of the running swarm and of the last unfinished run. A stopped
-run resumes with your decisions. Without a terminal, lists the tasks; use the
-subcommands to decide.`,
+Reviews the tasks of all unfinished runs and of the running swarm. A stopped run
+resumes with your decisions: in this terminal, or in the background if you decide
+on several runs. Without a terminal, lists the tasks; use the subcommands
+to decide.`,
     ),
     'raft-manager review',
     'raft-manager review answer parser "Keep the old error code."',
@@ -28,8 +34,8 @@ subcommands to decide.`,
     decideCommand('approve', 'merge the changes of tasks if they pass verification, or let gated tasks start'),
   );
   review.addCommand(
-    withReach(
-      new Command('answer').argument('<id>', 'task id').argument('<text>', 'the message; "-" reads standard input'),
+    withFlags(
+      new Command('answer').argument('<id>', TASK_NAME).argument('<text>', 'the message; "-" reads standard input'),
       'raft-manager review answer parser "Keep the old error code."',
     )
       .description("send a message to a task's agent and resume the task")
@@ -41,21 +47,29 @@ subcommands to decide.`,
   review.addCommand(decideCommand('drop', 'cancel tasks and keep their worktrees'));
 }
 
+function withFlags(command: Command, ...examples: readonly string[]): Command {
+  command.addOption(runOption('review only the tasks of this run'));
+  return withReach(command.addOption(detachOption('resume a stopped run in the background')), ...examples);
+}
+
 function decideCommand(choice: Exclude<Choice, 'answer'>, description: string): Command {
-  return withReach(new Command(choice).argument('<ids...>', 'task ids'), `raft-manager review ${choice} parser`)
+  return withFlags(
+    new Command(choice).argument('<ids...>', 'task ids, or RUN/TASK'),
+    `raft-manager review ${choice} parser`,
+  )
     .description(description)
     .action((ids: readonly string[], _options: unknown, command: Command) =>
       decideOn(ids, { choice }, command.optsWithGlobals()),
     );
 }
 
-function withQueue<T>(options: ReachOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
-  return withReviewQueue(contextOf(openProject({ dir: options.dir }), options), use);
+function withQueue<T>(options: ReviewOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
+  return withReviewQueue(readContext(options), options, use);
 }
 
 const NOTHING_TO_REVIEW = 'no tasks need review';
 
-async function reviewAll(options: ReachOptions): Promise<void> {
+async function reviewAll(options: ReviewOptions): Promise<void> {
   if (options.json || !process.stdin.isTTY || !process.stdout.isTTY) return listAll(options);
   const { deferred, end } = await withQueue(options, async (queue) => ({
     end: await reviewInteractively(queue),
@@ -73,8 +87,9 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
   const terminal = ownTerminal();
   const { paint } = tableOptions();
   return reviewTasks(terminal, queue.items(), {
-    show({ remaining, task, work }) {
-      terminal.print(headerLines(task, remaining, paint));
+    show({ remaining, ...item }) {
+      const { task, work } = item;
+      terminal.print(headerLines(named(item), remaining, paint));
       if (work !== undefined) pageChanges(work);
       terminal.print([...outputLines(task), '', reasonOf(task)]);
     },
@@ -91,46 +106,64 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
 
 async function decide(queue: ReviewQueue, item: ReviewItem, decision: Decision): Promise<readonly string[]> {
   const dependents = await queue.decide(item, decision, claimantName(undefined));
-  return decidedLines(item.task, decision, { dependents, work: item.work });
+  return decidedLines(named(item), decision, { dependents, work: item.work });
 }
 
-async function listAll(options: ReachOptions): Promise<void> {
+async function listAll(options: ReviewOptions): Promise<void> {
   const items = await withQueue(options, (queue) => queue.list());
   if (options.json) return printJson(items.map(jsonOf));
   if (items.length === 0) return printLine(NOTHING_TO_REVIEW);
-  for (const { task, work } of items) {
-    for (const line of listedLines(task, work && (await readChanges(work)))) printLine(line);
+  for (const item of items) {
+    for (const line of listedLines(named(item), item.work && (await readChanges(item.work)))) printLine(line);
   }
 }
 
-function jsonOf({ source, task, work }: ReviewItem): unknown {
+/** The task under an id that the subcommands accept. */
+function named({ name, task }: Pick<ReviewItem, 'name' | 'task'>): TaskDetail {
+  return { ...task, id: name };
+}
+
+function jsonOf({ name, source, task, work }: ReviewItem): unknown {
   const { folder = null, start = null } = work ?? {};
-  return { ...task, choices: choicesOf(task), swarm: source.isRunning ? 'up' : 'stopped', folder, start };
+  return {
+    ...named({ name, task }),
+    choices: choicesOf(task),
+    swarm: source.isRunning ? 'up' : 'stopped',
+    folder,
+    start,
+  };
 }
 
 /** Applies one decision to each task, after checking that it applies to all of them. */
-async function decideOn(ids: readonly string[], decision: Decision, options: ReachOptions): Promise<void> {
+async function decideOn(ids: readonly string[], decision: Decision, options: ReviewOptions): Promise<void> {
   const deferred = await withQueue(options, async (queue) => {
-    const items: ReviewItem[] = [];
-    for (const id of new Set(ids)) items.push(await queue.find(id, decision.choice));
-    for (const item of items) {
+    const items = new Map<string, ReviewItem>();
+    for (const id of ids) {
+      const item = await queue.find(id, decision.choice);
+      items.set(item.name, item);
+    }
+    for (const item of items.values()) {
       const lines = await decide(queue, item, decision);
       if (!options.json) for (const line of lines) printLine(line);
-      else if (item.source.isRunning) printJson(await item.source.detail(item.task.id));
+      else if (item.source.isRunning) printJson(named({ ...item, task: await item.source.detail(item.task.id) }));
     }
     return queue.deferred;
   });
   await resumeWith(deferred, options);
 }
 
-/** Resumes each run with its decisions, one after another. */
-async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReachOptions): Promise<void> {
+/** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */
+async function resumeWith(deferred: ReadonlyMap<string, Decisions>, options: ReviewOptions): Promise<void> {
   if (deferred.size === 0) return;
   const { planResume } = await import('../../runs/resume.ts');
-  const { runInTerminal } = await import('../run-in-terminal.ts');
+  const { startRun } = await import('../run-in-terminal.ts');
   const context = await runContext(options);
+  const flags = deferred.size === 1 ? options : ({ ...options, detach: true } as const);
   for (const [run, decisions] of deferred) {
     const review = { by: claimantName(undefined), decisions };
-    await runInTerminal(await planResume({ run }, {}, context), { context, flags: options }, review);
+    // One run that cannot resume must not discard the decisions on the others.
+    await planResume({ run }, {}, context)
+      .then((planned) => startRun(planned, { context, flags }, review))
+      .catch(reportError);
   }
 }

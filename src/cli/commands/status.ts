@@ -1,19 +1,26 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { ifSwarmError } from '../../protocol/errors.ts';
+import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
+import { withCatalog } from '../../runs/catalog.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
+import { applyDefaultScope } from '../../swarm/client/run-scope.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { Overview } from '../../swarm/port.ts';
+import { hasEnded, type RunJson } from '../../tasks/run.ts';
 import { noTasks } from '../../tasks/task.ts';
 import { NO_USAGE } from '../../tasks/usage.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { clusterStatusOf, folderOfSwarm, printLine, printResult, tableOptions, withClient } from '../reach.ts';
+import { readContext } from '../run-context.ts';
+import { runTable } from '../view/runs.ts';
 import { briefLine, changedLines, statusLines, wordLines } from '../view/status.ts';
 
-/** Shows nodes, roles, lag and task counts. */
+/** Shows nodes, roles, lag, task counts and runs. */
 export function defineStatus(command: Command): void {
   command
     .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
@@ -22,7 +29,10 @@ export function defineStatus(command: Command): void {
     .addOption(
       new Option('--interval <time>', 'refresh interval for --watch').argParser(parseTime).default(1_000, '1s'),
     )
-    .addHelpText('after', '\nExit code 3: no quorum, or no swarm.');
+    .addHelpText(
+      'after',
+      '\nExit code 3: no quorum, or no swarm. Unfinished and recent runs are listed even\nif no swarm is running.',
+    );
   withReach(command, 'raft-manager status --json').action(executeStatus);
 }
 
@@ -37,20 +47,42 @@ const UNTOLD = { usage: NO_USAGE, budget: { maxTokens: null, maxCostUsd: null, e
 /** The blackboard needs no quorum, and `status` should not wait long for a silent node. */
 const BLACKBOARD_TIMEOUT_MS = 1_000;
 
-const UNKNOWN = { overview: undefined, blackboard: undefined };
+const UNKNOWN = { overview: undefined, blackboard: undefined, runId: undefined };
+
+const MAX_ENDED_SHOWN = 5;
 
 async function executeStatus(options: StatusOptions): Promise<void> {
-  const folder = await folderOfSwarm(options);
+  const folder = await folderOfSwarm(options).catch(async (error: unknown) => {
+    // Runs with a swarm of their own leave no swarm in the project.
+    const runs = hasCode(error, 'NOT_RUNNING') && !options.brief ? await currentRuns(options) : undefined;
+    if (runs !== undefined && runs.length > 0) printResult(options, { runs }, () => runLines(runs).slice(1));
+    throw error;
+  });
   const show = options.watch ? watching(options) : showOnce;
   for (;;) {
     const clusterStatus = await clusterStatusOf(folder, Math.min(options.timeout, STATUS_TIMEOUT_MS));
     const isUp = clusterStatus.nodes.some(({ role }) => role !== 'down');
-    const { overview, blackboard } = isUp && !options.brief ? await askOne(folder, clusterStatus, options) : UNKNOWN;
-    show({ clusterStatus: await withEtcdChecked(clusterStatus), overview, blackboard }, options);
+    const answers = isUp && !options.brief ? await askOne(folder, clusterStatus, options) : UNKNOWN;
+    // A swarm that is up without a quorum would not answer, and its files are in use.
+    const isReadable = clusterStatus.quorum || !mayRespond(folder);
+    const runs = isReadable && !options.brief ? await currentRuns(options) : undefined;
+    const isIdle = !isUp && existsSync(folder.implicit);
+    show({ clusterStatus: await withEtcdChecked(clusterStatus), ...answers, runs, isIdle }, options);
     process.exitCode = clusterStatus.quorum ? EXIT.ok : EXIT.unreachable;
     if (!options.watch) return;
     await delay(options.interval);
   }
+}
+
+/** The unfinished runs and the latest that have ended, newest first; undefined if they cannot be read. */
+async function currentRuns(options: ReachOptions): Promise<readonly RunJson[] | undefined> {
+  const read = async (): Promise<readonly RunJson[]> => {
+    const context = { ...readContext(options), warn: () => undefined };
+    const runs = (await withCatalog(context, (catalog) => catalog.runs())).map(({ run }) => run);
+    const older = new Set(runs.filter(({ state }) => hasEnded(state)).slice(MAX_ENDED_SHOWN));
+    return runs.filter((run) => !older.has(run));
+  };
+  return read().catch(ifSwarmError);
 }
 
 /** Replaces what the coordinator reported about the space of etcd with what etcd says now. */
@@ -65,13 +97,14 @@ function askOne(
   folder: SwarmFolder,
   { quorum }: ClusterStatus,
   { timeout }: StatusOptions,
-): Promise<Omit<Look, 'clusterStatus'>> {
-  return withClient({ folder }, async (client) => {
+): Promise<Pick<Look, 'overview' | 'blackboard' | 'runId'>> {
+  return withClient({ folder, timeoutMs: timeout }, async (client) => {
+    if (quorum) await applyDefaultScope(client, { folder, environment: process.env }).catch(ifSwarmError);
     const [overview, blackboard] = await Promise.all([
       quorum ? client.query({ kind: 'overview' }, { timeoutMs: timeout }).catch(ifSwarmError) : undefined,
       crdt(client).blackboard({ timeoutMs: BLACKBOARD_TIMEOUT_MS }).catch(ifSwarmError),
     ]);
-    return { overview: overview && { ...UNTOLD, ...overview }, blackboard };
+    return { overview: overview && { ...UNTOLD, ...overview }, blackboard, runId: client.runId };
   });
 }
 
@@ -100,6 +133,11 @@ interface Look {
   readonly overview: Overview | undefined;
   /** As the instance that answers knows it; undefined when none does. */
   readonly blackboard: BlackboardJson | undefined;
+  /** The run that `overview` is limited to. */
+  readonly runId: string | undefined;
+  readonly runs: readonly RunJson[] | undefined;
+  /** The swarm is down, and only runs start it. */
+  readonly isIdle: boolean;
 }
 
 interface ShowOptions extends Pick<ReachOptions, 'json'> {
@@ -107,8 +145,15 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
   readonly verbose?: true;
 }
 
-function linesOf({ blackboard, clusterStatus, overview }: Look, { verbose }: ShowOptions): readonly string[] {
-  return [...statusLines(clusterStatus, overview, { verbose, ...tableOptions() }), ...wordLines(blackboard)];
+function linesOf(look: Look, { verbose }: ShowOptions): readonly string[] {
+  const { blackboard, clusterStatus, isIdle, overview, runId, runs = [] } = look;
+  if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs)];
+  const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
+  return [...lines, ...runLines(runs), ...wordLines(blackboard)];
+}
+
+function runLines(runs: readonly RunJson[]): readonly string[] {
+  return runs.length === 0 ? [] : ['', ...runTable(runs, { now: Date.now(), ...tableOptions() })];
 }
 
 function showOnce(look: Look, options: ShowOptions): void {
@@ -123,5 +168,8 @@ function showOnce(look: Look, options: ShowOptions): void {
     usage = null,
   } = overview ?? {};
   const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
-  printResult(options, result, () => linesOf(look, options));
+  const { runId = null, runs = null } = look;
+  // The key is the name that the run's tasks and its report have for the swarm.
+  const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
+  printResult(options, { ...result, swarm, run: runId, runs }, () => linesOf(look, options));
 }

@@ -1,14 +1,19 @@
 import { Argument, Command } from 'commander';
-import { execute, recordOf } from '../../swarm/client/task-requests.ts';
+import { changeTask } from '../../runs/task-access.ts';
+import { recordOf } from '../../swarm/client/task-requests.ts';
 import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
-import { type ReachOptions, withExamples } from '../options.ts';
-import { printResult, withTasks } from '../reach.ts';
+import { parseCommand } from '../../tasks/schema.ts';
+import { warn } from '../exit.ts';
+import { type RunChoice, runOption, TASK_NAME, withExamples } from '../options.ts';
+import { ownCommand } from '../own-package.ts';
+import { printResult } from '../reach.ts';
+import { readContext } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 
 /** A command that changes the task whose id is its first argument. */
 export function onTask(name: string, description: string, example: string): Command {
   return withExamples(
-    new Command(name).description(description).argument('<id>', 'task id'),
+    new Command(name).description(description).argument('<id>', TASK_NAME),
     `raft-manager task ${name} ${example}`,
   );
 }
@@ -17,13 +22,18 @@ export function onTask(name: string, description: string, example: string): Comm
 export async function change<C extends TaskCommand>(
   id: string,
   command: C,
-  options: ReachOptions,
+  options: RunChoice,
   describe: (result: ResultValues[C['kind']]) => string,
 ): Promise<void> {
-  await withTasks(options, async (client) => {
-    const done = describe(await execute(client, command));
+  const valid = parseCommand(command) as C;
+  const { stopped } = await changeTask(readContext(options), { name: id, run: options.run }, async (client) => {
+    const done = describe(await client.execute(valid));
     printResult(options, options.json && (await recordOf(client, id)), done);
   });
+  if (stopped === undefined) return;
+  const { resumed, runId } = stopped;
+  if (resumed) warn(`run ${runId} continues in the background; see "${ownCommand()} runs show ${runId}"`);
+  else warn(`run ${runId} is stopped; resume it with "${ownCommand()} runs resume ${runId}"`);
 }
 
 /** The subcommands of `task` with which an operator controls a task. */
@@ -31,16 +41,16 @@ export function controlCommands(): Command[] {
   return [
     onTask('cancel', 'cancel a task and block the tasks that depend on it', 'build --reason "not needed"')
       .option('--reason <text>', 'reason for cancelling', 'cancelled by hand')
-      .action((id: string, options: ReachOptions & { readonly reason: string }) =>
+      .action((id: string, options: RunChoice & { readonly reason: string }) =>
         change(id, { kind: 'cancel', taskId: id, reason: options.reason }, options, () => `${id} is cancelled`),
       ),
     onTask('retry', 'requeue a failed, cancelled, parked or blocked task', 'build').action(
-      (id: string, options: ReachOptions) =>
+      (id: string, options: RunChoice) =>
         change(id, { kind: 'retry', taskId: id }, options, ({ taskIds }) => `requeued: ${taskIds.join(', ')}`),
     ),
     onTask('prioritize', 'change the priority of a task', 'deploy high')
       .addArgument(new Argument('<priority>', 'new priority').choices(PRIORITIES))
-      .action((id: string, priority: Priority, options: ReachOptions) =>
+      .action((id: string, priority: Priority, options: RunChoice) =>
         change(id, { kind: 'prioritize', taskId: id, priority }, options, () => `${id} now has priority ${priority}`),
       ),
     onTask(
@@ -50,7 +60,7 @@ export function controlCommands(): Command[] {
     )
       .argument('<text>', 'comment text; "-" reads standard input')
       .option('--as <name>', 'author of the comment (default: RAFT_MANAGER_AGENT, or USER-HOST)')
-      .action(async (id: string, given: string, options: ReachOptions & { readonly as?: string }) => {
+      .action(async (id: string, given: string, options: RunChoice & { readonly as?: string }) => {
         const comment = {
           kind: 'comment',
           taskId: id,
@@ -61,8 +71,8 @@ export function controlCommands(): Command[] {
       }),
     onTask('approve', 'approve a task that is held by a gate', 'deploy')
       .option('--as <name>', 'name of the approver (default: RAFT_MANAGER_AGENT, or USER-HOST)')
-      .action((id: string, options: ReachOptions & { readonly as?: string }) =>
+      .action((id: string, options: RunChoice & { readonly as?: string }) =>
         change(id, { kind: 'approve', taskId: id, by: claimantName(options.as) }, options, () => `${id} is approved`),
       ),
-  ];
+  ].map((command) => command.addOption(runOption()));
 }

@@ -4,6 +4,7 @@ import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { choicesOf, type Decision } from '../../tasks/decision.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
+import { bareId } from '../../tasks/task-id.ts';
 import type { TaskChanges } from '../../workspace/task-diff.ts';
 import type { ShownWork } from '../../workspace/task-work.ts';
 import { lastLines, noColours, type Paint } from './table.ts';
@@ -18,13 +19,14 @@ const SHOW_ALL = 'raft-manager review --json';
 
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
 export function headerLines(task: TaskDetail, remaining: number, paint: Paint = noColours): readonly string[] {
-  const { code, commit, id, notes, prompt, run, source, title } = task;
+  const { code, commit, id, notes, prompt, run, runId, source, title } = task;
   const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
-  const name = title === id ? plain(id) : `${plain(id)}: ${plain(title)}`;
+  const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
   return [
     '',
     `${paint('bold', name)}${more}`,
+    ...(runId == null || id !== bareId(id) ? [] : [`in run ${plain(runId)}`]),
     ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
     ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
     ...section('last note', plainLines(notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '')),

@@ -6,6 +6,7 @@ import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.
 import { holdLines } from '../../swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
 import type { Overview } from '../../swarm/port.ts';
+import type { RunJson } from '../../tasks/run.ts';
 import { countsText, type TaskJson } from '../../tasks/task.ts';
 import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/usage.ts';
 import { type Column, type TableOptions, table } from './table.ts';
@@ -49,9 +50,10 @@ export function statusLines(
   overview: Look['overview'],
   {
     now = Date.now(),
+    runId,
     verbose,
     ...options
-  }: TableOptions & { readonly verbose?: true | undefined; readonly now?: number },
+  }: TableOptions & { readonly verbose?: true | undefined; readonly now?: number; readonly runId?: string | undefined },
 ): readonly string[] {
   const { configuration, coordinator, engine, etcd, nodes, quorum, swarm, term } = clusterStatus;
   const { voters, votersOutgoing } = configuration;
@@ -64,7 +66,7 @@ export function statusLines(
     ...nodes.flatMap(quarantineLine),
     ...holdLines(overview?.holds, now),
     ...budgetLines(overview),
-    `tasks ${taskText(overview)}`,
+    `tasks ${taskText(overview)}${runId === undefined ? '' : ` in run ${runId}`}`,
     ...(nodes.every(({ role }) => role === 'down') ? ['no nodes are running; start them with "raft-manager up"'] : []),
     '',
     ...table(nodes, verbose ? [...COLUMNS, ...VERBOSE_COLUMNS] : COLUMNS, options),
@@ -91,19 +93,22 @@ function quarantineLine({ id, quarantined }: NodeJson): readonly string[] {
 function budgetLines(overview: Pick<Overview, 'usage' | 'budget'> | undefined): readonly string[] {
   if (overview === undefined) return [];
   const { budget, usage } = overview;
-  const limits = [
-    ...(budget.maxTokens === null ? [] : [`${budget.maxTokens} tokens`]),
-    ...(budget.maxCostUsd === null ? [] : [usdText(microsOf(budget.maxCostUsd))]),
-  ];
+  const limits = limitsText(budget);
   const isUsed = usage.turns > 0 || tokensOf(usage) > 0 || usage.costMicros > 0;
   return [
     ...(budget.exhausted === null
       ? []
       : [`BUDGET EXHAUSTED: ${budget.exhausted}; raise it with "raft-manager swarm budget" to resume scheduling`]),
-    ...(isUsed || limits.length > 0
-      ? [`usage ${usageWords(usage)}${limits.length === 0 ? '' : ` of ${limits.join(' and ')}`}`]
-      : []),
+    ...(isUsed || limits !== '' ? [`usage ${usageWords(usage)}${limits === '' ? '' : ` of ${limits}`}`] : []),
   ];
+}
+
+/** `1000 tokens and $5.00`; empty without limits. */
+export function limitsText({ maxCostUsd, maxTokens }: Overview['budget']): string {
+  return [
+    ...(maxTokens === null ? [] : [`${maxTokens} tokens`]),
+    ...(maxCostUsd === null ? [] : [usdText(microsOf(maxCostUsd))]),
+  ].join(' and ');
 }
 
 /** The output of `status --brief`. */
@@ -124,6 +129,7 @@ function taskText(overview: Pick<Overview, 'counts'> | undefined): string {
 export interface Look {
   readonly clusterStatus: ClusterStatus;
   readonly overview: Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds'> | undefined;
+  readonly runs?: readonly Pick<RunJson, 'id' | 'state'>[] | undefined;
 }
 
 /** The facts whose changes `status --watch` prints, by subject. Log positions change all the time and are left out. */
@@ -140,7 +146,7 @@ export function changedLines(before: Look | undefined, now: Look): readonly stri
   ];
 }
 
-function factsOf({ clusterStatus, overview }: Look): Facts {
+function factsOf({ clusterStatus, overview, runs = [] }: Look): Facts {
   const { coordinator, configuration, etcd, nodes, quorum, term } = clusterStatus;
   return new Map([
     ['coordinator', `${coordinator ?? 'none'} in term ${term}, ${quorum ? 'quorum' : 'NO QUORUM'}`],
@@ -150,6 +156,7 @@ function factsOf({ clusterStatus, overview }: Look): Facts {
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
     ['tasks', taskText(overview)],
+    ...runs.map(({ id, state }) => [`run ${id}`, state] as const),
     ...nodes.map((node) => [node.id, nodeText(node)] as const),
   ]);
 }

@@ -17,6 +17,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY): 
   const end = (text: string): readonly string[] => lastLines(plainLines(text), most, all);
   const facts: readonly (readonly [string, string])[] = [
     ['task', task.id],
+    ...(task.runId == null ? [] : [['run', task.runId] as const]),
     ['title', task.title],
     ...(task.source === null ? [] : [['source', task.source] as const]),
     ['state', stateWords(task, Date.now())],

@@ -120,9 +120,14 @@ export function upgradeReleasedRun(folder: SwarmFolder): void {
   rmSync(join(folder.root, RELEASED));
 }
 
+/** Whether the run is running or can be resumed. */
+export function isUnfinished({ root }: SwarmFolder): boolean {
+  return [ORDER, RELEASED].some((name) => existsSync(join(root, name)));
+}
+
 /** Whether the directory has a private swarm with a run that can be resumed. */
-export function hasUnfinishedSwarm({ root, roster }: SwarmFolder): boolean {
-  return existsSync(roster) && [ORDER, RELEASED].some((name) => existsSync(join(root, name)));
+export function hasUnfinishedSwarm(folder: SwarmFolder): boolean {
+  return existsSync(folder.roster) && isUnfinished(folder);
 }
 
 export function saveArchive({ root }: SwarmFolder, archive: RunArchive): void {

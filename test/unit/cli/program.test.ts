@@ -35,10 +35,22 @@ test.each([
   expect(instanceOptions(args)).toEqual(called);
 });
 
-test('the help begins with the ten commands that people need first', async () => {
+test('the help begins with the commands that people need first', async () => {
   const [first = ''] = (await createProgram([])).helpInformation().split('\nClaude Code:\n');
   const names = [...first.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
-  expect(names).toEqual(['run', 'review', 'up', 'down', 'status', 'cost', 'board', 'task', 'reserve', 'release']);
+  expect(names).toEqual([
+    'run',
+    'runs',
+    'review',
+    'up',
+    'down',
+    'status',
+    'cost',
+    'board',
+    'task',
+    'reserve',
+    'release',
+  ]);
 });
 
 interface HelpPage {

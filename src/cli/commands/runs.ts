@@ -1,0 +1,137 @@
+import { Command, Option } from 'commander';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { LandOptions } from '../../runs/actions.ts';
+import { describeRun } from '../../runs/history.ts';
+import type { ResumeOptions } from '../../runs/resume.ts';
+import { RunService } from '../../runs/service.ts';
+import { plainLines } from '../../shell/plain-text.ts';
+import { RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
+import { compactOption } from '../compact-etcd.ts';
+import { Interrupts } from '../exit.ts';
+import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
+import { ownCommand } from '../own-package.ts';
+import { printResult, tableOptions } from '../reach.ts';
+import { readContext, runContext } from '../run-context.ts';
+import { checkReportFile, withRunFlags } from '../run-flags.ts';
+import { type RunFlags, startRun } from '../run-in-terminal.ts';
+import { claimantName } from '../task-requests.ts';
+import { historyLines, runTable } from '../view/runs.ts';
+
+const RUN = 'run id, or the start of one';
+
+/** Lists, shows, resumes, cancels, lands and deletes runs. */
+export function defineRuns(runs: Command): void {
+  runs.addCommand(listCommand(), { isDefault: true });
+  const commands = [
+    withReach(new Command('show'), 'raft-manager runs show plan-1226-0605')
+      .description("show a run with each task's summary, changes, commit, cost and verify result")
+      .argument('[run]', `${RUN} (default: the latest run)`)
+      .action(showRun),
+    resumeCommand(),
+    withReach(new Command('cancel'), 'raft-manager runs cancel plan-1226-0605')
+      .description('cancel the unfinished tasks of a run and stop its workers; merged work stays on its branch')
+      .argument('<run>', RUN)
+      .action(cancelRun),
+    withReach(new Command('land'), 'raft-manager runs land plan-1226-0605 --into main')
+      .description('merge the result of a finished or cancelled run into a branch, or open a pull request')
+      .argument('<run>', RUN)
+      .option('--into <branch>', "branch to fast-forward (default: the run's target, or the current branch)")
+      .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+      .action(landRun),
+    withReach(new Command('delete'), 'raft-manager runs delete plan-1226-0605')
+      .description('remove a run that is not running from the history; its branches and worktrees stay')
+      .argument('<run>', RUN)
+      .action(deleteRun),
+  ];
+  for (const command of commands) runs.addCommand(command);
+  withExamples(runs, 'raft-manager runs', 'raft-manager runs show', 'raft-manager runs land plan-1226-0605');
+}
+
+function listCommand(): Command {
+  return withReach(new Command('list'), 'raft-manager runs list --state needs-review --state interrupted')
+    .description('list runs, newest first (the default)')
+    .addOption(
+      new Option('--state <state>', 'show only runs in this state; repeatable')
+        .choices(RUN_STATES)
+        .argParser(collectChoice(RUN_STATES)),
+    )
+    .option('--limit <n>', 'maximum number of runs', parseInteger(1, Number.MAX_SAFE_INTEGER))
+    .action(listRuns);
+}
+
+function resumeCommand(): Command {
+  const command = withRunFlags(new Command('resume'))
+    .description('resume a stopped run, and retry its failed and parked tasks')
+    .argument('[run]', `${RUN} (default: the latest stopped run)`)
+    .option('--pr', 'push the result and open or update a pull request with gh')
+    .action(resumeRun);
+  for (const option of [...budgetOptions(), compactOption()]) command.addOption(option);
+  return withReach(command, 'raft-manager runs resume plan-1226-0605 --detach --budget-usd 20');
+}
+
+interface ListOptions extends ReachOptions {
+  readonly state?: readonly RunState[];
+  readonly limit?: number;
+}
+
+async function listRuns(options: ListOptions): Promise<void> {
+  const all = await new RunService(readContext(options)).list();
+  const runs = all.filter(({ state }) => options.state?.includes(state) ?? true).slice(0, options.limit);
+  const none = all.length === 0 ? `no runs; start one with "${ownCommand()} run FILE"` : 'no runs in this state';
+  printResult(options, runs, () =>
+    runs.length === 0 ? [none] : runTable(runs, { now: Date.now(), ...tableOptions() }),
+  );
+}
+
+async function showRun(name: string | undefined, options: ReachOptions): Promise<void> {
+  const service = new RunService(readContext(options));
+  const wanted = name ?? (await service.list())[0]?.key;
+  if (wanted === undefined) {
+    throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
+  }
+  const history = describeRun(await service.get(wanted));
+  const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
+  printResult(options, history, () => historyLines(history, view));
+}
+
+async function resumeRun(run: string | undefined, flags: RunFlags & ResumeOptions): Promise<void> {
+  checkReportFile(flags.report);
+  const context = await runContext(flags);
+  await startRun(await new RunService(context).planResume({ run }, flags), { context, flags });
+}
+
+async function cancelRun(name: string, options: ReachOptions): Promise<void> {
+  const run = await new RunService(await runContext(options)).cancel(name, claimantName(undefined));
+  const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
+  const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} runs land ${run.id}`] : [];
+  printResult(options, run, () => [`run ${run.id} is cancelled`, ...land]);
+}
+
+async function landRun(name: string, options: ReachOptions & Pick<LandOptions, 'into' | 'pr'>): Promise<void> {
+  const service = new RunService(await runContext(options));
+  const { id, key } = (await service.get(name)).run;
+  const interrupts = new Interrupts();
+  try {
+    const { into, lines, pullRequest, result } = await service.land(key, {
+      into: options.into,
+      pr: options.pr,
+      signal: interrupts.signal,
+      onEvent: (event) => void (event.type === 'verify-output' && process.stderr.write(event.text)),
+    });
+    printResult(options, { run: id, result, into, pullRequest: pullRequest ?? null }, () =>
+      lines.flatMap((line) => plainLines(line)),
+    );
+  } finally {
+    interrupts.close();
+  }
+}
+
+async function deleteRun(name: string, options: ReachOptions): Promise<void> {
+  const run = await new RunService(await runContext(options)).delete(name);
+  printResult(options, run, () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
+}
+
+function remainsOf({ branch, id, result }: RunJson): readonly string[] {
+  if (branch === null || result?.into != null) return [];
+  return [`its branches and worktrees stay; to remove them: ${ownCommand()} worktrees clean --run ${id} --force`];
+}

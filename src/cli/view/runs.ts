@@ -1,0 +1,176 @@
+/** The output of `runs`, `run --detach` and `run --dry-run`. */
+import { basename } from 'node:path';
+import { durationText, elapsed } from '../../protocol/duration.ts';
+import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../runs/history.ts';
+import { finalState } from '../../runs/report.ts';
+import type { RunPreview } from '../../runs/service.ts';
+import { plain } from '../../shell/plain-text.ts';
+import type { TaskSpec } from '../../tasks/command.ts';
+import { hasEnded, type RunJson, type RunState } from '../../tasks/run.ts';
+import { countsText } from '../../tasks/task.ts';
+import { costText, tokensOf } from '../../tasks/usage.ts';
+import { limitsText, usageWords } from './status.ts';
+import { type Column, type Style, type TableOptions, table } from './table.ts';
+import { section } from './task-record.ts';
+
+export interface RunViewOptions extends TableOptions {
+  /** How the user invokes this program. */
+  readonly command: string;
+  /** Wall clock in ms. */
+  readonly now: number;
+}
+
+const STYLES: Readonly<Record<RunState, Style>> = {
+  running: 'cyan',
+  'needs-review': 'yellow',
+  interrupted: 'yellow',
+  finished: 'green',
+  cancelled: 'dim',
+};
+
+/** One row for each run. */
+export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<RunViewOptions, 'command'>): string[] {
+  const columns: readonly Column<RunJson>[] = [
+    { title: 'RUN', value: ({ id }) => id },
+    { title: 'STATE', value: ({ state }) => state, style: ({ state }) => STYLES[state] },
+    { title: 'DONE', value: ({ counts }) => `${counts.completed}/${totalOf(counts)}`, align: 'right' },
+    { title: 'COST', value: (run) => (isUsed(run) ? costText(run.usage) : '-'), align: 'right' },
+    { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
+    { title: 'RESULT', value: resultText, least: 12 },
+  ];
+  return table(runs, columns, options);
+}
+
+function totalOf(counts: RunJson['counts']): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}
+
+function isUsed({ usage }: RunJson): boolean {
+  return tokensOf(usage) + usage.costMicros > 0;
+}
+
+function resultText({ branch, result, state }: RunJson): string {
+  if (result?.into != null) return `merged into ${result.into}`;
+  if (result?.pullRequest != null) return result.pullRequest;
+  return branch !== null && hasEnded(state) ? 'not landed' : '-';
+}
+
+/** The output of `runs show`. */
+export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions): readonly string[] {
+  const facts = factsOf(run, options.now).flatMap(([name, value]) =>
+    value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
+  );
+  const hasWork = tasks.some(({ merged }) => merged);
+  return [
+    ...facts,
+    ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...nextLines(nextSteps(run, hasWork), options),
+  ];
+}
+
+function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
+  const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
+  const limits = limitsText(budget);
+  const time = `${endedAt === null ? 'running for' : 'stopped after'} ${elapsed((endedAt ?? now) - createdAt)}`;
+  const outcome = result?.error ?? resultText(run);
+  return [
+    ['run', id],
+    ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],
+    ['file', file],
+    ['started', `${new Date(createdAt).toISOString()}, ${time}`],
+    ['tasks', countsText(counts) || 'none'],
+    ['usage', isUsed(run) ? usageWords(usage) : null],
+    ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
+    ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
+    ['into', result?.into == null ? into : null],
+    ['result', outcome === '-' ? null : outcome],
+  ];
+}
+
+function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {
+  const git: readonly Column<TaskHistoryJson>[] = [
+    { title: 'VERIFY', value: ({ verify }) => verify ?? '-' },
+    { title: 'COMMIT', value: ({ commit }) => commit?.slice(0, 8) ?? '-' },
+    { title: 'CHANGES', value: ({ diffstat }) => (diffstat === null ? '-' : diffstatText(diffstat)) },
+  ];
+  return [
+    { title: 'TASK', value: ({ id }) => id, least: 12 },
+    { title: 'STATE', value: ({ state }) => (runState === 'running' ? state : finalState(state)) },
+    ...(branch === null ? [] : git),
+    { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costText(usage)), align: 'right' },
+    { title: 'SUMMARY', value: ({ summary }) => summary, least: 12 },
+  ];
+}
+
+/** A purpose, and the arguments of the command for it. */
+type Step = readonly [string, string];
+
+function nextSteps({ budget, counts, id, paused, result, state }: RunJson, hasWork: boolean): readonly Step[] {
+  const review: readonly Step[] = counts.parked + counts.failed === 0 ? [] : [['review', `review --run ${id}`]];
+  const cancel: Step = ['cancel', `runs cancel ${id}`];
+  if (state === 'running') {
+    const unpause: readonly Step[] = paused === null ? [] : [['continue', `swarm resume --run ${id}`]];
+    return [...unpause, ...review, ['follow', `task watch --run ${id}`], cancel];
+  }
+  if (hasEnded(state)) {
+    return hasWork && result?.into == null && result?.pullRequest == null ? [['land', `runs land ${id}`]] : [];
+  }
+  const limit = budget.maxCostUsd === null ? ' --budget-tokens N' : ' --budget-usd AMOUNT';
+  return [...review, ['resume', `runs resume ${id}${budget.exhausted === null ? '' : limit}`], cancel];
+}
+
+function nextLines(steps: readonly Step[], { command }: Pick<RunViewOptions, 'command'>): readonly string[] {
+  const width = Math.max(...steps.map(([purpose]) => purpose.length));
+  return section(
+    'next steps',
+    steps.map(([purpose, args]) => `${purpose.padEnd(width)}  ${command} ${args}`),
+  );
+}
+
+/** For a run that was started or resumed in a detached process. */
+export function detachedLines(
+  { counts, id }: RunJson,
+  options: Pick<RunViewOptions, 'command'> & { readonly verb: 'started' | 'resumed' },
+): readonly string[] {
+  const steps: readonly Step[] = [
+    ['inspect', `runs show ${id}`],
+    ['follow', `task watch --run ${id}`],
+    ['cancel', `runs cancel ${id}`],
+  ];
+  return [`${options.verb} run ${id} in the background (${tasksText(totalOf(counts))})`, ...nextLines(steps, options)];
+}
+
+function tasksText(count: number): string {
+  return `${count} ${count === 1 ? 'task' : 'tasks'}`;
+}
+
+/** The output of `run --dry-run`. */
+export function previewLines(
+  { base, into, stages, tasks }: RunPreview,
+  { file, ...options }: TableOptions & { readonly file: string },
+): readonly string[] {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  const rows = stages.flatMap((ids, at) =>
+    ids.flatMap((id) => byId.get(id) ?? []).map((task) => ({ ...task, stage: at + 1 })),
+  );
+  const columns: readonly Column<TaskSpec & { readonly stage: number }>[] = [
+    { title: 'STAGE', value: ({ stage }) => String(stage), align: 'right' },
+    { title: 'TASK', value: ({ id }) => id, least: 12 },
+    { title: 'AFTER', value: ({ dependsOn }) => dependsOn.join(' ') || '-', least: 10 },
+    { title: 'WORKSPACE', value: ({ worktree }) => (worktree === undefined ? 'shared' : 'worktree') },
+    { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
+    { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
+  ];
+  const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
+  return [
+    ...table(rows, columns, options),
+    '',
+    ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
+    `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${tasksText(tasks.length)}); nothing was started`,
+  ];
+}
+
+function firstLine(text: string): string {
+  const [first = '', ...rest] = text.trim().split('\n');
+  return rest.length === 0 ? first : `${first} …`;
+}
