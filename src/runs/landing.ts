@@ -45,7 +45,10 @@ interface LandingRequest {
 export async function landRun(worktrees: RunWorktrees, request: LandingRequest): Promise<Landing> {
   const { repository, run } = worktrees;
   // The branches of an unfinished run stay, even if another branch already has its result.
-  const { kept } = await cleanWorktrees(repository, { run, keepBranches: request.delivery !== 'all' });
+  const { kept } = await cleanWorktrees(repository, {
+    run,
+    unfinished: new Set(request.delivery === 'all' ? [] : [run]),
+  });
   const landing = await landResult(worktrees, request);
   // The worktrees of unfinished tasks are expected to stay.
   const completed = new Set(request.tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));

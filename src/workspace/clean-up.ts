@@ -6,6 +6,7 @@ import { rename, rm, rmdir } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
 import { onlyCopiesIn } from './ignored-files.ts';
+import { hasLanded, isStartingPoint } from './landed.ts';
 import { lockOneOf } from './locks.ts';
 import {
   commitOf,
@@ -29,10 +30,14 @@ export interface WorktreeEntry {
   readonly task: string | null;
   readonly branch: string;
   /**
-   * `uncommitted`: the folder has changes that are in no commit. `unmerged`: the branch has commits that are not in the
-   * result; for the result, that are in no other branch. `merged`: nothing would be lost.
+   * - `uncommitted`: the folder has changes that are in no commit.
+   * - `unmerged`: the branch has commits that are neither in the result nor in a branch of the user.
+   * - `merged`: they are in one of these. For the result itself, only a branch of the user counts.
+   * - `unchanged`: there is no work to merge.
    */
-  readonly state: 'uncommitted' | 'unmerged' | 'merged';
+  readonly state: 'uncommitted' | 'unmerged' | 'merged' | 'unchanged';
+  /** Its work is in a branch of the user, and not only in the result. */
+  readonly landed: boolean;
   /** Null when there is only the branch. */
   readonly path: string | null;
   /** Process that uses the folder now. */
@@ -47,7 +52,16 @@ interface Found extends WorktreeEntry {
 
 /** All runs of a repository, also those whose worktrees are in another folder. Sorted by run and task. */
 export async function listWorktrees(repository: string): Promise<readonly WorktreeEntry[]> {
-  return (await findAll(repository)).map(({ record: _, ...entry }) => entry);
+  const entries: WorktreeEntry[] = [];
+  for (const [run, names] of await namesByRun(repository)) {
+    entries.push(...(await describeRun(repository, run, names)).map(({ record: _, ...entry }) => entry));
+  }
+  return entries;
+}
+
+/** The runs that have a branch or a worktree in a repository, sorted. */
+export async function runsWithLeftovers(repository: string): Promise<readonly string[]> {
+  return [...(await namesByRun(repository)).keys()];
 }
 
 /** Bytes on disk of worktrees with all that is installed in them. A file with several names counts once. */
@@ -70,8 +84,8 @@ export async function closeWorktree(
 ): Promise<string | undefined> {
   const { branch, path, place, record } = worktree;
   try {
-    const state = await stateOfWork({ ...place, branch, path, record, onto: `refs/heads/${resultBranch(place.run)}` });
-    if (state !== 'merged' && !force) return `${path} was not removed: ${REASONS[state]}`;
+    const { state } = await judgeTask({ ...place, branch, path, record });
+    if (isAtRisk(state) && !force) return `${path} was not removed: ${REASONS[state]}`;
     return await removeFolder(place.repository, record);
   } finally {
     worktree.release();
@@ -85,13 +99,17 @@ const REASONS = {
   unmerged: 'it has unmerged commits',
 } as const;
 
+function isAtRisk(state: WorktreeEntry['state']): state is keyof typeof REASONS {
+  return state in REASONS;
+}
+
 export interface CleanOptions {
-  /** Only this run, which has ended: its branches are removed, too, once another branch has the result. */
+  /** Default: all runs. */
   readonly run?: string | undefined;
   /** Also removes work of `run` that is not merged or not committed. */
   readonly force?: boolean;
-  /** `run` is unfinished, and still needs its branches. */
-  readonly keepBranches?: boolean;
+  /** Runs that may continue. They keep their branches. */
+  readonly unfinished?: ReadonlySet<string>;
 }
 
 export interface Cleaned {
@@ -100,29 +118,65 @@ export interface Cleaned {
   readonly kept: readonly (WorktreeEntry & { readonly reason: string })[];
   /** Deleted branches. */
   readonly branches: readonly string[];
+  /** Runs whose branches stay. */
+  readonly keptRuns: readonly KeptRun[];
+}
+
+export interface KeptRun {
+  readonly run: string;
+  /** `has-work`: some of its entries were kept. */
+  readonly reason: 'unfinished' | 'not-landed' | 'has-work';
 }
 
 /**
- * Removes all worktrees that hold nothing which would be lost, and that no process uses.
+ * Removes the worktrees that hold nothing which would be lost and that no process uses, and the branches of runs whose
+ * work has all landed.
  *
- * @throws SwarmError BAD_INPUT for `force` without `run`.
+ * @throws SwarmError BAD_INPUT for `force` without `run`; WRONG_STATE for `force` with an unfinished run.
  */
 export async function cleanWorktrees(repository: string, options: CleanOptions = {}): Promise<Cleaned> {
-  const { force = false, run } = options;
-  if (force && run === undefined) {
+  const { force = false, run: only, unfinished = new Set() } = options;
+  if (force && only === undefined) {
     throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
-  const all = (await findAll(repository)).filter((entry) => run === undefined || entry.run === run);
+  if (force && only !== undefined && unfinished.has(only)) {
+    const remedy = `"raft-manager runs cancel ${only}", or cancel its tasks if they were added to a swarm`;
+    throw new SwarmError('WRONG_STATE', `run ${only} is unfinished and needs its branches; first run ${remedy}`);
+  }
+  const all: Cleaned[] = [];
+  for (const [run, names] of await namesByRun(repository)) {
+    if (only !== undefined && run !== only) continue;
+    const entries = await describeRun(repository, run, names);
+    all.push(await cleanRun(repository, { entries, force, run, isUnfinished: unfinished.has(run) }));
+  }
+  return {
+    removed: all.flatMap(({ removed }) => removed),
+    kept: all.flatMap(({ kept }) => kept),
+    branches: all.flatMap(({ branches }) => branches),
+    keptRuns: all.flatMap(({ keptRuns }) => keptRuns),
+  };
+}
+
+interface RunToClean {
+  readonly run: string;
+  readonly entries: readonly Found[];
+  readonly force: boolean;
+  readonly isUnfinished: boolean;
+}
+
+async function cleanRun(repository: string, { entries, force, isUnfinished, run }: RunToClean): Promise<Cleaned> {
   const removed: WorktreeEntry[] = [];
   const kept: Cleaned['kept'][number][] = [];
-  for (const { record, ...entry } of all) {
+  for (const { record, ...entry } of entries) {
     const reason = await removeOne(repository, { record, entry, force });
     if (reason !== undefined) kept.push({ ...entry, reason });
     else if (entry.usedAt !== null) removed.push(entry);
   }
-  const isTaken = all.some(({ state, task }) => task === null && state === 'merged');
-  const isOver = run !== undefined && (force || isTaken) && kept.length === 0 && options.keepBranches !== true;
-  return { removed, kept, branches: isOver ? await removeRun(repository, run, all) : [] };
+  const keep = (reason: KeptRun['reason']): Cleaned => ({ removed, kept, branches: [], keptRuns: [{ run, reason }] });
+  if (isUnfinished) return keep('unfinished');
+  if (!force && entries.some(({ state, task }) => task === null && isAtRisk(state))) return keep('not-landed');
+  if (kept.length > 0) return keep('has-work');
+  return { removed, kept, branches: await removeRun(repository, run, entries), keptRuns: [] };
 }
 
 /** Removes the folder of one entry. Returns why it stays. */
@@ -133,7 +187,7 @@ async function removeOne(
   const { state, task, usedBy } = entry;
   if (usedBy !== null) return `it is in use by process ${usedBy}`;
   // The folder for merges has no work of its own.
-  if (state !== 'merged' && task !== null && !force) return REASONS[state];
+  if (isAtRisk(state) && task !== null && !force) return REASONS[state];
   if (!existsSync(record)) return undefined;
   const release = await lockOneOf([record], { timeoutMs: 0 });
   try {
@@ -159,29 +213,52 @@ async function removeRun(
   return branches;
 }
 
-async function findAll(repository: string): Promise<readonly Found[]> {
-  const names = new Map<string, { readonly run: string; readonly name: string }>();
-  const add = (run: string, name: string): void => void names.set(`${run}/${name}`, { run, name });
+/** The names of the worktree folders of each run, sorted. Includes those of which only a branch is left. */
+async function namesByRun(repository: string): Promise<ReadonlyMap<string, readonly string[]>> {
+  const keys = new Set<string>();
   for (const run of (await readdir(recordsOf(repository)).catch(ifMissing)) ?? []) {
-    for (const name of await readdir(join(recordsOf(repository), run))) add(run, name);
+    for (const name of (await readdir(join(recordsOf(repository), run)).catch(ifMissing)) ?? []) {
+      keys.add(`${run}/${name}`);
+    }
   }
   const { stdout } = await gitAt({ repository }, ['for-each-ref', '--format=%(refname)', 'refs/heads/raft']);
   for (const [, run = '', task] of stdout.matchAll(/^refs\/heads\/raft\/([^/\n]+)\/(?:result|task\/([^/\n]+))$/gm)) {
-    add(run, task ?? MERGE_FOLDER);
+    keys.add(`${run}/${task ?? MERGE_FOLDER}`);
   }
-  const sorted = [...names.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
-  const found: Found[] = [];
-  for (const [key, { run, name }] of sorted) {
-    const entry = await describe(repository, { run: idOf(run), name, record: join(recordsOf(repository), key) });
-    if (entry !== undefined) found.push(entry);
+  const names = new Map<string, readonly string[]>();
+  for (const [run = '', name = ''] of [...keys].sort().map((key) => key.split('/'))) {
+    names.set(idOf(run), [...(names.get(idOf(run)) ?? []), name]);
   }
-  return found;
+  return names;
 }
 
-async function describe(
+async function describeRun(repository: string, run: string, names: readonly string[]): Promise<readonly Found[]> {
+  const tip = await commitOf({ repository }, `refs/heads/${resultBranch(run)}`);
+  const isLanded = tip === undefined || (await hasLanded({ repository }, tip));
+  const found: Found[] = [];
+  for (const name of names) {
+    const entry = await locate(repository, run, name);
+    if (entry === undefined) continue;
+    if (entry.task === null) {
+      found.push({ ...entry, state: isLanded ? 'merged' : 'unmerged', landed: isLanded });
+      continue;
+    }
+    const { state, isOnlyInResult } = await judgeTask({ ...entry, repository });
+    found.push({ ...entry, state, landed: state === 'merged' && (isLanded || !isOnlyInResult) });
+  }
+  // A result to which no task has contributed is still the commit from which the run started.
+  const isEmpty = isLanded && !found.some(({ state, task }) => task !== null && state === 'merged');
+  return found.map((entry) =>
+    isEmpty && entry.task === null ? { ...entry, state: 'unchanged', landed: false } : entry,
+  );
+}
+
+async function locate(
   repository: string,
-  { run, name, record }: { readonly run: string; readonly name: string; readonly record: string },
-): Promise<Found | undefined> {
+  run: string,
+  name: string,
+): Promise<Omit<Found, 'state' | 'landed'> | undefined> {
+  const record = join(recordsOf(repository), refName(run), name);
   const task = name === MERGE_FOLDER ? null : idOf(name);
   const branch = task === null ? resultBranch(run) : taskBranch(run, task);
   const known = await readRecord(record);
@@ -191,51 +268,49 @@ async function describe(
     ? existsSync(known.path)
     : known && stateOf(known.path, gitFolder(repository), false) === 'linked';
   const path = isThere && known !== undefined ? known.path : null;
-  const onto = task === null ? await otherBranchWith(repository, branch) : `refs/heads/${resultBranch(run)}`;
-  const state = await stateOfWork({ repository, branch, path: task === null ? null : path, record, onto });
   const usedBy = (path === null ? undefined : holderOf(record)) ?? null;
-  return { run, task, branch, state, path, usedBy, usedAt: known?.openedAt ?? null, record };
+  return { run, task, branch, path, usedBy, usedAt: known?.openedAt ?? null, record };
 }
 
-/** A branch outside of runs that contains the result. */
-async function otherBranchWith(repository: string, branch: string): Promise<string | undefined> {
-  const asked = [
-    'for-each-ref',
-    `--contains=refs/heads/${branch}`,
-    '--format=%(refname)',
-    'refs/heads',
-    'refs/remotes',
-  ];
-  const { stdout } = await gitAt({ repository }, asked, { exitCodes: [128, 129] });
-  return stdout.split('\n').find((name) => name !== '' && !name.startsWith('refs/heads/raft/'));
-}
-
-interface Work {
+interface Work extends Pick<Found, 'run' | 'branch' | 'path' | 'record'> {
   readonly repository: string;
-  readonly branch: string;
-  readonly path: string | null;
-  readonly record: string;
-  /** What the branch should be merged into. */
-  readonly onto: string | undefined;
 }
 
-async function stateOfWork({ branch, onto, path, record, repository }: Work): Promise<WorktreeEntry['state']> {
+interface Verdict {
+  readonly state: WorktreeEntry['state'];
+  /** Whether it has landed then depends on the result. */
+  readonly isOnlyInResult?: boolean;
+}
+
+async function judgeTask({ branch, path, record, repository, run }: Work): Promise<Verdict> {
+  const place = { repository };
   const isLinked = path !== null && stateOf(path, gitFolder(repository), true) === 'linked';
   // Git cannot compare a folder that it has forgotten.
-  if (path !== null && existsSync(path) && !isLinked) return 'uncommitted';
-  const tips = [await commitOf({ repository }, `refs/heads/${branch}`)];
+  if (path !== null && existsSync(path) && !isLinked) return { state: 'uncommitted' };
+  const tips = new Set([await commitOf(place, `refs/heads/${branch}`)]);
   if (isLinked) {
     const { stdout } = await gitIn({ path, record }, ['status', '--porcelain', '--untracked-files=normal']);
-    if (stdout !== '' || (await onlyCopiesIn({ path, record })).length > 0) return 'uncommitted';
+    if (stdout !== '' || (await onlyCopiesIn({ path, record })).length > 0) return { state: 'uncommitted' };
     // The agent may have left the branch.
-    tips.push((await gitIn({ path, record }, ['rev-parse', 'HEAD'])).stdout.trim());
+    tips.add((await gitIn({ path, record }, ['rev-parse', 'HEAD'])).stdout.trim());
   }
+  return judgeCommits({ repository, run }, tips);
+}
+
+async function judgeCommits(
+  place: Pick<Work, 'repository' | 'run'>,
+  tips: ReadonlySet<string | undefined>,
+): Promise<Verdict> {
+  const result = await commitOf(place, `refs/heads/${resultBranch(place.run)}`);
+  let verdict: Verdict = { state: 'unchanged' };
   for (const tip of tips) {
     if (tip === undefined) continue;
-    const isThere = onto !== undefined && (await commitOf({ repository }, onto)) !== undefined;
-    if (!isThere || !(await isMergedInto({ repository }, tip, onto))) return 'unmerged';
+    if (result !== undefined && (await isMergedInto(place, tip, result))) {
+      if (!(await isStartingPoint(place, tip, result))) verdict = { state: 'merged', isOnlyInResult: true };
+    } else if (await hasLanded(place, tip)) verdict = { ...verdict, state: 'merged' };
+    else return { state: 'unmerged' };
   }
-  return 'merged';
+  return verdict;
 }
 
 /**

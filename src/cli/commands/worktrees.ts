@@ -1,9 +1,12 @@
 import type { Command } from 'commander';
+import { cleanRuns } from '../../runs/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
+import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { findRepository } from '../../workspace/check.ts';
-import { type Cleaned, cleanWorktrees, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
+import { type Cleaned, type KeptRun, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printLine, printResult, tableLines } from '../reach.ts';
+import { contextOf } from '../run-context.ts';
 
 /** The worktrees and branches that runs with `workspace: worktree` leave. */
 export function defineWorktrees(worktrees: Command): void {
@@ -15,14 +18,15 @@ export function defineWorktrees(worktrees: Command): void {
     .action(list);
   worktrees
     .command('clean')
-    .description('remove worktrees whose changes are merged')
-    .option('--run <run>', 'clean only this finished run; also delete its branches if its result is merged')
+    .description('remove merged worktrees, and the branches of runs that have landed')
+    .option('--run <run>', 'clean only this run')
     .option('--force', 'with --run, also remove unmerged and uncommitted changes')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       `
-Worktrees in use by a running swarm are never removed.
+A run has landed when another branch has its changes, also by squash or rebase.
+Worktrees in use and the branches of unfinished runs are never removed.
 
 Examples:
   raft-manager worktrees clean
@@ -41,7 +45,11 @@ async function list(options: PlaceOptions): Promise<void> {
     return tableLines(rows, [
       { title: 'RUN', value: ({ run }) => run },
       { title: 'TASK', value: ({ task }) => task ?? '(result)' },
-      { title: 'WORK', value: wordFor, style: ({ state }) => (state === 'merged' ? undefined : 'yellow') },
+      {
+        title: 'WORK',
+        value: wordFor,
+        style: (row) => (row.landed || row.state === 'unchanged' ? undefined : 'yellow'),
+      },
       { title: 'SIZE', value: ({ bytes }) => (bytes === null ? '?' : megabytes(bytes)), align: 'right' },
       { title: 'USED', value: ({ usedAt }) => (usedAt === null ? '' : new Date(usedAt).toISOString().slice(0, 16)) },
       { title: 'PATH', value: ({ path }) => path ?? '(branch only)', least: 20 },
@@ -49,9 +57,10 @@ async function list(options: PlaceOptions): Promise<void> {
   });
 }
 
-function wordFor({ state, task, usedBy }: WorktreeEntry): string {
+function wordFor({ landed, state, task, usedBy }: WorktreeEntry): string {
   if (usedBy !== null) return 'in use';
-  return task === null && state === 'unmerged' ? 'not landed' : state;
+  if (state === 'unchanged') return 'no changes';
+  return !landed && (task === null || state === 'merged') ? 'not landed' : state;
 }
 
 function megabytes(bytes: number): string {
@@ -64,19 +73,27 @@ interface CleanOptions extends PlaceOptions {
 }
 
 async function clean({ force, run, ...options }: CleanOptions): Promise<void> {
-  const cleaned = await cleanWorktrees(await findRepository(process.cwd()), { run, force: force === true });
+  const repository = await findRepository(process.cwd());
+  const cleaned = await cleanRuns(contextOf(openProject(), options), repository, { run, force: force === true });
   printResult(options, cleaned, () => linesOf(cleaned));
   const isKept = cleaned.kept.some(({ usedBy }) => usedBy === null);
   if (isKept && !options.json)
     printLine('To delete these changes permanently: raft-manager worktrees clean --run RUN --force');
 }
 
-function linesOf({ branches, kept, removed }: Cleaned): readonly string[] {
+const RUN_REASONS: Readonly<Record<KeptRun['reason'], string>> = {
+  unfinished: 'it is unfinished',
+  'not-landed': 'its result has not landed',
+  'has-work': 'some of its work was kept',
+};
+
+function linesOf({ branches, kept, keptRuns, removed }: Cleaned): readonly string[] {
   const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `branch ${branch}`);
   const lines = [
     ...removed.map((entry) => `removed ${nameOf(entry)}`),
     ...branches.map((branch) => `deleted branch ${plain(branch)}`),
     ...kept.map((entry) => `kept ${nameOf(entry)}: ${plain(entry.reason)}`),
+    ...keptRuns.map(({ reason, run }) => `kept the branches of ${plain(run)}: ${RUN_REASONS[reason]}`),
   ];
   return lines.length === 0 ? ['nothing to remove'] : lines;
 }

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { takeResult } from '../../../src/workspace/branches.ts';
 import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '../../../src/workspace/clean-up.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { finish, startedRun, write } from '../../support/workspace/repository.ts';
+import { committed, finish, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 
 test('a merged worktree is removed at once, and unmerged or uncommitted work never unasked', async () => {
   const { place } = await startedRun({ 'a.txt': '', '.gitignore': 'build\n' });
@@ -52,6 +52,117 @@ test('lists what each run has left, and removes all of a run once its result was
   expect(existsSync(place.root)).toBe(false);
   expect(readdirSync(join(top, '.git/raft-manager/worktrees'))).toEqual([]);
   expect(await listWorktrees(top)).toEqual([]);
+});
+
+const RESULT = 'raft/r1/result';
+const LINES = 'one\n\n\n\n\ntwo\n';
+
+function squash({ git }: TestRepository): void {
+  git('merge', '--squash', RESULT);
+  git('commit', '--quiet', '--message', 'squashed');
+}
+
+test.each([
+  { why: 'merged by hand', isLanded: true, land: ({ git }) => git('merge', '--no-ff', '--no-edit', RESULT) },
+  { why: 'squashed', isLanded: true, land: squash },
+  {
+    why: 'squashed between other edits of the same lines and file',
+    isLanded: true,
+    land(repository) {
+      repository.commit({ 'a.txt': LINES.replace('two', 'theirs') });
+      squash(repository);
+      repository.commit({ 'a.txt': 'rewritten\n' });
+    },
+  },
+  {
+    why: 'rebased',
+    isLanded: true,
+    land({ git }) {
+      git('commit', '--quiet', '--allow-empty', '--message', 'other work');
+      git('cherry-pick', 'raft/r1/task/a', 'raft/r1/task/b');
+    },
+  },
+  {
+    why: 'squashed in a pull request, and fetched',
+    isLanded: true,
+    land(repository) {
+      squash(repository);
+      repository.git('update-ref', 'refs/remotes/origin/main', 'main');
+      repository.git('reset', '--quiet', '--hard', 'main~1');
+    },
+  },
+  { why: 'only in the result', isLanded: false, land: () => undefined },
+  {
+    why: 'only pushed',
+    isLanded: false,
+    land: ({ git }) => git('update-ref', `refs/remotes/origin/${RESULT}`, RESULT),
+  },
+  {
+    why: 'squashed without one of its files',
+    isLanded: false,
+    land({ git }) {
+      git('merge', '--squash', RESULT);
+      git('rm', '--quiet', '--force', 'b.txt');
+      git('commit', '--quiet', '--message', 'a part');
+    },
+  },
+] satisfies { why: string; isLanded: boolean; land(repository: TestRepository): unknown }[])(
+  'deletes the branches of a run only if it has landed: $why',
+  async ({ isLanded, land }) => {
+    const repository = await startedRun({ 'a.txt': LINES });
+    const { place, top } = repository;
+    (await finish(place, 'a', { 'a.txt': LINES.replace('one', 'ours') })).release();
+    (await finish(place, 'b', { 'b.txt': 'b\n' })).release();
+    land(repository);
+    expect(await listWorktrees(top)).toMatchObject([
+      { task: 'a', state: 'merged', landed: isLanded },
+      { task: 'b', state: 'merged', landed: isLanded },
+      { task: null, state: isLanded ? 'merged' : 'unmerged', landed: isLanded },
+    ]);
+    expect(await cleanWorktrees(top)).toMatchObject(
+      isLanded
+        ? { branches: ['raft/r1/task/a', 'raft/r1/task/b', RESULT], keptRuns: [] }
+        : { branches: [], keptRuns: [{ run: 'r1', reason: 'not-landed' }] },
+    );
+    expect(repository.git('branch', '--list', 'raft/*') === '').toBe(isLanded);
+  },
+);
+
+test('a task without changes is not merged, and unfinished runs and unmerged tasks keep their branches', async () => {
+  const { git, place, top } = await startedRun({ 'a.txt': '' });
+  (await openWorktree(place, 'early')).release();
+  const unchanged = { state: 'unchanged', landed: false };
+  expect(await listWorktrees(top)).toMatchObject([
+    { task: 'early', ...unchanged },
+    { task: null, ...unchanged },
+  ]);
+  (await finish(place, 'done', { 'b.txt': 'b' })).release();
+  const late = await openWorktree(place, 'late');
+  late.release();
+  git('merge', '--quiet', RESULT);
+  expect(await listWorktrees(top)).toMatchObject([
+    { task: 'done', state: 'merged', landed: true },
+    { task: 'early', ...unchanged },
+    { task: 'late', ...unchanged },
+    { task: null, state: 'merged', landed: true },
+  ]);
+
+  const unfinished = new Set(['r1']);
+  await expect(cleanWorktrees(top, { run: 'r1', force: true, unfinished })).rejects.toThrow('runs cancel r1');
+  expect(await cleanWorktrees(top, { unfinished })).toMatchObject({
+    branches: [],
+    keptRuns: [{ reason: 'unfinished' }],
+  });
+
+  const failed = await openWorktree(place, 'failed');
+  write(failed.path, { 'c.txt': 'c' });
+  await committed(failed);
+  failed.release();
+  expect(await cleanWorktrees(top)).toMatchObject({
+    kept: [{ task: 'failed', state: 'unmerged' }],
+    branches: [],
+    keptRuns: [{ reason: 'has-work' }],
+  });
 });
 
 test('work of a run is lost only by its name and force', async () => {
