@@ -7,12 +7,14 @@ import { DEFAULT_INSTANCES, DEFAULT_LEASE_MS } from '../protocol/limits.ts';
 import { makeTemporaryFolder, rmSync } from '../shell/files.ts';
 import { takeSupervision } from '../swarm/cluster/launch.ts';
 import { planSwarm } from '../swarm/cluster/plan-swarm.ts';
+import { isImplicit, reshapeSwarm } from '../swarm/cluster/reshape.ts';
+import { withStartLock } from '../swarm/cluster/start-lock.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { isLeftDown } from '../swarm/data-dir/identity.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { createSwarmFolder, loadRoster } from '../swarm/data-dir/roster.ts';
-import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
+import { createSwarmFolder, loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
 import { type StartedInstance, type StartOptions, type SwarmInstance, startNamedInstance } from './instance.ts';
 import { SwarmClient } from './swarm-client.ts';
@@ -78,9 +80,14 @@ export async function createSwarm(options: CreateSwarmOptions = {}): Promise<InP
 
 async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProcessSwarm> {
   const executor = await resolveExecutor(options);
-  const folder = standingSwarm(await takeOverProject({ dir }));
-  if (!existsSync(folder.roster)) await bootstrap(folder, dir, options);
-  const unlock = takeSupervision(folder);
+  const project = await takeOverProject({ dir });
+  const folder = standingSwarm(project);
+  const isNew = (): boolean => !existsSync(folder.roster) || isImplicit(folder);
+  const roster = isNew() ? await plan(options) : undefined;
+  const unlock = await withStartLock(project, async () => {
+    if (roster !== undefined && isNew()) await bootstrap(project, roster);
+    return takeSupervision(folder);
+  });
   const instances: StartedInstance[] = [];
   let client: SwarmClient | undefined;
   const stop = async (): Promise<void> => {
@@ -102,10 +109,16 @@ async function startIn(dir: string, options: CreateSwarmOptions): Promise<InProc
   }
 }
 
-async function bootstrap(folder: SwarmFolder, dir: string, options: CreateSwarmOptions): Promise<void> {
+/** A swarm that `run` created keeps its history, and nothing else. */
+async function bootstrap(project: ProjectFolder, roster: Roster): Promise<void> {
+  if (existsSync(standingSwarm(project).roster)) await reshapeSwarm(project, roster);
+  else createSwarmFolder(project.standing, roster);
+}
+
+async function plan(options: CreateSwarmOptions): Promise<Roster> {
   const { agents = [DEFAULT_AGENT], instances = DEFAULT_INSTANCES } = options;
   const definitions = await Promise.all(agents.map((file) => loadAgentFile(resolve(file))));
-  const roster = planSwarm({
+  return planSwarm({
     name: 'swarm',
     definitions,
     isAgentChosen: options.agents !== undefined,
@@ -116,8 +129,6 @@ async function bootstrap(folder: SwarmFolder, dir: string, options: CreateSwarmO
     leaseMs: options.leaseMs ?? DEFAULT_LEASE_MS,
     work: { executor: 'command', ...storedWorkOptions(options) },
   });
-  prepareStateFolder(dir);
-  createSwarmFolder(folder.root, roster);
 }
 
 /** Starts every instance. If one fails to start, the others are stopped. */

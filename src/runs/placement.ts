@@ -11,6 +11,7 @@ import { renameSync, rmSync } from '../shell/files.ts';
 import { withClient } from '../swarm/client/client.ts';
 import { supervisorOf } from '../swarm/cluster/launch.ts';
 import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../swarm/cluster/reshape.ts';
+import { hasGuests } from '../swarm/cluster/run-helper.ts';
 import { finishReplacement } from '../swarm/cluster/take-over.ts';
 import { hasLiveNode, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { saveRetention } from '../swarm/data-dir/etcd-retention.ts';
@@ -88,7 +89,7 @@ async function shapeSwarm(project: ProjectFolder, wanted: Roster): Promise<void>
   }
   const current = loadRoster(folder);
   const shapeOf = ({ nodes }: Roster): unknown => nodes.map(({ id, voter }) => [id, voter]);
-  const isIntact = !current.nodes.some(({ id }) => isLeftDown(folder, id as NodeId));
+  const isIntact = !hasGuests(project, current) && !current.nodes.some(({ id }) => isLeftDown(folder, id as NodeId));
   if (isIntact && isDeepStrictEqual(shapeOf(current), shapeOf(wanted))) {
     updateRoster(folder, { ...wanted, clusterId: current.clusterId, createdAt: current.createdAt });
     return;

@@ -15,6 +15,7 @@ import { executorIn } from '../../swarm/cluster/agent-commands.ts';
 import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/cluster/child.ts';
 import { type JoinPlan, joinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { idStem, parseAdvertised } from '../../swarm/cluster/plan-swarm.ts';
+import { forgetEarlierRun, runToHelp } from '../../swarm/cluster/run-helper.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { type CompactOptions, chooseRetention, saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -68,7 +69,8 @@ export function defineAgent(command: Command): void {
       `
 The instance stores its data in the state directory, and rejoins as the same
 member when it is restarted with the same --name. Ctrl-C releases its tasks and
-stops it; "raft-manager members remove" removes it from the swarm permanently.`,
+stops it; "raft-manager members remove" removes it from the swarm permanently.
+In a swarm that a run has started, it works on the tasks of that run.`,
     );
   withPlace(
     command,
@@ -110,6 +112,7 @@ async function executeAgent(file: string, options: AgentOptions): Promise<void> 
   const executor = options.executor ?? (await executorIn(definition));
   const plan = planJoin(definition, { ...options, ...present({ executor }) });
   if (executor !== undefined) await checkExecutor(await createExecutor(executor), process.env);
+  forgetEarlierRun(joinedFolder(project, plan.name));
   const isNew = !existsSync(joinedFolder(project, plan.name).roster);
   const folder = await prepareToJoin({ ...plan, definition, project }).catch(endIfRevoked);
   if (folder === undefined) return;
@@ -148,8 +151,10 @@ async function work(folder: SwarmFolder, name: NodeId, options: AgentOptions, in
     end = settle;
   });
   void interrupts.first.then(() => end('stopped'));
+  const runKey = await runToHelp(folder, packageVersion());
   const running: RunningInstance = await startInstance({
     isAgentChosen: true,
+    ...present({ runKey }),
     folder,
     id: name,
     version: packageVersion(),

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
+import { isImplicit } from '../../swarm/cluster/reshape.ts';
 import {
   findSurvivingData,
   hasMajority,
@@ -8,6 +9,7 @@ import {
   type SurvivingData,
 } from '../../swarm/cluster/surviving-data.ts';
 import { finishReplacement, foundersOf, replaceSwarm } from '../../swarm/cluster/take-over.ts';
+import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { EXIT } from '../exit.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';
@@ -56,7 +58,8 @@ async function executeRecover(options: PlaceOptions & { readonly iUnderstandData
     return;
   }
   const former = surviving.folders.map(({ root }) => root);
-  const kept = await replaceSwarm(project, { roster: foundersOf(surviving), initialState, former });
+  const replacement = { roster: foundersOf(surviving), initialState, former };
+  const kept = await replaceSwarm(project, { ...replacement, isImplicit: isImplicit(standingSwarm(project)) });
   printResult(options, { recovered: true, ...facts, kept }, () => [
     ...wordsOf(surviving, initialState),
     '',

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { moveRunsOut } from '../../runs/move-out.ts';
 import { restoreSwarm } from '../../swarm/cluster/restore.ts';
 import { type CompactOptions, chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import { compactOption } from '../compact-etcd.ts';
@@ -49,6 +50,7 @@ async function executeRestore(file: string, options: RestoreOptions): Promise<vo
     dryRun: options.dryRun === true,
     read: (source) => readGiven(source, 'backup'),
     retentionOf: (planned) => chooseRetention(options, { ...planned, isNew: true }),
+    moveRunsOut,
   });
   if (initialState.incomplete !== undefined) warn(`${path}: ${initialState.incomplete.message}`);
   const { index } = initialState.last;

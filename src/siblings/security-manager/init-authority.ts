@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../../protocol/errors.ts';
+import { isImplicit } from '../../swarm/cluster/reshape.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { findSwarm, hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
@@ -23,7 +24,8 @@ export interface NewAuthority {
 export async function initAuthority(where: Where, certificateDays: number): Promise<NewAuthority> {
   const project = await takeOverProject(where);
   const swarmDirectory = project.named === undefined ? standingSwarm(project) : findSwarm(project);
-  const exists = existsSync(swarmDirectory.roster);
+  // The next `up` replaces a swarm that `run` created.
+  const exists = existsSync(swarmDirectory.roster) && !isImplicit(swarmDirectory);
   if (exists) {
     if (loadRoster(swarmDirectory).seeds !== undefined) {
       throw new SwarmError(

@@ -92,7 +92,8 @@ export async function checkInstance(place: InstancePlace): Promise<readonly Find
   const name = member.id as NodeId;
   const isUp = holderOf(folder.wal(name)) !== undefined;
   return [
-    ...checkAgentFile(member),
+    // The next start of a swarm that `run` created brings its own agents.
+    ...(existsSync(folder.implicit) ? [] : checkAgentFile(member)),
     ...checkStanding(place),
     ...checkQuarantine(folder, name),
     ...checkLock(folder, name),

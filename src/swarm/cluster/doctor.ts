@@ -42,7 +42,10 @@ export async function examine(project: ProjectFolder, runtime: Runtime): Promise
     return { state: place, swarms: 0, instances: 0, findings };
   }
   // A draft of a swarm whose maker was killed is a leftover.
-  const swarms = swarmFolders(project).filter(({ root }) => !root.endsWith('.draft'));
+  const isSwarm = ({ root, roster, token }: SwarmFolder): boolean =>
+    // The directory of a run has a swarm only if the run could not use that of the project.
+    !root.endsWith('.draft') && (dirname(root) !== project.runs || existsSync(roster) || existsSync(token));
+  const swarms = swarmFolders(project).filter(isSwarm);
   let instances = 0;
   const engines: Promise<readonly Finding[]>[] = [];
   for (const folder of swarms) {
@@ -67,7 +70,7 @@ function checkSwarm(folder: SwarmFolder): { readonly roster?: Roster; readonly f
   const found = [...checkToken(folder), ...checkSupervision(folder)];
   try {
     const roster = loadRoster(folder);
-    return { roster, found: [...found, ...checkPlaces(roster)] };
+    return { roster, found: [...found, ...(existsSync(folder.implicit) ? [] : checkPlaces(roster))] };
   } catch (error) {
     const advice = 'fix the file or restore it from a copy; no instance of this swarm can start without it';
     return { found: [...found, wrong(refusal(error, { about: 'roster', path: folder.roster, advice }))] };
@@ -91,11 +94,12 @@ function checkToken(folder: SwarmFolder): readonly Finding[] {
   }
 }
 
-function checkSupervision({ supervisor: path }: SwarmFolder): readonly Finding[] {
+function checkSupervision({ hostRun, supervisor: path }: SwarmFolder): readonly Finding[] {
   const pid = abandonedBy(path);
   if (pid === undefined) return [];
   const what = `supervisor process ${pid} was killed`;
-  const advice = 'run "raft-manager up" to take over the lock; the instances keep their state';
+  const command = existsSync(hostRun) ? 'run --resume' : 'up';
+  const advice = `run "raft-manager ${command}" to take over the lock; the instances keep their state`;
   return [note({ about: 'stale-lock', path, what, advice })];
 }
 

@@ -4,12 +4,22 @@ import { loadAgentFile } from '../../agents/load.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { standingSwarm } from '../data-dir/discovery.ts';
 import { saveRetention } from '../data-dir/etcd-retention.ts';
 import { newClusterId, type Roster } from '../data-dir/roster.ts';
-import { placeOf, prepareStateFolder, type Where } from '../data-dir/state-folder.ts';
+import { type ProjectFolder, placeOf, prepareStateFolder, type Where } from '../data-dir/state-folder.ts';
 import { decodeBackup, initialStateOf } from './backup-file.ts';
+import { isImplicit, isInUse } from './reshape.ts';
+import { withStartLock } from './start-lock.ts';
 import { bootstrapFrom } from './surviving-data.ts';
-import { isRefusedHere, putRefusedAside, type RestoredState, readRefusedState, takeOverProject } from './take-over.ts';
+import {
+  isRefusedHere,
+  putRefusedAside,
+  type RestoredState,
+  readRefusedState,
+  replaceSwarm,
+  takeOverProject,
+} from './take-over.ts';
 
 export interface RestoreRequest {
   readonly where: Where;
@@ -21,6 +31,8 @@ export interface RestoreRequest {
   read(path: string): Buffer;
   /** The etcd retention to store for the new swarm. */
   retentionOf(roster: Roster): Millis | undefined;
+  /** Saves the runs of the project's stopped swarm outside its log, except those with these keys. */
+  moveRunsOut(project: ProjectFolder, except: readonly string[]): Promise<void>;
 }
 
 export interface Restored extends RestoredState {
@@ -33,19 +45,16 @@ export interface Restored extends RestoredState {
 /**
  * Creates a new swarm from the backup file or untrusted state directory at `path`.
  *
- * @throws SwarmError ALREADY_RUNNING if the project has a swarm; BAD_INPUT if an agent file is missing.
+ * @throws SwarmError ALREADY_RUNNING if the project has a swarm that is in use or that `run` did not create; BAD_INPUT if an agent file is missing.
  */
 export async function restoreSwarm(path: string, request: RestoreRequest): Promise<Restored> {
   const { agentFiles, dryRun, engine, where } = request;
   const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
   const isInPlace = isFolder && isRefusedHere(where, path);
-  const project = isInPlace ? placeOf(where) : await takeOverProject(where);
-  if (!isInPlace && existsSync(project.standing)) {
-    throw new SwarmError(
-      'ALREADY_RUNNING',
-      `a swarm already exists in ${project.standing}; restore into another project with --dir, or run "raft-manager down" and move that directory`,
-    );
-  }
+  const opened = isInPlace ? undefined : await takeOverProject(where);
+  const project = opened ?? placeOf(where);
+  const isReplacing = opened !== undefined && existsSync(project.standing);
+  if (isReplacing) checkReplaceable(opened);
   const {
     createdAt,
     initialState,
@@ -54,12 +63,33 @@ export async function restoreSwarm(path: string, request: RestoreRequest): Promi
   const here = await localRoster(former, project.project, agentFiles);
   const roster = { ...here, ...present({ engine }) };
   const retentionMs = request.retentionOf(roster);
-  if (!dryRun) {
+  if (!dryRun && isReplacing) {
+    await withStartLock(opened, async () => {
+      checkReplaceable(opened);
+      await request.moveRunsOut(
+        opened,
+        initialState.machine.describeRuns().map(({ key }) => key),
+      );
+      await replaceSwarm(opened, { roster, initialState, former: [opened.standing] });
+      saveRetention(standingSwarm(opened), retentionMs);
+    });
+  } else if (!dryRun) {
     if (isInPlace) putRefusedAside(project.state);
     prepareStateFolder(project.state);
     saveRetention(await bootstrapFrom(project.standing, roster, initialState), retentionMs);
   }
   return { createdAt, initialState, roster, root: project.standing, isFolder };
+}
+
+/** Only a swarm that `run` created gives way: it has nothing but runs, and they are kept. */
+function checkReplaceable(project: ProjectFolder): void {
+  const folder = standingSwarm(project);
+  if (isImplicit(folder) && !isInUse(folder)) return;
+  const remedy = isImplicit(folder)
+    ? 'wait for the runs that use it'
+    : 'run "raft-manager down" and move that directory';
+  const message = `a swarm already exists in ${folder.root}; restore into another project with --dir, or ${remedy}`;
+  throw new SwarmError('ALREADY_RUNNING', message);
 }
 
 async function readBackup(path: string, bytes: Buffer): Promise<RestoredState> {

@@ -22,6 +22,7 @@ import {
   renameDurably,
 } from '../../storage/offline-log.ts';
 import { encodeEnvelope } from '../../tasks/codec.ts';
+import type { Envelope } from '../../tasks/command.ts';
 import { TaskMachine } from '../../tasks/machine.ts';
 import { nameOf } from '../data-dir/blob-store.ts';
 import { memberIdOf, QUARANTINE_POLICY } from '../data-dir/identity.ts';
@@ -170,11 +171,16 @@ export async function readStoppedSwarm(folder: SwarmFolder): Promise<TaskMachine
 }
 
 /** The same state, paused: no task is assigned until the user resumes the swarm. */
-export function paused({ last, machine, ...rest }: InitialState, reason: string): InitialState {
+export function paused(state: InitialState, reason: string): InitialState {
+  return withCommand(state, { kind: 'pause', reason });
+}
+
+/** The state after one more command, which must succeed. `machine` is changed in place. */
+export function withCommand({ last, machine, ...rest }: InitialState, body: Envelope['body']): InitialState {
   const index = logIndex(last.index + 1);
-  const data = encodeEnvelope({ at: Date.now(), body: { kind: 'pause', reason } });
+  const data = encodeEnvelope({ at: Date.now(), body });
   const { result } = machine.apply({ index, term: last.term, kind: 'command', data });
-  invariant(result.ok, 'the pause command must succeed');
+  invariant(result.ok, `the ${body.kind} command must succeed`);
   return { ...rest, machine, last: { index, term: last.term } };
 }
 

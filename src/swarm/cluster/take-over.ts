@@ -5,6 +5,7 @@ import type { NodeId } from '../../protocol/ids.ts';
 import { mkdirSync, renameSync, rmSync } from '../../shell/files.ts';
 import { forgetLocks, lockFolder } from '../../storage/folder-lock.ts';
 import { standingSwarm, swarmFolders } from '../data-dir/discovery.ts';
+import { writeWhole } from '../data-dir/files.ts';
 import { locateProject } from '../data-dir/layout.ts';
 import { loadRoster, moveRoster, newClusterId, type Roster, voterCount } from '../data-dir/roster.ts';
 import {
@@ -104,6 +105,7 @@ async function separate(project: ProjectFolder): Promise<void> {
   const { findSurvivingData, initialStateFrom } = await loadSurvivingData();
   const surviving = await findSurvivingData({ state, standing, joined: '' });
   await replaceSwarm(project, {
+    isImplicit: existsSync(folder.implicit),
     roster: besideTheOriginal(surviving),
     initialState: await initialStateFrom(surviving),
     former,
@@ -172,6 +174,8 @@ export interface Replacement {
   readonly initialState: InitialState;
   /** Folders that give way to it. */
   readonly former: readonly string[];
+  /** Its roster is still that of a run. Default: false. */
+  readonly isImplicit?: boolean;
 }
 
 /**
@@ -180,11 +184,12 @@ export interface Replacement {
  */
 export async function replaceSwarm(
   project: ProjectFolder,
-  { former, initialState, roster }: Replacement,
+  { former, initialState, isImplicit = false, roster }: Replacement,
 ): Promise<string> {
   const next = nextPlace(project);
   rmSync(next, { recursive: true, force: true });
-  await (await loadSurvivingData()).bootstrapFrom(next, roster, initialState);
+  const { implicit } = await (await loadSurvivingData()).bootstrapFrom(next, roster, initialState);
+  if (isImplicit) writeWhole(implicit, '', 0o600);
   // The standing swarm goes last: as long as it is there, all of this begins anew.
   const isStanding = (path: string): number => (path === project.standing ? 1 : 0);
   const kept = await putAside(
