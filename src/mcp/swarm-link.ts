@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
+import { keeperOf } from '../swarm/cluster/background-swarm.ts';
 import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -131,8 +132,15 @@ export class SwarmLink {
       client,
       since: performance.now(),
     };
-    // The swarm of `raft-manager run` ends by itself: that is no reason not to start one later.
-    if (folder.root === project.standing || project.named !== undefined) this.#mayStart = false;
+    const isStanding = folder.root === project.standing;
+    if (project.named !== undefined || (isStanding && keeperOf(folder) !== undefined)) this.#mayStart = false;
+    // A swarm that only runs keep up ends with them, and has no workers for the session's tasks.
+    else if (this.#mayStart && isStanding) {
+      this.#options.start().then(
+        () => (this.#mayStart = false),
+        (error: unknown) => this.#complain(error),
+      );
+    }
     client.watch().catch(onTrouble);
     this.#tell({ type: 'resync' });
     return this.#linked;

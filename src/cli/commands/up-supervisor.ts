@@ -1,19 +1,28 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, isSystemError, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, isSystemError, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { sendToParent } from '../../shell/parent-channel.ts';
-import { isTemporary, markTemporary, unmarkTemporary } from '../../swarm/cluster/background-swarm.ts';
+import {
+  isTemporary,
+  keeperOf,
+  keepingOf,
+  markTemporary,
+  unmarkTemporary,
+} from '../../swarm/cluster/background-swarm.ts';
 import { named } from '../../swarm/cluster/child.ts';
 import type { StartupMessage } from '../../swarm/cluster/detach.ts';
 import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
-import { type LaunchedSwarm, launchSwarm, supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
-import { NODE_COMMAND } from '../../swarm/cluster/own-program.ts';
+import { Keeper, type KeeperOptions } from '../../swarm/cluster/keeper.ts';
+import { withStartLock } from '../../swarm/cluster/start-lock.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
+import { packageVersion } from '../own-package.ts';
 import { clusterStatusOf, printLine, printResult } from '../reach.ts';
 import { supervisorWarning } from '../view/supervisor.ts';
 
@@ -38,12 +47,13 @@ export function checkCanStandBy(folder: SwarmFolder): void {
 }
 
 /** Takes over the instances if the supervisor dies. Returns if the supervisor shuts the swarm down cleanly. */
-export async function standBy(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
+export async function standBy(project: ProjectFolder, options: SupervisorOptions): Promise<void> {
+  const folder = standingSwarm(project);
   const interrupts = new Interrupts();
   try {
-    printLine(`standing by for process ${supervisorOf(folder) ?? 'none'} in ${folder.root}`);
+    printLine(`standing by for process ${keeperOf(folder) ?? 'none'} in ${folder.root}`);
     notifyParent({ type: 'up' });
-    while (!interrupts.signal.aborted && supervisionOf(folder) === 'held') await delay(POLL_MS);
+    while (!interrupts.signal.aborted && keepingOf(folder) === 'held') await delay(POLL_MS);
   } finally {
     interrupts.close();
   }
@@ -51,16 +61,17 @@ export async function standBy(folder: SwarmFolder, options: SupervisorOptions): 
   if (!hasSupervisor(folder)) return printLine('the swarm was shut down cleanly');
   printLine('the supervisor exited unexpectedly; taking over');
   try {
-    await supervise(folder, options);
+    const { ended } = await withStartLock(project, () => supervise(folder, options));
+    await ended;
   } catch (error) {
     // Another standby was faster.
     if (!hasCode(error, 'ALREADY_RUNNING')) throw error;
-    await standBy(folder, options);
+    await standBy(project, options);
   }
 }
 
 function hasSupervisor(folder: SwarmFolder): boolean {
-  return ['held', 'abandoned'].includes(supervisionOf(folder));
+  return ['held', 'abandoned'].includes(keepingOf(folder));
 }
 
 function reportFailure(cause: unknown): void {
@@ -79,26 +90,26 @@ function ignoreOutputErrors(): void {
   }
 }
 
-export async function supervise(folder: SwarmFolder, options: SupervisorOptions): Promise<void> {
+/** Keeps the swarm running in this process. Resolves once it has a coordinator, or was interrupted before. */
+export async function supervise(
+  folder: SwarmFolder,
+  options: SupervisorOptions,
+): Promise<{ readonly ended: Promise<void> }> {
   if (process.send !== undefined) ignoreOutputErrors();
   const interrupts = new Interrupts();
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
   void interrupts.first.then(() => stopping.abort());
-  const idle = new IdleTimer();
-  const { temporary: limitMs = parseTime(DEFAULT_IDLE_TIMEOUT) } = options;
-  const swarm = await launch(folder, (isNeeded) => {
-    const isIdle = idle.look(isNeeded, performance.now()) >= limitMs;
-    if (!isIdle || !isTemporary(folder) || stopping.signal.aborted) return;
-    printLine('stopping the swarm: idle timeout reached');
-    stopping.abort();
-  });
-  interrupts.onSecond(() => void swarm.supervisor.halt().then(() => process.exit(EXIT.failed)));
+  let keeper: Keeper | undefined;
   try {
+    const started = new Keeper(keeperOptions(folder, options, stopping));
+    keeper = started;
+    interrupts.onSecond(() => void started.halt().then(() => process.exit(EXIT.failed)));
     // A standby leaves the marker unchanged.
     if (options.temporary !== undefined) markTemporary(folder);
     else if (!options.standby) unmarkTemporary(folder);
-    const clusterStatus = await waitForLeader(swarm, {
+    await started.start();
+    const clusterStatus = await waitForLeader(started, {
       folder,
       stop: stopping.signal,
       fetchStatus: () => clusterStatusOf(folder, STATUS_TIMEOUT_MS),
@@ -106,41 +117,50 @@ export async function supervise(folder: SwarmFolder, options: SupervisorOptions)
     });
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
     notifyParent({ type: 'up', ...present({ clusterStatus }) });
-    await stopped;
+    return { ended: stopped.then(() => started.stop()) };
   } catch (error) {
-    reportFailure(error);
     // No tasks have been assigned yet, so none need to be released.
-    await swarm.supervisor.halt();
+    await keeper?.halt();
+    await keeper?.stop();
+    interrupts.close();
+    // Last, because the parent may then remove the swarm.
+    reportFailure(error);
     throw error;
-  } finally {
-    await swarm.stop();
   }
 }
 
-async function launch(folder: SwarmFolder, onNeeded: (isNeeded: boolean) => void): Promise<LaunchedSwarm> {
-  const log = (text: string): void => {
-    try {
-      warn(text);
-    } catch (error) {
-      // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
-      if (!isSystemError(error)) throw error;
-    }
+function keeperOptions(folder: SwarmFolder, options: SupervisorOptions, stopping: AbortController): KeeperOptions {
+  const idle = new IdleTimer();
+  const { temporary: limitMs = parseTime(DEFAULT_IDLE_TIMEOUT) } = options;
+  return {
+    folder,
+    version: packageVersion(),
+    onNeeded(isNeeded) {
+      const isIdle = idle.look(isNeeded, performance.now()) >= limitMs;
+      if (!isIdle || !isTemporary(folder) || stopping.signal.aborted) return;
+      printLine('stopping the swarm: idle timeout reached');
+      stopping.abort();
+    },
+    onEvent(event) {
+      const text = supervisorWarning(event);
+      if (text !== undefined) log(text);
+      if (event.type === 'quarantined')
+        log(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
+    },
+    onFailed(error) {
+      log(`failed to take the swarm over from a run: ${messageOf(error)}`);
+      process.exitCode = EXIT.failed;
+      stopping.abort();
+    },
   };
+}
+
+function log(text: string): void {
   try {
-    return await launchSwarm({
-      folder,
-      nodeCommand: NODE_COMMAND,
-      onNeeded,
-      onEvent(event) {
-        const text = supervisorWarning(event);
-        if (text !== undefined) log(text);
-        if (event.type === 'quarantined')
-          log(`instance ${event.id} is quarantined and will not be restarted; run "raft-manager doctor"`);
-      },
-    });
+    warn(text);
   } catch (error) {
-    reportFailure(error);
-    throw error;
+    // The log may be on the same disk as the instances; if that disk fails, they still need their supervisor.
+    if (!isSystemError(error)) throw error;
   }
 }
 

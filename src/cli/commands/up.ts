@@ -1,24 +1,30 @@
 import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, SwarmError } from '../../protocol/errors.ts';
-import { isTemporary, unmarkTemporary } from '../../swarm/cluster/background-swarm.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions, planFromOptions } from '../../swarm/cluster/bootstrap.ts';
+import {
+  alreadyRunning,
+  isTemporary,
+  keeperOf,
+  keepingOf,
+  unmarkTemporary,
+} from '../../swarm/cluster/background-swarm.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/cluster/bootstrap.ts';
+import { type GivenOptions, namesWorkers } from '../../swarm/cluster/change-roster.ts';
 import { detachSupervisor } from '../../swarm/cluster/detach.ts';
-import { supervisionOf, supervisorOf } from '../../swarm/cluster/launch.ts';
 import { RAFT_MANAGER } from '../../swarm/cluster/own-program.ts';
 import { prepareAndStart } from '../../swarm/cluster/prepare-start.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';
+import { packageVersion } from '../own-package.ts';
 import { confirm } from '../prompt.ts';
-import { clusterStatusOf, printLine } from '../reach.ts';
+import { clusterStatusOf, OPERATOR, printLine } from '../reach.ts';
 import {
   announce,
   checkCanStandBy,
@@ -34,9 +40,14 @@ export function defineUp(command: Command): void {
     .option('--foreground', 'run in the foreground')
     .option('--standby', 'monitor a running swarm, and take over its instances if its supervisor is killed')
     .option('--adopt', 'trust a state directory of unknown origin, and run its tasks')
-    .addHelpText('after', '\nAn existing swarm restarts with the same instances and task log.');
+    .addHelpText(
+      'after',
+      `
+An existing swarm keeps its task log, and the options that you omit. Options
+that change its workers restart it; running tasks then return to the queue.`,
+    );
   withPlace(command, 'raft-manager up --agents 3 --agent-file .claude/agents/builder.md').action((options: UpOptions) =>
-    executeUp(options, (name) => command.getOptionValueSource(name) === 'cli'),
+    executeUp(options, givenOptions(command)),
   );
   for (const option of bootstrapOptions()) command.addOption(option);
   // For the process that a session starts.
@@ -44,25 +55,6 @@ export function defineUp(command: Command): void {
   command.addOption(temporary.argParser(parseTime).preset(DEFAULT_IDLE_TIMEOUT));
   command.addOption(new Option('--founded', 'skip the checks that the parent process has already run').hideHelp());
 }
-
-/** Options that only apply to a new swarm. */
-const BOOTSTRAP_ONLY = [
-  'agents',
-  'agentFile',
-  'executor',
-  'worker',
-  'model',
-  'maxTurns',
-  'budgetUsd',
-  'budgetTokens',
-  'engine',
-  'host',
-  'advertise',
-  'port',
-  'lease',
-  'verifyEvery',
-  'requireHooks',
-];
 
 /**
  * A coding agent such as Codex may run commands in a sandbox without network access and with its own process namespace.
@@ -75,42 +67,62 @@ function checkNotInsideTask({ dir }: Pick<UpOptions, 'dir'>): void {
   throw new SwarmError('ALREADY_RUNNING', message);
 }
 
-async function executeUp(options: UpOptions, isGiven: (name: string) => boolean): Promise<void> {
+/** The options of the swarm that are on the command line. */
+function givenOptions(command: Command): GivenOptions {
+  const names = bootstrapOptions().map((option) => option.attributeName());
+  const given = names.filter((name) => command.getOptionValueSource(name) === 'cli');
+  return Object.fromEntries(given.map((name) => [name, command.getOptionValue(name)]));
+}
+
+async function executeUp(options: UpOptions, given: GivenOptions): Promise<void> {
   checkNotInsideTask(options);
   const project = await takeOverProject({ dir: options.dir }, (doubt) => confirmOwner(doubt, options));
   const folder = standingSwarm(project);
   checkCanCompact(folder, options);
-  if (options.standby) {
-    checkUnchanged(folder, isGiven);
-    checkCanStandBy(folder);
-    if (options.foreground) return standBy(folder, options);
-    await detach(folder, options.dir, ['--standby']);
-    printLine(`standing by to take over if the supervisor of ${folder.root} is killed`);
-    return;
-  }
-  const running = supervisorOf(folder);
-  if (running !== undefined) {
-    if (options.temporary === undefined && isTemporary(folder)) {
-      checkUnchanged(folder, isGiven);
-      unmarkTemporary(folder);
-      if (!options.foreground) return announce(await clusterStatusOf(folder), folder, options);
+  if (options.standby) return executeStandby(project, options, given);
+  if (options.founded) return (await supervise(folder, options)).ended;
+  const isRunning = keeperOf(folder) !== undefined;
+  const isPermanent = isRunning && !isTemporary(folder);
+  if (isRunning && options.temporary !== undefined) throw alreadyRunning(folder);
+  if (isPermanent && !namesWorkers(given)) throw alreadyRunning(folder);
+  let ended: Promise<void> | undefined;
+  const start = async (): Promise<void> => {
+    if (options.foreground) {
+      ({ ended } = await supervise(folder, options));
+      return;
     }
-    throw new SwarmError(
-      'ALREADY_RUNNING',
-      `the swarm in ${folder.root} is already running (pid ${running}); stop it with "raft-manager down"`,
-    );
-  }
-  if (options.founded) return supervise(folder, options);
-  await startWithOptions(project, options, isGiven, async () => {
-    if (options.foreground) return supervise(folder, options);
     const clusterStatus = await detach(folder, options.dir);
     if (clusterStatus !== undefined) announce(clusterStatus, folder, options);
-  });
+  };
+  if (await prepareAndStart({ ...callerOf(project), given, options, start })) return ended;
+  // It is temporary, or another process has started it at the same time.
+  if (options.temporary === undefined) unmarkTemporary(folder);
+  if (isPermanent || options.foreground) throw alreadyRunning(folder);
+  announce(await clusterStatusOf(folder), folder, options);
+}
+
+async function executeStandby(project: ProjectFolder, options: UpOptions, given: GivenOptions): Promise<void> {
+  const folder = standingSwarm(project);
+  loadRoster(folder);
+  if (Object.keys(given).length > 0) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      '--standby takes over the swarm as it is; omit the options that configure a swarm',
+    );
+  }
+  checkCanStandBy(folder);
+  if (options.foreground) return standBy(project, options);
+  await detach(folder, options.dir, ['--standby']);
+  printLine(`standing by to take over if the supervisor of ${folder.root} is killed`);
+}
+
+function callerOf(project: ProjectFolder) {
+  return { project, environment: process.env, identity: { name: OPERATOR, version: packageVersion() }, warn };
 }
 
 /** Instances read the setting when they start. */
 function checkCanCompact(folder: SwarmFolder, { compactEtcd, standby }: UpOptions): void {
-  if (compactEtcd === undefined || (!standby && supervisorOf(folder) === undefined)) return;
+  if (compactEtcd === undefined || (!standby && keeperOf(folder) === undefined)) return;
   const message = '--compact-etcd only takes effect at startup; stop the swarm first with "raft-manager down"';
   throw new SwarmError(standby ? 'BAD_INPUT' : 'ALREADY_RUNNING', message);
 }
@@ -136,30 +148,12 @@ export async function bringUp(
 ): Promise<void> {
   const project = await takeOverProject(where);
   const folder = standingSwarm(project);
-  if (supervisorOf(folder) !== undefined) return;
+  if (keeperOf(folder) !== undefined) return;
   // A swarm that the user started stays permanent when it is restarted after a power failure.
-  const isPermanent = supervisionOf(folder) === 'abandoned' && !isTemporary(folder);
+  const isPermanent = keepingOf(folder) === 'abandoned' && !isTemporary(folder);
   const start = () => detach(folder, project.state, isPermanent ? [] : ['--temporary']);
-  await startWithOptions(project, { ...BOOTSTRAP_DEFAULTS, ...options }, () => false, start).catch(
-    ifCode('ALREADY_RUNNING'),
-  );
-}
-
-/** Creates the swarm unless it exists, checks it, and starts it. */
-function startWithOptions(
-  project: ProjectFolder,
-  options: BootstrapOptions,
-  isGiven: (name: string) => boolean,
-  start: () => Promise<unknown>,
-): Promise<void> {
-  return prepareAndStart(project, {
-    plan: ({ secured }) =>
-      planFromOptions(options, { project, name: 'swarm', secured, environment: process.env, warn }),
-    checkUnchanged: () => checkUnchanged(standingSwarm(project), isGiven),
-    retentionOf: (swarm) => chooseRetention(options, swarm),
-    start,
-    onWarning: warn,
-  });
+  const request = { ...callerOf(project), given: {}, options: { ...BOOTSTRAP_DEFAULTS, ...options }, start };
+  await prepareAndStart(request).catch(ifCode('ALREADY_RUNNING'));
 }
 
 /** Runs `up --foreground` with the flags in `more` in a detached process. */
@@ -172,17 +166,6 @@ function detach(
   const location = dir === undefined ? [] : ['--dir', dir];
   const command = [...RAFT_MANAGER, 'up', '--foreground', ...(isStandby ? [] : ['--founded']), ...more, ...location];
   return detachSupervisor(folder, { command, logName: isStandby ? 'standby.log' : 'supervisor.log', onWarning: warn });
-}
-
-function checkUnchanged(folder: SwarmFolder, isGiven: (name: string) => boolean): void {
-  loadRoster(folder);
-  const given = BOOTSTRAP_ONLY.find(isGiven);
-  if (given === undefined) return;
-  const option = `--${given.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  throw new SwarmError(
-    'BAD_INPUT',
-    `the swarm in ${folder.root} already exists, and ${option} only applies to a new swarm; omit it, or delete that directory to start over (this deletes the task log)`,
-  );
 }
 
 interface UpOptions extends SupervisorOptions, BootstrapOptions {

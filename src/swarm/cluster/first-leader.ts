@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
-import type { LaunchedSwarm } from './launch.ts';
 import type { ClusterStatus } from './status.ts';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -25,7 +24,7 @@ export interface WaitOptions {
  * @throws SwarmError DISK_FULL; NO_QUORUM after 60 s.
  */
 export async function waitForLeader(
-  { supervisor }: LaunchedSwarm,
+  supervisor: { readonly shortage: string | undefined },
   { fetchStatus, folder, onSlow, stop }: WaitOptions,
 ): Promise<ClusterStatus | undefined> {
   const quorumSufficesAt = performance.now() + ALL_RESPOND_MS;

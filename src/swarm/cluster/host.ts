@@ -1,7 +1,8 @@
 /** A host keeps a swarm up for as long as it needs it, and provides its own workers. */
 import { hasCode, ifSwarmError, messageOf, SwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
+import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { majority } from '../../protocol/state.ts';
+import { memberIdOf } from '../data-dir/identity.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import type { Assignment } from './assignment.ts';
@@ -13,6 +14,8 @@ import type { SupervisorEvent } from './supervisor.ts';
 export interface HostOptions {
   readonly folder: SwarmFolder;
   readonly assignment: Assignment;
+  /** All workers join as a crew, and the caller keeps the swarm up. */
+  readonly crewOnly?: boolean;
   /** The version of this package. */
   readonly version: string;
   /** The environment of the instances. */
@@ -48,6 +51,7 @@ export class Host {
   /** Instances that will not be restarted, as `directory/name`. */
   readonly #down = new Set<string>();
   readonly #workers: string[] = [];
+  #members: readonly string[] = [];
   #swarm: LaunchedSwarm | undefined;
   #crew: { readonly folder: SwarmFolder; launched?: LaunchedSwarm } | undefined;
   #poll: NodeJS.Timeout | undefined;
@@ -61,8 +65,10 @@ export class Host {
   async start(): Promise<void> {
     const { assignment, folder } = this.#options;
     const abandoned = abandonedCrews(folder);
-    await this.#supervise(assignment);
-    if (this.#swarm === undefined) this.#poll = setInterval(() => this.#takeOver(), POLL_MS);
+    if (this.#options.crewOnly !== true) {
+      await this.#supervise(assignment);
+      if (this.#swarm === undefined) this.#poll = setInterval(() => this.#takeOver(), POLL_MS);
+    }
     const wanted = assignment.workers?.nodes ?? [];
     const own = this.#swarm === undefined ? [] : loadRoster(folder).nodes.slice(0, wanted.length);
     this.#workers.push(...own.map(({ id }) => `${folder.root}/${id}`));
@@ -70,6 +76,16 @@ export class Host {
     if (assignment.workers !== undefined && own.length < wanted.length) {
       await this.#startCrew({ ...assignment, workers: { ...assignment.workers, nodes: wanted.slice(own.length) } });
     }
+  }
+
+  /** The member ids of its crew. */
+  get members(): readonly string[] {
+    return this.#members;
+  }
+
+  /** The crew takes no more tasks, and continues those that it has. */
+  async withdraw(): Promise<void> {
+    await this.#crew?.launched?.supervisor.withdraw();
   }
 
   /** The workers release their tasks and take no more. The swarm stays up. */
@@ -122,6 +138,7 @@ export class Host {
     this.#crew = { folder };
     this.#workers.push(...loadRoster(folder).nodes.map(({ id }) => `${folder.root}/${id}`));
     this.#crew.launched = await this.#launch(folder, assignment);
+    this.#members = loadRoster(folder).nodes.map(({ id }) => memberIdOf(folder, id as NodeId));
   }
 
   /** A crew that cannot be removed now is removed by a later host. */

@@ -51,8 +51,7 @@ export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm
     ...present({ environment, onNeeded }),
   });
   try {
-    if (assignment === undefined) rmSync(folder.hostRun, { force: true });
-    else saveAssignment(folder, assignment);
+    if (assignment !== undefined) saveAssignment(folder, assignment);
     await supervisor.start();
   } catch (error) {
     unlock();
@@ -93,7 +92,10 @@ export function supervisorOf(folder: SwarmFolder): number | undefined {
 export function takeSupervision(folder: SwarmFolder): () => void {
   mkdirSync(folder.supervisor, { recursive: true, mode: 0o700 });
   try {
-    return lockFolder(folder.supervisor);
+    const unlock = lockFolder(folder.supervisor);
+    // Left by a host that was killed.
+    rmSync(folder.hostRun, { force: true });
+    return unlock;
   } catch (error) {
     if (!hasCode(error, 'DATA_LOCKED')) throw error;
     const pid = supervisorOf(folder);

@@ -1,10 +1,11 @@
 /** Gives a stopped swarm other members while it keeps its state. */
 import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import type { NodeId } from '../../protocol/ids.ts';
-import { rmSync } from '../../shell/files.ts';
+import { renameSync, rmSync } from '../../shell/files.ts';
 import { hasLiveProcess, standingSwarm } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
+import { type SwarmFolder, swarmFolder } from '../data-dir/layout.ts';
 import { createSwarmFolder, loadRoster, type Roster } from '../data-dir/roster.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
 import { crewsOf } from './crew.ts';
@@ -40,6 +41,7 @@ export async function reshapeSwarm(project: ProjectFolder, roster: Roster): Prom
       const { findSurvivingData, initialStateFrom } = await import('./surviving-data.ts');
       const initialState = await initialStateFrom(await findSurvivingData({ ...project, joined: '' }));
       former = await replaceSwarm(project, { roster, initialState, former: [folder.root] });
+      moveDocuments(swarmFolder(join(former, basename(folder.root))), folder);
     }
   } catch (error) {
     unlock();
@@ -48,4 +50,15 @@ export async function reshapeSwarm(project: ProjectFolder, roster: Roster): Prom
   // The lock is in there.
   rmSync(former, { recursive: true, force: true });
   return former === folder.root ? createSwarmFolder(folder.root, roster) : folder;
+}
+
+/** Shared documents are stored beside the log. Instances that get none receive them from the others. */
+function moveDocuments(from: SwarmFolder, to: SwarmFolder): void {
+  const pathsIn = (folder: SwarmFolder): string[] =>
+    loadRoster(folder).nodes.map(({ id }) => folder.documents(id as NodeId));
+  const sources = pathsIn(from).filter((path) => existsSync(path));
+  for (const [at, target] of pathsIn(to).entries()) {
+    const source = sources[at];
+    if (source !== undefined) renameSync(source, target);
+  }
 }

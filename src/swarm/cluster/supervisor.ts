@@ -227,10 +227,19 @@ export class Supervisor {
     timer.abort();
   }
 
-  async #drain(instances: readonly ManagedInstance[]): Promise<void> {
+  /** The running instances take no more tasks, and continue those that they have. */
+  withdraw(): Promise<void> {
+    return this.#withdraw(this.#instances);
+  }
+
+  async #withdraw(instances: readonly ManagedInstance[]): Promise<void> {
     for (const { child, state } of instances) if (state === 'ready') child?.order({ type: 'withdraw' });
-    // Otherwise a task released by one instance could be assigned to another, which counts as an attempt.
     await this.#untilAtMost(WITHDRAW_GRACE_MS, () => instances.every(({ state }) => state !== 'ready'));
+  }
+
+  async #drain(instances: readonly ManagedInstance[]): Promise<void> {
+    // Otherwise a task released by one instance could be assigned to another, which counts as an attempt.
+    await this.#withdraw(instances);
     for (const { child } of instances) child?.order({ type: 'drain' });
     await this.#until(() => instances.every(({ child, state }) => child === undefined || state === 'drained'));
   }

@@ -73,7 +73,7 @@ export function findSwarmOrJoined(project: ProjectFolder): SwarmFolder {
 }
 
 /** Folders of runs, the latest first: their names begin with the time of their start. */
-export function listRuns(project: ProjectFolder): readonly SwarmFolder[] {
+export function listRuns(project: Pick<ProjectPlace, 'runs'>): readonly SwarmFolder[] {
   return foldersIn(project.runs).reverse();
 }
 
@@ -107,12 +107,13 @@ export function hasLiveNode(folder: SwarmFolder): boolean {
  */
 export function loneRunOf(folder: SwarmFolder): string | undefined {
   const key = readIfThere(folder.hostRun)?.trim();
-  return key === undefined || holderOf(folder.supervisor) === undefined ? undefined : key;
+  if (key === undefined || holderOf(folder.keeper) !== undefined) return undefined;
+  return holderOf(folder.supervisor) === undefined ? undefined : key;
 }
 
 /** True while a process here runs a node of the swarm, or starts its nodes again. */
 export function hasLiveProcess(folder: SwarmFolder): boolean {
-  return holderOf(folder.supervisor) !== undefined || hasLiveNode(folder);
+  return (holderOf(folder.supervisor) ?? holderOf(folder.keeper)) !== undefined || hasLiveNode(folder);
 }
 
 /** The same, and for an instance that has joined a swarm elsewhere: whether that is up shows only when it is asked. */

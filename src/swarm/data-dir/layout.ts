@@ -28,6 +28,10 @@ export function swarmFolder(root: string) {
     hostRun: join(root, 'supervisor', 'run'),
     /** What the instances work on if their supervisor is a host. */
     assignment: join(root, 'supervisor', 'assignment.json'),
+    /** Locked by the process of `up` or of a session that keeps the swarm running. */
+    keeper: join(root, 'keeper'),
+    /** The roster that `up` was asked for, while the swarm has other members. */
+    wanted: join(root, 'wanted.json'),
     /** The data directories of learners that hosts have added, one for each host. */
     crews: join(root, 'workers'),
     /** The setting of `--compact-etcd`. */

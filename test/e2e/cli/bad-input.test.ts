@@ -210,10 +210,10 @@ test('a second swarm in the same folder', async () => {
   expect(project.processes()).toEqual(before);
   expect(await project.run(['down'])).toMatchObject({ exitCode: 0 });
   await allGone(project);
-  const changed = await project.run(['up', '--agents', '5']);
+  const changed = await project.run(['up', '--port', '7101']);
   expect(changed).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining('--agents only applies to a new swarm'),
+    stderr: expect.stringContaining('--port only applies to a new swarm'),
   });
 });
 
