@@ -71,16 +71,23 @@ async function planNodes(roster: Roster, given: GivenOptions, context: ChangeCon
       },
     },
   );
-  return planned.nodes.map(({ executor: named, ...node }, at) => {
-    const former = roster.nodes[at % roster.nodes.length];
-    const isChosen = given.executor !== undefined || given.worker !== undefined;
-    const executor = isChosen ? named : ((given.agentFile && named) ?? former?.executor);
-    if (former === undefined || planned.nodes.length !== roster.nodes.length)
-      return { ...node, ...present({ executor }) };
-    const { executor: _, ...kept } = former;
-    const { agent, agentFile, rank, standing } = given.agentFile === undefined ? former : node;
-    return { ...kept, agent, agentFile, rank, standing, ...present({ executor }) };
+  const namesExecutor = given.executor !== undefined || given.worker !== undefined;
+  return planned.nodes.map((node, at) => {
+    const former = roster.nodes[at % roster.nodes.length] ?? node;
+    const agent = given.agentFile === undefined ? former : node;
+    const executor = namesExecutor ? node.executor : (agent.executor ?? former.executor);
+    if (planned.nodes.length !== roster.nodes.length) return withWorker(node, agent, executor);
+    return withWorker({ ...former, rank: agent.rank, standing: agent.standing }, agent, executor);
   });
+}
+
+/** `member` with the agent of another node. Without an executor it has that of the swarm. */
+export function withWorker(
+  { executor: _executor, isAgentChosen: _chosen, ...member }: RosterNode,
+  { agent, agentFile, isAgentChosen }: RosterNode,
+  executor: RosterNode['executor'],
+): RosterNode {
+  return { ...member, agent, agentFile, ...present({ executor, isAgentChosen }) };
 }
 
 /** @throws SwarmError BAD_INPUT if an option differs that other members or the log depend on. */

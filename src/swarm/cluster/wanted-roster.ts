@@ -17,6 +17,7 @@ import { type SwarmFolder, swarmFolder } from '../data-dir/layout.ts';
 import { loadRoster, newClusterId, type Roster, updateRoster } from '../data-dir/roster.ts';
 import { isSecured } from '../data-dir/security-folder.ts';
 import type { ProjectFolder } from '../data-dir/state-folder.ts';
+import { withWorker } from './change-roster.ts';
 import { crewsOf } from './crew.ts';
 import { isInUse, reshapeSwarm } from './reshape.ts';
 
@@ -37,9 +38,9 @@ export function saveWantedRoster(folder: SwarmFolder, wanted: Roster): void {
   updateRoster({ ...folder, roster: folder.wanted }, wanted);
   const { engine: _engine, host: _host, level: _level, ...settings } = wanted;
   const { clusterId, createdAt, engine, host, level } = current;
-  const nodes = current.nodes.map(({ executor: _executor, ...node }, at) => {
-    const { agent, agentFile, executor } = wanted.nodes[at % wanted.nodes.length] ?? { ...node, executor: undefined };
-    return { ...node, agent, agentFile, ...present({ executor }) };
+  const nodes = current.nodes.map((node, at) => {
+    const worker = wanted.nodes[at % wanted.nodes.length] ?? node;
+    return withWorker(node, worker, worker.executor);
   });
   updateRoster(folder, { ...settings, clusterId, createdAt, nodes, ...present({ engine, host, level }) });
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
+import { DEFAULT_AGENT, PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../../src/swarm/cluster/bootstrap.ts';
 import { changeRoster, type GivenOptions } from '../../../../src/swarm/cluster/change-roster.ts';
 import { executorOf } from '../../../../src/swarm/data-dir/roster.ts';
@@ -19,6 +19,7 @@ const created = (given: GivenOptions) =>
 
 test.each<{ why: string; given: GivenOptions }>([
   { why: 'an executor', given: { agents: 2, executor: A, model: 'm', maxTurns: 3 } },
+  { why: 'the default agent by name', given: { agentFile: [DEFAULT_AGENT] } },
   { why: 'several executors', given: { worker: [A, B, B], agentFile: [CODER] } },
   { why: 'fixed options', given: { port: 7101, host: '127.0.0.1', budgetTokens: 5, lease: 1_000, verifyEvery: 0 } },
 ])('the options that created a swarm do not change it: $why', async ({ given }) => {
