@@ -21,6 +21,7 @@ export type ProjectName =
 export const STORIES = [
   'backup',
   'bad-input',
+  'beside-runs',
   'claude-swarm',
   'confirm',
   'consumer-types',

@@ -7,6 +7,7 @@ import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import type { Answers, Query } from '../../../src/swarm/port.ts';
+import type { TaskJson } from '../../../src/tasks/task.ts';
 import { waitFor } from '../waits.ts';
 import { eventually, PATIENCE_MS, type Project } from './harness.ts';
 
@@ -113,4 +114,12 @@ async function talk<T>(
   } finally {
     await client.close();
   }
+}
+
+/** Waits until the task with this full id is in `state`, also while the swarm restarts. */
+export function taskIn(project: Project, id: string, state: TaskJson['state']): Promise<TaskJson> {
+  return eventually(`${id} to be ${state}`, async () => {
+    const { stdout } = await project.run(['task', 'list', '--json']);
+    return (JSON.parse(stdout || '[]') as TaskJson[]).find((task) => task.id === id && task.state === state);
+  });
 }
