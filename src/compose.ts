@@ -240,8 +240,8 @@ async function openTracer(options: TracerOptions): Promise<TaskTracer | undefine
 
 function demandOn(parts: { readonly callers: Callers; readonly instance: Instance; readonly machine: TaskMachine }) {
   const { callers, instance, machine } = parts;
-  const { counts, reservations } = machine;
-  return { isCalled: callers.look(), peers: instance.status().peers, counts, reservations: reservations.size };
+  const { hasWork, reservations } = machine;
+  return { isCalled: callers.look(), peers: instance.status().peers, hasWork, reservations: reservations.size };
 }
 
 /** Reads the roster of the instance and opens its log. `onRevoked` is called when its certificate was revoked. */

@@ -27,7 +27,7 @@ import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
 import { type RunJson, type RunRecord, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
 import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
-import { assign, claim, nextWakeUp, plan, readyTasks } from './scheduler.ts';
+import { assign, claim, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';
 import {
@@ -197,6 +197,11 @@ export class TaskMachine {
 
   get counts(): Readonly<Record<TaskState, number>> {
     return this.#state.index.counts;
+  }
+
+  /** Whether a task is in progress, or an instance will start one without anyone's help. */
+  get hasWork(): boolean {
+    return hasWork(this.#state);
   }
 
   /** Ids of the tasks leased to this instance or claimant. */

@@ -24,6 +24,22 @@ export function nextWakeUp(state: MachineState, at: number): number | undefined 
   return delayed === undefined || account === undefined ? (delayed ?? account) : Math.min(delayed, account);
 }
 
+/** Whether a task is in progress, or an instance will start one without anyone's help, now or after a delay. */
+export function hasWork(state: MachineState): boolean {
+  const { index, instances, tasks } = state;
+  const willStart = (requires: readonly string[], runId: string | undefined): boolean =>
+    whyHeldBack(state, runId) === undefined &&
+    [...instances.values()].some(
+      (one) => one.capacity > 0 && worksFor(state, one, runId) && isCapable(one.capabilities, requires),
+    );
+  const delayed = [...index.delayed].flatMap(({ id }) => tasks.get(id) ?? []);
+  return (
+    index.active > 0 ||
+    [...index.ready.values()].some(({ requires, runId }) => willStart(requires, runId)) ||
+    delayed.some(({ runId, spec }) => willStart(needsOf(spec), runId))
+  );
+}
+
 /** Why a task is not ready at `at`; `undefined` if it is. */
 function whyNotReady(state: MachineState, record: TaskRecord, at: number): string | undefined {
   const { phase, spec, id } = record;

@@ -1,6 +1,5 @@
 import type { PeerStatus } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { hasOpenTasks, type TaskState } from '../../tasks/task.ts';
 import type { ClientConnection, ClientHandlers } from '../../transport/client-connection.ts';
 
 /** A member that was heard within this time is there. */
@@ -11,17 +10,18 @@ export interface Demand {
   /** A client is connected, or was since the last look. */
   readonly isCalled: boolean;
   readonly peers: readonly Pick<PeerStatus, 'id' | 'lastContactMs'>[];
-  readonly counts: Readonly<Record<TaskState, number>>;
+  /** A task is in progress, or will start without anyone's help. */
+  readonly hasWork: boolean;
   readonly reservations: number;
 }
 
-/** True while a client, a session, a member from elsewhere, an unfinished task or a reservation needs the swarm. */
+/** True while a client, a session, a member from elsewhere, a task that can progress or a reservation needs the swarm. */
 export function isNeeded(
-  { counts, isCalled, peers, reservations }: Demand,
+  { hasWork, isCalled, peers, reservations }: Demand,
   isOwn: (member: string) => boolean,
 ): boolean {
   const hasGuest = peers.some(({ id, lastContactMs }) => !isOwn(id) && (lastContactMs ?? CONTACT_MS) < CONTACT_MS);
-  return isCalled || hasGuest || hasOpenTasks(counts) || reservations > 0;
+  return isCalled || hasGuest || hasWork || reservations > 0;
 }
 
 /** Tells for how long nothing has needed a swarm. */
