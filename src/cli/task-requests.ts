@@ -3,7 +3,19 @@ import { text as readAll } from 'node:stream/consumers';
 import { Option } from 'commander';
 import { SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
+import type { SubmitContext } from '../runs/submit-target.ts';
+import type { ClientIdentity } from '../swarm/client/client.ts';
 import { parseInteger, type ReachOptions } from './options.ts';
+import { identityOf } from './reach.ts';
+
+/** The project and the caller, for adding tasks. */
+export async function submitContext(
+  options: ReachOptions,
+): Promise<SubmitContext & { readonly identity: Required<ClientIdentity> }> {
+  const { openProject } = await import('../swarm/data-dir/state-folder.ts');
+  const project = openProject({ dir: options.dir });
+  return { project, cwd: process.cwd(), environment: process.env, identity: identityOf(options) };
+}
 
 /** A text of the command line; `-` stands for standard input. */
 export async function textOf(given: string): Promise<string> {

@@ -17,7 +17,7 @@ import { PATIENT } from './start.ts';
  * @throws SwarmError WRONG_STATE if only an archive is left of the run; the error of an instance that cannot start.
  */
 export async function withRunClient<T>(
-  context: RunContext,
+  context: Pick<RunContext, 'environment' | 'identity' | 'project'>,
   { folder, kind, run }: RunEntry,
   use: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {

@@ -76,7 +76,7 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
-  const settings = { roster, besides, ...present({ worktrees }) };
+  const settings = { roster, besides, defaults: parsed.defaults, ...present({ worktrees }) };
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
 }
 

@@ -107,7 +107,7 @@ async function withEdits(
   checkVariables(taskFile, environment);
   const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
-  return { ...run, changed, tasks };
+  return { ...run, settings: { ...settings, defaults: read.defaults }, changed, tasks };
 }
 
 async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {

@@ -23,6 +23,8 @@ const schema = z.object({
   storedIn: z.string(),
   /** Defaults from options (`given`) and from agent files (`otherwise`), for reading the task file again. */
   besides: z.object({ given: defaults, otherwise: defaults }),
+  /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
+  defaults: z.exactOptional(defaults),
   /** Present if tasks run in git worktrees. */
   worktrees: z.exactOptional(
     z.object({

@@ -1,11 +1,14 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
 import { present } from '../protocol/present.ts';
+import type { TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
 import { checkRepository } from '../workspace/check.ts';
+import { resultBranch } from '../workspace/place.ts';
 import { pushResult } from '../workspace/remote.ts';
-import type { Target } from './submit-target.ts';
-import { planSingleWorktree, runName, unusedRunName } from './worktree-plan.ts';
+import { settingsOf } from './settings.ts';
+import type { SubmitContext, Target } from './submit-target.ts';
+import { planSingleWorktree, runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
 
 export interface Branches {
   readonly place: Pick<WorktreeSpec, 'base' | 'remote' | 'run'>;
@@ -13,12 +16,20 @@ export interface Branches {
   readonly notes: readonly string[];
 }
 
-interface BranchRequest {
-  readonly cwd: string;
+interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
   readonly tasks: readonly UnplacedTask[];
   /** The name of the task file, if the tasks are from one. */
   readonly file?: string;
   readonly remote?: string;
+  /** Leaves the repository unchanged. Not for a `file`. */
+  readonly dryRun?: boolean;
+}
+
+/** The values of a run's plan for tasks that do not set their own; none for the default run. */
+export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'project'>): TaskDefaults {
+  if (run === undefined) return {};
+  const { besides, defaults } = settingsOf(project, run);
+  return defaults ?? { ...besides.otherwise, ...besides.given };
 }
 
 /**
@@ -27,7 +38,21 @@ interface BranchRequest {
  *
  * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
  */
-export async function planBranches(target: Target, { cwd, file, remote, tasks }: BranchRequest): Promise<Branches> {
+export async function planBranches(target: Target, request: BranchRequest): Promise<Branches> {
+  const { run } = target;
+  if (run !== undefined && run.base !== null) {
+    const { remote = settingsOf(request.project, run).worktrees?.remote } = request;
+    return { place: { run: run.id, base: run.base, ...present({ remote }) }, notes: [] };
+  }
+  const { notes, place } = await planOutsideRuns(target, request);
+  if (run === undefined) return { notes, place };
+  const branch = resultBranch(place.run);
+  const note = `run ${run.id} was started without worktrees, so it will not land this work; when the tasks have completed, run: git merge ${branch}`;
+  return { place, notes: [...notes, note] };
+}
+
+async function planOutsideRuns(target: Target, { cwd, dryRun, file, remote, tasks }: BranchRequest): Promise<Branches> {
+  if (dryRun) return { place: { run: SINGLE_TASKS, base: (await checkRepository(cwd)).base }, notes: [] };
   if (file === undefined) return { place: await planSingleWorktree(cwd, present({ remote })), notes: [] };
   const continued = await worktreeOfDependency(target, tasks);
   if (continued === undefined) return planFileBranches(cwd, { file, remote });

@@ -1,6 +1,6 @@
 /** Adds tasks to the default run or to a run, for every surface. */
 import { randomUUID } from 'node:crypto';
-import { hasCode } from '../protocol/errors.ts';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { isLarge, keyOf } from '../swarm/client/large-submission.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
@@ -10,9 +10,10 @@ import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { TaskDetail } from '../tasks/task.ts';
+import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { type SubmitContext, type Target, type TargetChoice, withTarget } from './submit-target.ts';
-import { workerWarnings } from './submit-workers.ts';
-import { planBranches } from './submit-worktrees.ts';
+import { warningsAbout } from './submit-warnings.ts';
+import { defaultsOf, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
 
 /** A task file: its path (`-` is standard input), or its YAML or JSON text with a name for messages. */
@@ -49,7 +50,8 @@ export interface Submission {
  * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
  *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED.
  */
-export async function submitTasks(context: SubmitContext, request: SubmitRequest): Promise<Submission> {
+export async function submitTasks(context: SubmitContext, given: SubmitRequest): Promise<Submission> {
+  const request = withRunOfIds(given);
   const read = await openTasks(request.tasks);
   try {
     return await withTarget(context, request, (target) => submitTo(target, { context, read, request }));
@@ -59,6 +61,23 @@ export async function submitTasks(context: SubmitContext, request: SubmitRequest
       commandOf(readFor(read, request, { known: 'any' }).tasks.map(({ spec }) => spec));
     throw error;
   }
+}
+
+/** An id of the form `RUN/TASK` names the run, as `run` does. */
+function withRunOfIds(request: SubmitRequest): SubmitRequest {
+  if (!isInline(request.tasks)) return request;
+  let { run } = request;
+  const tasks = request.tasks.map((task) => {
+    // Programs may pass anything; the reader reports it.
+    const named = typeof task?.id === 'string' ? splitTaskId(task.id) : undefined;
+    if (named?.run === undefined || named.run === '') return task;
+    if (run !== undefined && run !== named.run) {
+      throw new SwarmError('BAD_INPUT', `task ${task.id} is not in run ${run}; add the tasks of each run separately`);
+    }
+    run = named.run;
+    return { ...task, id: named.task };
+  });
+  return { ...request, tasks, ...present({ run }) };
 }
 
 interface ReadTasks {
@@ -103,9 +122,9 @@ async function submitTo(
 ): Promise<Submission> {
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
-  const { file, into, tasks } = readFor(read, request, { otherwise: target.defaults, known });
+  const { file, into, tasks } = readFor(read, request, { otherwise: defaultsOf(target, context), known });
   const branches = tasks.some(({ steps }) => steps !== undefined)
-    ? await planBranches(target, { cwd: context.cwd, tasks, ...present({ file, remote: request.remote }) })
+    ? await planBranches(target, { ...context, tasks, ...present({ file, remote: request.remote }) })
     : undefined;
   const specs = tasks.map(({ spec, steps }) =>
     branches === undefined || steps === undefined ? spec : { ...spec, worktree: { ...branches.place, ...steps } },
@@ -114,23 +133,22 @@ async function submitTo(
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
     ...(branches?.notes ?? []),
-    ...(into === undefined ? [] : [`results will not be merged into ${into}; only "run" does that`]),
+    ...(into === undefined || into === target.run?.into
+      ? []
+      : [`results will not be merged into ${into}; only "run" does that`]),
     ...(repeated ? [secretWarning(specs) ?? []].flat() : await warningsAbout(command.tasks, target, context)),
   ];
-  const records = request.withRecords ? await Promise.all(taskIds.map((id) => recordOf(target.client, id))) : undefined;
-  return { taskIds, runId: null, repeated, warnings, ...present({ records }) };
+  const runId = target.run?.id ?? null;
+  const inLog = (id: string): string => (runId === null ? id : qualifiedId(runId, id));
+  const recordInLog = async (id: string): Promise<TaskDetail> => {
+    const record = await recordOf(target.client, id);
+    return { ...record, id: inLog(id), dependsOn: record.dependsOn.map(inLog) };
+  };
+  const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
+  return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {
   const command = parseCommand({ kind: 'submit', key: key ?? randomUUID(), tasks }) as SubmitCommand;
   return key === undefined && isLarge(command) ? { ...command, key: keyOf(command.tasks) } : command;
-}
-
-/** What the user should know about tasks that were just added to `target`. */
-async function warningsAbout(
-  tasks: readonly TaskSpec[],
-  target: Target,
-  context: SubmitContext,
-): Promise<readonly string[]> {
-  return [secretWarning(tasks) ?? [], await workerWarnings(tasks, target, context)].flat();
 }

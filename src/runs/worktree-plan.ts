@@ -88,7 +88,7 @@ export async function planWorktrees(
 }
 
 /** Tasks that are added one at a time are merged into `raft/tasks/result`. */
-const SINGLE_TASKS = 'tasks';
+export const SINGLE_TASKS = 'tasks';
 
 /**
  * Assigns a branch to a task that is added without a file. Such tasks share a result branch, which is reset to HEAD once it

@@ -3,8 +3,8 @@ import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { SubmitContext } from '../../runs/submit-target.ts';
 import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
+import { withBareIds } from '../../swarm/client/run-view.ts';
 import type { InlineTask } from '../../swarm/task-file/inline-tasks.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { warn } from '../exit.ts';
@@ -18,8 +18,8 @@ import {
   withExamples,
   withReach,
 } from '../options.ts';
-import { identityOf, printJson, printLine } from '../reach.ts';
-import { textOf } from '../task-requests.ts';
+import { printJson, printLine } from '../reach.ts';
+import { submitContext, textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
 import { controlCommands } from './task-change.ts';
 import { importCommand } from './task-import.ts';
@@ -38,7 +38,8 @@ function addCommand(): Command {
   return withSteps(
     new Command('add')
       .description('submit a task, or all tasks in a file, and print their ids')
-      .argument('[id]', 'task id (default: generated)')
+      .argument('[id]', 'task id, or RUN/TASK (default: generated)')
+      .option('--in <run>', 'add to this run (default: the swarm of "up", or the only active run)')
       .option('--file <file>', 'submit the tasks in a task file; "-" reads standard input')
       .option('--title <text>', 'task title')
       .option('--run <command>', 'shell command to run; "-" reads standard input')
@@ -78,7 +79,8 @@ of the worker's machine, and pass them with --env-from NAME.
 
 Examples:
   raft-manager task add build --run "npm run build" --retries 1
-  raft-manager task add publish --run "npm publish" --env-from NPM_TOKEN`,
+  raft-manager task add publish --run "npm publish" --env-from NPM_TOKEN
+  raft-manager task add docs --in plan-1226-0605 --prompt "Document the new flag"`,
       )
       .action(addTask),
   );
@@ -87,6 +89,7 @@ Examples:
 type SpecOptions = Omit<TaskSpec, 'id' | 'env' | 'envFrom' | 'timeoutMs' | 'maxCostMicros' | 'worktree'>;
 
 interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions> {
+  readonly in?: string;
   readonly file?: string;
   readonly taskTimeout?: number;
   readonly env?: readonly string[];
@@ -102,18 +105,20 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
   const tasks = file === undefined ? [await singleTask(name, options)] : { path: file };
-  const request = { tasks, ...present({ withRecords: options.json, key, remote, retries, setup, verify, workspace }) };
+  const request = {
+    tasks,
+    ...present({ run: options.in, withRecords: options.json, key, remote, retries, setup, verify, workspace }),
+  };
   const { submitTasks } = await import('../../runs/submit.ts');
-  const { records, repeated, taskIds, warnings } = await submitTasks(await submitContext(options), request);
+  const submission = await submitTasks(await submitContext(options), request);
+  const { repeated, runId, warnings } = submission;
+  // Like the other commands, this one shows bare ids for a run that the user did not name.
+  const isBare = runId !== null && options.in === undefined && name?.includes('/') !== true;
+  const shown = <T>(value: T): T => (isBare ? withBareIds(runId, value) : value);
+  const [taskIds, records] = [shown(submission.taskIds), shown(submission.records)];
   for (const warning of warnings) warn(warning);
   if (records !== undefined) printJson(file === undefined ? records[0] : records);
   else for (const taskId of taskIds) printLine(repeated ? `${taskId} (already submitted)` : taskId);
-}
-
-async function submitContext(options: ReachOptions): Promise<SubmitContext> {
-  const { openProject } = await import('../../swarm/data-dir/state-folder.ts');
-  const project = openProject({ dir: options.dir });
-  return { project, cwd: process.cwd(), environment: process.env, identity: identityOf(options) };
 }
 
 async function singleTask(id: string | undefined, options: AddOptions): Promise<InlineTask> {

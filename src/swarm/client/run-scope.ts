@@ -67,7 +67,11 @@ export async function applyDefaultScope(client: ClusterClient, request: ScopeReq
   return scope;
 }
 
-async function chooseScope(client: ClusterClient, { environment, folder, run }: ScopeRequest): Promise<Scope> {
+/** The scope that `applyDefaultScope` would apply. */
+export async function chooseScope(
+  client: Pick<Swarm, 'query'>,
+  { environment, folder, run }: ScopeRequest,
+): Promise<Scope> {
   if (run !== undefined) return { runId: findRun(await queryRuns(client), run).id, candidates: [] };
   const { RAFT_MANAGER_DIR: swarmOfTask, RAFT_MANAGER_RUN: runOfTask } = environment;
   // A task may also talk to another swarm, with --dir.

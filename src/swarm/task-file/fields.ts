@@ -90,6 +90,8 @@ interface FileContent {
   readonly tasks: readonly PlacedTask[];
   /** The branch that takes the merged work at the end. */
   readonly into?: string;
+  /** Absent if the file is invalid. */
+  readonly defaults?: TaskDefaults;
 }
 
 /** What the user has said besides the file: `given` wins over the defaults in the file, and those over `otherwise`. */
@@ -114,7 +116,7 @@ export function readContent(root: YamlValue, problems: Problem[], { given, other
   if (idle !== undefined && tasks.length > 0 && tasks.every(({ steps }) => steps === undefined)) {
     problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   }
-  return { tasks, ...present({ into }) };
+  return { tasks, defaults, ...present({ into }) };
 }
 
 function readTasks(

@@ -7,13 +7,15 @@ import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
-import { type Besides, type Placed, type PlacedTask, readContent } from './fields.ts';
+import { type Besides, type Placed, type PlacedTask, readContent, type TaskDefaults } from './fields.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 
 export interface TaskFile {
   readonly tasks: readonly TaskSpec[];
   /** The branch that takes the merged work of tasks in worktrees. */
   readonly into?: string;
+  /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
+  readonly defaults: TaskDefaults;
   /** For errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
   readonly origin: Origin;
 }
@@ -68,7 +70,7 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
   checkGraph(tasks, { place, known: besides?.known ?? [] }, problems);
   const origin: Origin = { name, tasks, place };
   refuse(origin, problems);
-  return { tasks: tasks.map(({ spec }) => spec), ...rest, origin };
+  return { tasks: tasks.map(({ spec }) => spec), defaults: {}, ...rest, origin };
 }
 
 /** Later ones mostly follow from the first. */

@@ -1,11 +1,18 @@
-/** Explains why no worker can take a submitted task, and what to do about it. */
+/** Explains why submitted tasks will not start, and what to do about it. */
+import { join } from 'node:path';
+import { PACKAGE_AGENTS } from '../agents/places.ts';
 import { ifSwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import { supervisorOf } from '../swarm/cluster/launch.ts';
+import { loneRunOf } from '../swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
 import { placeOf } from '../swarm/data-dir/state-folder.ts';
+import type { Overview } from '../swarm/port.ts';
 import type { TaskSpec } from '../tasks/command.ts';
+import { secretWarning } from '../tasks/secrets.ts';
 import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '../tasks/task.ts';
+import { qualifiedId } from '../tasks/task-id.ts';
+import { settingsOf } from './settings.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 
 /** The capabilities of one worker. */
@@ -22,22 +29,49 @@ interface Stranded {
 const MAX_WARNINGS = 5;
 const MAX_IDS = 5;
 
-/** One warning for each reason. Workers that are still starting count, and so do those of a stopped run. */
-export async function workerWarnings(
+/** What the user should know about tasks, with bare ids, that were just added to `target`. */
+export async function warningsAbout(
   tasks: readonly TaskSpec[],
   target: Target,
   context: SubmitContext,
 ): Promise<readonly string[]> {
+  if (tasks.length === 0) return [];
+  const { run } = target;
+  const stopped =
+    run === undefined || run.state === 'running'
+      ? []
+      : `run ${run.id} is not running. To resume it, run: ${commandLine(context, ['runs', 'resume', run.id])}`;
+  // The tasks are in the log, so a swarm that has become unreachable must not fail the submission.
+  const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
+  const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
+  return [secretWarning(tasks) ?? [], stopped, reasons].flat();
+}
+
+/** Workers that are still starting count, and so do those that a stopped run will get. */
+async function findStranded(
+  tasks: readonly TaskSpec[],
+  target: Target,
+  context: SubmitContext,
+): Promise<readonly Stranded[]> {
   const { instances } = await target.client.query({ kind: 'overview' });
   // The node of an MCP session has no capacity: it only claims.
-  const registered = instances.filter(({ capacity }) => capacity !== 0).map(({ capabilities }) => capabilities);
+  const registered = instances
+    .filter(({ capacity, runKey }) => capacity !== 0 && runKey === target.run?.key)
+    .map(({ capabilities }) => capabilities);
   if (strandedOf(tasks, registered).length === 0) return [];
-  const roster = loadRoster(target.folder);
-  const absent = roster.nodes.filter(
-    ({ id }) => !instances.some((one) => one.id === id || one.id.startsWith(`${id}.`)),
-  );
-  const stranded = strandedOf(tasks, [...registered, ...(await workersOf({ ...roster, nodes: absent }))]);
-  return Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
+  return strandedOf(tasks, [...registered, ...(await expectedWorkers(target, instances, context))]);
+}
+
+async function expectedWorkers(
+  { folder, run }: Target,
+  instances: Overview['instances'],
+  { project }: SubmitContext,
+): Promise<readonly Worker[]> {
+  if (run !== undefined) return workersOf(settingsOf(project, run).roster);
+  if (loneRunOf(folder) !== undefined) return [];
+  const roster = loadRoster(folder);
+  const isAbsent = (name: string): boolean => !instances.some(({ id }) => id === name || id.startsWith(`${name}.`));
+  return workersOf({ ...roster, nodes: roster.nodes.filter(({ id }) => isAbsent(id)) });
 }
 
 function strandedOf(tasks: readonly TaskSpec[], workers: readonly Worker[]): readonly Stranded[] {
@@ -79,27 +113,35 @@ async function workersOf(roster: Roster): Promise<readonly Worker[]> {
   return (await Promise.all(workers)).flat();
 }
 
-async function warningOf(
-  { needsExecutorOnly, tasks, why }: Stranded,
+async function warningOf(group: Stranded, target: Target, context: SubmitContext): Promise<string> {
+  const { tasks, why } = group;
+  const { run } = target;
+  const inLog = (id: string): string => (run === undefined ? id : qualifiedId(run.id, id));
+  const [{ id: first, requires }] = tasks;
+  const ids = tasks.slice(0, MAX_IDS).map(({ id }) => inLog(id));
+  const more = tasks.length > MAX_IDS ? ` and ${tasks.length - MAX_IDS} more` : '';
+  const claim = ['task', 'claim', inLog(first), ...requires.flatMap((name) => ['--capabilities', name])];
+  const cancel = commandLine(context, ['task', 'cancel', inLog(first)]);
+  return [
+    `${ids.join(', ')}${more} will stay queued: ${why}${run === undefined ? '' : ' in this run'}.`,
+    ...(run === undefined ? await workerRemedy(group, target, context) : []),
+    `To work on a task yourself, run: ${commandLine(context, claim)}`,
+    ...(run === undefined ? [] : [`The workers of a run do not change. To let it end without a task, run: ${cancel}`]),
+  ].join('\n');
+}
+
+async function workerRemedy(
+  { needsExecutorOnly, tasks: [first] }: Stranded,
   { folder }: Target,
   context: SubmitContext,
-): Promise<string> {
-  const [first] = tasks;
-  const ids = tasks.slice(0, MAX_IDS).map(({ id }) => id);
-  const more = tasks.length > MAX_IDS ? ` and ${tasks.length - MAX_IDS} more` : '';
+): Promise<readonly string[]> {
+  // A swarm that is embedded in a program, or on another machine, has no supervisor here.
+  if (folder.root !== context.project.standing || supervisorOf(folder) === undefined) return [];
   const executor = isPrompt(first) ? ['--executor', await installedExecutor(context.environment)] : [];
-  const offers = first.requires.flatMap((name) => ['--capabilities', name]);
-  const remedies: string[] = [];
-  // `up` changes only the swarm that it supervises, not one that is embedded in a program or on another machine.
-  if (folder.root === context.project.standing && supervisorOf(folder) !== undefined) {
-    remedies.push(
-      needsExecutorOnly
-        ? `To give the workers an executor, run: ${commandLine(context, ['up', ...executor])}`
-        : `To add a worker, list the capabilities in an agent file and run: ${commandLine(context, ['agent', 'FILE', ...executor])}`,
-    );
-  }
-  remedies.push(`To work on a task yourself, run: ${commandLine(context, ['task', 'claim', first.id, ...offers])}`);
-  return [`${ids.join(', ')}${more} will stay queued: ${why}.`, ...remedies].join('\n');
+  if (needsExecutorOnly) return [`To give the workers an executor, run: ${commandLine(context, ['up', ...executor])}`];
+  const file = first.requires.length === 0 ? join(PACKAGE_AGENTS, 'coder.md') : 'FILE';
+  const listed = first.requires.length === 0 ? '' : ' list the capabilities in an agent file and';
+  return [`To add a worker,${listed} run: ${commandLine(context, ['agent', file, ...executor])}`];
 }
 
 const AGENT_CLIENTS = ['claude-code', 'codex', 'gemini', 'opencode', 'claude'] as const;
