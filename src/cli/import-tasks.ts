@@ -1,16 +1,20 @@
-import { type FollowResult, followAndWrite } from '../integrations/import/follow.ts';
 import type { Selection } from '../integrations/import/github.ts';
-import { importToFile, importToSwarm } from '../integrations/import/import-work.ts';
+import { type ImportResult, importToFile } from '../integrations/import/import-work.ts';
 import { beadsSource, githubSource, markdownSource, type Source } from '../integrations/import/sources.ts';
+import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { importTasks } from '../runs/submit-import.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
-import { identityOf, printJson, printLine, printResult, tableOptions } from './reach.ts';
+import { printJson, printLine, printResult, tableOptions } from './reach.ts';
+import { submitContext } from './task-requests.ts';
 import { followWarnings, importJson, planLines, summaryLines } from './view/import.ts';
 
 // The actions of `task import`. Separate from its options, so that other `task` commands do not load the parsers.
 
-export interface ImportOptions extends ReachOptions {
+export interface ImportOptions extends ReachOptions, WorkspaceChoice {
+  readonly run?: string;
   readonly to?: string;
   readonly print?: true;
   readonly dryRun?: true;
@@ -45,21 +49,26 @@ export function importBeads(file: string, options: ImportOptions): Promise<void>
 }
 
 function importFrom(source: Source, options: ImportOptions): Promise<void> {
-  const { print, prune, to, writeBack } = options;
+  const { print, prune, run, to, writeBack } = options;
   if (to === undefined && !print) return submit(source, options);
-  if (writeBack || prune) {
+  if (writeBack || prune || run !== undefined) {
     throw new SwarmError(
       'BAD_INPUT',
-      '--write-back and --prune require a swarm; they cannot be used with --to or --print',
+      '--write-back, --prune and --run require a swarm; they cannot be used with --to or --print',
     );
   }
   return writeTaskFile(source, options);
 }
 
 async function writeTaskFile(source: Source, options: ImportOptions): Promise<void> {
-  const { dryRun, print, to: path = 'plan.yaml' } = options;
+  const { dryRun, print, setup, to: path = 'plan.yaml', verify, workspace } = options;
   const mode = print ? 'preview' : dryRun ? 'dry-run' : 'write';
-  const result = await importToFile(source, { cwd: process.cwd(), path, mode });
+  const result = await importToFile(source, {
+    cwd: process.cwd(),
+    path,
+    mode,
+    defaults: present({ setup, verify, workspace }),
+  });
   warnAll(result.warnings);
   if (print && !dryRun) {
     process.stdout.write(result.text);
@@ -73,34 +82,33 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
 }
 
 async function submit(source: Source, options: ImportOptions): Promise<void> {
-  const { dir, dryRun = false, json, prune = false, writeBack: willFollow = false } = options;
-  const client = identityOf(options);
-  const result = await importToSwarm(source, { where: { cwd: process.cwd(), dir }, client, dryRun, prune, willFollow });
-  const { folder, plan, parsed } = result;
-  warnAll(result.warnings);
-  if (folder === undefined || !willFollow) {
-    const lines = () => [...(dryRun ? planLines(plan, tableOptions()) : []), ...summaryLines(result)];
-    return printResult(options, importJson(result), lines);
-  }
-  // Completed tasks are reported below, when their items are marked.
-  if (!json) for (const line of summaryLines({ ...result, plan: { ...plan, completed: [] } })) printLine(line);
-  const onWritten = json ? () => undefined : printLine;
-  const followed = await untilInterrupted((signal) =>
-    followAndWrite({ client: { ...client, folder }, parsed, writeBack: source.writeBack, signal, onWritten }),
+  const { dryRun, json, prune, run, setup, verify, workspace } = options;
+  const willFollow = options.writeBack === true && !dryRun;
+  const stop = new AbortController();
+  let interrupts: Interrupts | undefined;
+  const onImported = (result: ImportResult): void => {
+    warnAll(result.warnings);
+    if (willFollow) {
+      interrupts = new Interrupts();
+      void interrupts.first.then(() => stop.abort());
+    }
+    if (json) return;
+    // Completed tasks are reported later, when their items are marked.
+    const plan = willFollow ? { ...result.plan, completed: [] } : result.plan;
+    for (const line of [...(dryRun ? planLines(plan, tableOptions()) : []), ...summaryLines({ ...result, plan })]) {
+      printLine(line);
+    }
+  };
+  const follow = willFollow ? { signal: stop.signal, onWritten: json ? () => undefined : printLine } : undefined;
+  const request = { onImported, ...present({ dryRun, follow, prune, run, setup, verify, workspace }) };
+  const { followed, ...imported } = await importTasks(await submitContext(options), source, request).finally(() =>
+    interrupts?.close(),
   );
-  warnAll(followWarnings(followed));
-  if (followed.unwritten.length + followed.unfinished.length > 0) process.exitCode = EXIT.failed;
-  if (json) printJson(importJson(result, followed));
-}
-
-/** Runs `work` with a signal that Ctrl-C aborts. */
-async function untilInterrupted(work: (signal: AbortSignal) => Promise<FollowResult>): Promise<FollowResult> {
-  const interrupts = new Interrupts();
-  try {
-    return await work(interrupts.signal);
-  } finally {
-    interrupts.close();
+  if (followed !== undefined) {
+    warnAll(followWarnings(followed));
+    if (followed.unwritten.length + followed.unfinished.length > 0) process.exitCode = EXIT.failed;
   }
+  if (json) printJson(importJson(imported, followed));
 }
 
 function warnAll(messages: readonly string[]): void {

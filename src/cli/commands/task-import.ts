@@ -3,6 +3,7 @@ import type { Selection } from '../../integrations/import/github.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import type { ImportOptions, MarkdownOptions } from '../import-tasks.ts';
 import { collect, parseInteger, withExamples, withReach } from '../options.ts';
+import { withSteps } from '../worktree-options.ts';
 
 /** Creates tasks from GitHub issues, checklists and beads. */
 export function importCommand(): Command {
@@ -13,7 +14,7 @@ export function importCommand(): Command {
   return withExamples(
     command,
     'raft-manager task import markdown specs/001-albums/tasks.md --to plan.yaml',
-    'raft-manager task import github --label ready --write-back',
+    'raft-manager task import github --label ready --workspace worktree --verify "npm test" --write-back',
   );
 }
 
@@ -65,7 +66,8 @@ function beadsCommand(): Command {
 }
 
 function withImport(command: Command, example: string): Command {
-  command
+  withSteps(command)
+    .option('--run <run>', 'add the tasks to this run (default: the swarm of "up", or the only active run)')
     .option('--to <file>', 'create or update a task file for "raft-manager run" instead of submitting tasks')
     .option('--print', 'print the task file instead of submitting tasks')
     .option('--dry-run', 'show the changes without applying them')

@@ -8,7 +8,7 @@ import { type Column, type TableOptions, table } from './table.ts';
 const NOTHING_ENDED: PruneResult = { completed: [], cancelled: [], kept: [] };
 
 /** The result of an import as text. */
-export function summaryLines({ ended, plan, parsed, target }: ImportResult): readonly string[] {
+export function summaryLines({ branch, ended, plan, parsed, runId, target }: ImportResult): readonly string[] {
   const { added, changed, completed, gone, reordered } = plan;
   const counts = {
     added: added.length,
@@ -20,7 +20,8 @@ export function summaryLines({ ended, plan, parsed, target }: ImportResult): rea
   const { cancelled, kept, ...rest } = ended ?? NOTHING_ENDED;
   const endedIds = new Set([...cancelled, ...kept, ...rest.completed]);
   return [
-    `${parsed.origin}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
+    `${parsed.origin}${runId === undefined ? '' : ` in run ${runId}`}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
+    ...(branch === undefined ? [] : [`each task works in its own worktree, and is merged into ${branch}`]),
     ...parsed.warnings,
     ...idsLine(
       target === 'file' ? [] : reordered,
@@ -89,10 +90,12 @@ export function planLines(plan: ImportPlan, options: TableOptions): readonly str
 }
 
 /** The output of `task import --json`. */
-export function importJson({ ended, plan, parsed }: ImportResult, followed?: FollowResult): unknown {
+export function importJson({ branch, ended, plan, parsed, runId }: ImportResult, followed?: FollowResult): unknown {
   const idsOf = (tasks: readonly { readonly id: string }[]): readonly string[] => tasks.map(({ id }) => id);
   return {
     source: parsed.origin,
+    runId: runId ?? null,
+    branch: branch ?? null,
     added: idsOf(plan.added),
     changed: idsOf(plan.changed),
     unchanged: unchangedIn(plan),

@@ -7,7 +7,7 @@ import { ABANDONED } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { taskBranch } from '../../workspace/place.ts';
-import { type ImportPlan, ownTasks, planImport } from './plan.ts';
+import { type ImportPlan, ownTasks, type Placement, planImport } from './plan.ts';
 import type { ParsedSource } from './source.ts';
 
 type Client = Pick<ClusterClient, 'execute' | 'query'>;
@@ -15,7 +15,7 @@ type Client = Pick<ClusterClient, 'execute' | 'query'>;
 const MAX_CONCURRENT_QUERIES = 16;
 
 /** Plans an import by comparing the items of a source with the tasks of the swarm. */
-export async function planForSwarm(client: Client, parsed: ParsedSource): Promise<ImportPlan> {
+export async function planForSwarm(client: Client, parsed: ParsedSource, placement?: Placement): Promise<ImportPlan> {
   const all = await client.query({ kind: 'tasks' });
   // A task of an abandoned submission is treated as nonexistent, because its id can be submitted again.
   const tasks = all.filter(({ reason, state }) => state !== 'cancelled' || reason !== ABANDONED);
@@ -31,15 +31,15 @@ export async function planForSwarm(client: Client, parsed: ParsedSource): Promis
       }
     }),
   );
-  return planImport(parsed, tasks, details);
+  return planImport(parsed, tasks, details, placement);
 }
 
 const MAX_ROUNDS = 3;
 
 /** Adds and revises tasks. Returns the applied plan, which omits tasks that a concurrent import added first. */
-export async function applyImport(client: Client, parsed: ParsedSource): Promise<ImportPlan> {
+export async function applyImport(client: Client, parsed: ParsedSource, placement?: Placement): Promise<ImportPlan> {
   for (let round = 1; ; round += 1) {
-    const plan = await planForSwarm(client, parsed);
+    const plan = await planForSwarm(client, parsed, placement);
     try {
       if (plan.added.length > 0) {
         await execute(client, { kind: 'submit', key: randomUUID(), tasks: plan.added });

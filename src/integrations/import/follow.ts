@@ -5,8 +5,10 @@ import { isSettled, type TaskJson } from '../../tasks/task.ts';
 import { keyIn, openKeys, type ParsedSource } from './source.ts';
 import type { WriteBack } from './write-back.ts';
 
-interface FollowOptions {
+export interface FollowOptions {
   readonly client: Required<Pick<ClientOptions, 'folder' | 'name' | 'timeoutMs' | 'version'>>;
+  /** Undefined: the tasks without a run. */
+  readonly runId: string | undefined;
   /** The tasks of its open items are followed. */
   readonly parsed: ParsedSource;
   readonly writeBack: WriteBack;
@@ -25,23 +27,24 @@ export interface FollowResult {
   readonly unfinished: readonly TaskJson[];
 }
 
-const LIVENESS_CHECK_MS = 5_000;
+const LIVENESS_CHECK_MS = 3_000;
 
 /**
- * Follows the tasks of a source until all have finished or need review, and marks the items of those that complete.
+ * Follows the tasks of a source until all have finished or need review, or their run stops, and marks the items of those that complete.
  *
  * @throws SwarmError NOT_RUNNING when the swarm stops before that.
  */
 export async function followAndWrite(options: FollowOptions): Promise<FollowResult> {
-  const { client: identity, parsed, signal } = options;
+  const { client: identity, parsed, runId, signal } = options;
   const { origin } = parsed;
   const open = openKeys(parsed);
-  const tasks = new FollowedTasks(({ source }) => open.has(keyIn(origin, source) ?? ''));
+  const tasks = new FollowedTasks(runId, ({ source }) => open.has(keyIn(origin, source) ?? ''));
   const client = new ClusterClient({
     ...identity,
     onNotice: (notice) => tasks.handleNotice(notice),
     onRelinked: () => tasks.markStale(),
   });
+  if (runId !== undefined) client.scopeTo(runId);
   const wake = (): void => tasks.wake();
   signal.addEventListener('abort', wake);
   const written: string[] = [];
@@ -58,12 +61,10 @@ export async function followAndWrite(options: FollowOptions): Promise<FollowResu
     }
   };
   let livenessError: unknown;
-  const liveness = setInterval(() => {
-    expectRunning(identity).catch((error: unknown) => {
-      livenessError = error;
-      tasks.wake();
-    });
-  }, LIVENESS_CHECK_MS);
+  const liveness = watchLiveness(identity, (error) => {
+    livenessError = error;
+    tasks.wake();
+  });
   try {
     await client.watch(identity.timeoutMs);
     for (;;) {
@@ -88,17 +89,36 @@ export async function followAndWrite(options: FollowOptions): Promise<FollowResu
   };
 }
 
+/** A swarm is down for a moment when the host of another run takes it over, so two checks in a row must fail. */
+function watchLiveness(identity: ClientOptions, onDown: (error: unknown) => void): NodeJS.Timeout {
+  let failures = 0;
+  return setInterval(() => {
+    expectRunning(identity).then(
+      () => {
+        failures = 0;
+      },
+      (error: unknown) => {
+        failures += 1;
+        if (failures > 1) onDown(error);
+      },
+    );
+  }, LIVENESS_CHECK_MS);
+}
+
 /** The latest known state of the followed tasks. */
 class FollowedTasks {
+  readonly #runId: string | undefined;
   readonly #isFollowed: (task: TaskJson) => boolean;
   readonly #latest = new Map<string, TaskJson>();
   readonly #taken = new Set<string>();
   /** Updates received while the list was being queried, which are newer than the list. */
   #received: TaskJson[] = [];
   #isStale = true;
+  #hasRunStopped = false;
   #wake: () => void = () => undefined;
 
-  constructor(isFollowed: (task: TaskJson) => boolean) {
+  constructor(runId: string | undefined, isFollowed: (task: TaskJson) => boolean) {
+    this.#runId = runId;
     this.#isFollowed = isFollowed;
   }
 
@@ -107,7 +127,7 @@ class FollowedTasks {
   }
 
   get areSettled(): boolean {
-    return this.all.every(({ state }) => isSettled(state));
+    return this.#hasRunStopped || this.all.every(({ state }) => isSettled(state));
   }
 
   wake(): void {
@@ -123,7 +143,10 @@ class FollowedTasks {
   handleNotice(notice: Notice): void {
     if (notice.type !== 'applied') return;
     this.#received.push(...notice.tasks);
-    if (this.#record(notice.tasks)) this.#wake();
+    this.#hasRunStopped ||= notice.events.some(
+      (event) => event.type === 'run' && event.runId === this.#runId && event.change !== 'running',
+    );
+    if (this.#record(notice.tasks) || this.#hasRunStopped) this.#wake();
   }
 
   markStale(): void {
@@ -134,6 +157,11 @@ class FollowedTasks {
   async catchUp(client: ClusterClient): Promise<void> {
     if (!this.#isStale) return;
     this.#isStale = false;
+    const runId = this.#runId;
+    if (runId !== undefined) {
+      const [run] = await client.query({ kind: 'runs', runId });
+      if (run?.state !== 'running') this.#hasRunStopped = true;
+    }
     this.#received = [];
     this.#record([...(await client.query({ kind: 'tasks' })), ...this.#received]);
   }
@@ -146,7 +174,7 @@ class FollowedTasks {
   }
 
   #record(tasks: readonly TaskJson[]): boolean {
-    const followed = tasks.filter(this.#isFollowed);
+    const followed = tasks.filter((task) => (task.runId ?? undefined) === this.#runId && this.#isFollowed(task));
     for (const task of followed) this.#latest.set(task.id, task);
     return followed.length > 0;
   }

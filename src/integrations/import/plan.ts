@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '../../protocol/present.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
 import { waitsForSubmission } from '../../tasks/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
@@ -30,11 +30,21 @@ export interface ImportPlan {
   readonly leftOut: readonly SkippedItem[];
 }
 
+/** Where imported tasks work; undefined stands for the shared directory. */
+export interface Placement {
+  readonly ofNew: WorktreeSpec | undefined;
+  /** For an existing task. A different result makes it a changed one. */
+  ofKnown(worktree: WorktreeSpec | undefined): WorktreeSpec | undefined;
+}
+
+const UNCHANGED: Placement = { ofNew: undefined, ofKnown: (worktree) => worktree };
+
 /** Plans an import. `tasks` lists all existing tasks; `details` has those of open items, by task id. */
 export function planImport(
   parsed: ParsedSource,
   tasks: readonly KnownTask[],
   details: ReadonlyMap<string, KnownWork>,
+  { ofKnown, ofNew }: Placement = UNCHANGED,
 ): ImportPlan {
   const { done, items, leftOut, origin } = parsed;
   const own = ownTasks(origin, tasks);
@@ -54,12 +64,16 @@ export function planImport(
   });
   const current = known.filter(({ task }) => task.state !== 'completed');
   const changed = current
-    .flatMap(({ item, work }) => (work === undefined || isSame(item, work) ? [] : [{ item, work }]))
+    .flatMap(({ item, work }) => {
+      if (work === undefined) return [];
+      const placed = { ...work, worktree: ofKnown(work.worktree ?? undefined) ?? null };
+      return isSame(item, work) && isDeepStrictEqual(placed.worktree, work.worktree) ? [] : [{ item, work: placed }];
+    })
     // Placeholders go last: revising one opens its gate, and other tasks behind the gate may still lack their text.
     .sort((a, b) => Number(isPlaceholder(a.work)) - Number(isPlaceholder(b.work)));
   const open = openKeys(parsed);
   return {
-    added: added.map(taskOf),
+    added: added.map((item) => ({ ...taskOf(item), ...present({ worktree: ofNew }) })),
     changed: changed.map(({ item, work }) => ({ ...taskOf(item), ...preservedFields(work) })),
     current: current.map(({ item }) => taskOf(item)),
     reordered: current.filter(({ item }) => item.after.some((key) => addedKeys.has(key))).map(({ task }) => task.id),

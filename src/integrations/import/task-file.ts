@@ -1,5 +1,7 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
-import { invariant } from '../../protocol/errors.ts';
+import { invariant, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { TaskDefaults } from '../../swarm/task-file/fields.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
@@ -11,7 +13,12 @@ interface TaskFileOptions {
   readonly before: string | undefined;
   /** Whether the tasks of a new file run in separate worktrees, so that agents may edit files. */
   readonly inWorktrees?: boolean;
+  /** Become the defaults of the file, in place of those that it has. */
+  readonly defaults?: WorkspaceChoice;
 }
+
+/** The workspace that the user has asked for. */
+export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'>;
 
 /**
  * Writes the items of a source into a task file for `raft-manager run`. `before` is the text of the existing file,
@@ -21,12 +28,14 @@ interface TaskFileOptions {
  */
 export function intoTaskFile(
   parsed: ParsedSource,
-  { before, inWorktrees = false, name }: TaskFileOptions,
-): { readonly text: string; readonly plan: ImportPlan } {
+  { before, defaults = {}, inWorktrees = false, name }: TaskFileOptions,
+): { readonly text: string; readonly plan: ImportPlan; readonly workspace: unknown } {
   const tasks = before === undefined ? [] : parseTaskFile(name, before).tasks;
   const known = tasks.map(({ id, source = null }) => ({ id, source, state: 'queued' as const }));
   const plan = planImport(parsed, known, new Map(tasks.map((task) => [task.id, workOf(task)])));
   const document = before === undefined ? newDocument(inWorktrees) : parseDocument(before);
+  setDefaults(document, defaults);
+  const workspace = document.get('workspace');
   const list = document.get('tasks');
   invariant(isSeq(list), 'a valid task file has a task list');
   const gone = new Set(plan.gone.map(({ id }) => id));
@@ -42,12 +51,26 @@ export function intoTaskFile(
     const verifyHint = ' To merge only work that passes a check, add a verify: command, such as npm test.';
     document.commentBefore = [
       ` Imported from ${parsed.origin}. To execute it, run: raft-manager run ${name} --executor claude-code`,
-      ...(inWorktrees ? [verifyHint] : []),
+      ...(workspace === 'worktree' && !document.has('verify') ? [verifyHint] : []),
     ].join('\n');
   }
   const text = document.toString({ lineWidth: 0, blockQuote: 'literal' });
   if (list.items.length > 0) parseTaskFile(name, text);
-  return { text, plan };
+  return { text, plan, workspace };
+}
+
+/** New keys go before the task list, where a reader sees them. */
+function setDefaults(document: Document, { setup, verify, workspace }: WorkspaceChoice): void {
+  const { contents: root } = document;
+  invariant(isMap(root), 'a valid task file is a map');
+  for (const [key, value] of Object.entries(present({ workspace, setup, verify }))) {
+    const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');
+    if (root.has(key)) root.set(key, value);
+    else root.items.splice(list, 0, document.createPair(key, value));
+  }
+  if (root.get('workspace') === 'worktree' || (setup ?? verify) === undefined) return;
+  const flag = verify === undefined ? '--setup' : '--verify';
+  throw new SwarmError('BAD_INPUT', `${flag} requires tasks that run in worktrees; add --workspace worktree`);
 }
 
 function newDocument(inWorktrees: boolean): Document {

@@ -46,3 +46,14 @@ test('refuses a file that is no task file, and items that wait for each other', 
   expect(() => write('- [ ] a\n', 'name: x\n')).toThrow(/^plan\.yaml:1:1: /);
   expect(() => write('- [ ] T001 A (depends on T002)\n- [ ] T002 B\n')).toThrow(/dependency cycle.*T001 → T002/);
 });
+
+test('the chosen workspace becomes the default of a file, above its tasks', () => {
+  const parsed = itemsOfChecklist('- [ ] T001 A\n', { origin: 'tasks.md' });
+  const before = 'verify: old # ours\ntasks:\n  - { id: own, run: x, workspace: worktree }\n';
+  const defaults = { workspace: 'worktree', setup: 'npm ci', verify: 'true' } as const;
+  const { text } = intoTaskFile(parsed, { before, name: 'plan.yaml', defaults });
+  expect(text).toMatch(/^verify: "true" # ours\nworkspace: worktree\nsetup: npm ci\ntasks:\n/);
+  expect(() => intoTaskFile(parsed, { before: undefined, name: 'plan.yaml', defaults: { verify: 'true' } })).toThrow(
+    '--verify requires tasks that run in worktrees; add --workspace worktree',
+  );
+});

@@ -1,0 +1,166 @@
+/** Imports the items of a source into the default run or a run. */
+import { dirname } from 'node:path';
+import { applyImport, planForSwarm, pruneTasks } from '../integrations/import/apply.ts';
+import { type FollowOptions, type FollowResult, followAndWrite } from '../integrations/import/follow.ts';
+import { type ImportResult, sharedCheckoutWarning } from '../integrations/import/import-work.ts';
+import { type ImportPlan, ownTasks, type Placement, planImport } from '../integrations/import/plan.ts';
+import type { ParsedSource } from '../integrations/import/source.ts';
+import type { Source } from '../integrations/import/sources.ts';
+import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { queryRuns } from '../swarm/client/run-scope.ts';
+import type { WorktreeSpec } from '../tasks/command.ts';
+import { hasEnded } from '../tasks/run.ts';
+import { isFinished, type TaskJson } from '../tasks/task.ts';
+import { resultBranch } from '../workspace/place.ts';
+import { type SubmitContext, type Target, withTarget } from './submit-target.ts';
+import { warningsAbout } from './submit-warnings.ts';
+import { defaultsOf, planBranches } from './submit-worktrees.ts';
+import { checkNoWorktrees } from './worktree-plan.ts';
+
+/** `workspace`, `setup` and `verify` apply to new tasks, and to those of earlier imports that are not completed. */
+export interface ImportRequest extends WorkspaceChoice {
+  /** As for `submitTasks`. */
+  readonly run?: string;
+  /** Changes nothing, and needs no running swarm. */
+  readonly dryRun?: boolean;
+  /** Cancels or completes the tasks of items that are done or were removed at the source. */
+  readonly prune?: boolean;
+  /** Then waits for the tasks, and marks the items of those that complete. */
+  readonly follow?: Pick<FollowOptions, 'onWritten' | 'signal'>;
+  /** Called when the tasks are in the log, before following begins. */
+  onImported?(result: ImportResult): void;
+}
+
+/**
+ * Submits and revises the tasks of a source.
+ *
+ * @throws SwarmError as `submitTasks` and `source.read` do.
+ */
+export async function importTasks(
+  context: SubmitContext & { readonly identity: { readonly timeoutMs: number } },
+  source: Source,
+  request: ImportRequest,
+): Promise<ImportResult & { readonly followed?: FollowResult }> {
+  const { dryRun, follow, run } = request;
+  let isConnected = false;
+  try {
+    return await withTarget(context, present({ run }), async (target) => {
+      isConnected = true;
+      const result = await importInto(target, { context, request, source });
+      request.onImported?.(result);
+      if (follow === undefined || dryRun) return result;
+      const client = { ...context.identity, folder: target.folder };
+      const following = {
+        ...follow,
+        client,
+        runId: target.run?.id,
+        parsed: result.parsed,
+        writeBack: source.writeBack,
+      };
+      return { ...result, followed: await followAndWrite(following) };
+    });
+  } catch (error) {
+    if (isConnected || !hasCode(error, 'NOT_RUNNING')) throw error;
+    const remedy = 'add --to plan.yaml, then run "raft-manager run plan.yaml --executor claude-code"';
+    if (!dryRun) throw new SwarmError('NOT_RUNNING', `${error.message}. To import without a swarm, ${remedy}`);
+    if (request.workspace !== 'worktree') checkNoWorktrees(request);
+    const parsed = await source.read(() => []);
+    const result = { target: 'swarm', warnings: [], parsed, plan: planImport(parsed, [], new Map()) } as const;
+    request.onImported?.(result);
+    return result;
+  }
+}
+
+interface Import {
+  readonly context: SubmitContext;
+  readonly source: Source;
+  readonly request: ImportRequest;
+}
+
+async function importInto(target: Target, job: Import): Promise<ImportResult> {
+  const { context, request, source } = job;
+  const { client, run } = target;
+  const tasks = await client.query({ kind: 'tasks' });
+  const parsed = await source.read((origin) =>
+    [...ownTasks(origin, tasks)].flatMap(([key, { state }]) => (isFinished(state) ? [] : key)),
+  );
+  const earlier = [...ownTasks(parsed.origin, tasks).values()];
+  const base = { target: 'swarm', parsed, warnings: [], ...present({ runId: run?.id }) } as const;
+  if (isOnlyFollowed(target, job, earlier)) {
+    return { ...base, plan: { ...(await planForSwarm(client, parsed)), added: [], changed: [] } };
+  }
+  const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
+  const plan = await (request.dryRun ? planForSwarm : applyImport)(client, parsed, placement);
+  const touched = [...plan.added, ...plan.changed];
+  const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
+  const isShared = !isChosen && placement.ofNew === undefined && plan.added.length > 0;
+  const warnings = [
+    ...(branch === undefined ? [] : notes),
+    ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
+    ...(await duplicateWarnings(target, parsed, plan)),
+    ...(request.dryRun ? [] : await warningsAbout(touched, target, context)),
+  ];
+  const ended = request.prune && !request.dryRun ? await pruneTasks(client, plan) : undefined;
+  return { ...base, plan, warnings, ...present({ ended, branch: branch && resultBranch(branch) }) };
+}
+
+/**
+ * Whether the import only follows a run. A run of a file from `--to` may contain the user's edits, which an import would
+ * undo, so it is changed only if the user names it.
+ *
+ * @throws SwarmError BAD_INPUT for a run of a release before runs were in the log, which takes no imports.
+ */
+function isOnlyFollowed({ folder, run }: Target, { context, request }: Import, earlier: readonly TaskJson[]): boolean {
+  const { dryRun, follow } = request;
+  if (run !== undefined) {
+    return follow !== undefined && earlier.length > 0 && (request.run === undefined || hasEnded(run.state));
+  }
+  if (dryRun || dirname(folder.root) !== context.project.runs) return false;
+  if (follow !== undefined) return true;
+  const message =
+    'cannot import tasks into a run that an older release is executing; start a swarm with "raft-manager up"';
+  throw new SwarmError('BAD_INPUT', message);
+}
+
+/** Without flags, new tasks work as those of the run do, or else as the `latest` task of the same source. */
+async function placementOf(
+  target: Target,
+  { context, request }: Import,
+  latest: TaskJson | undefined,
+): Promise<{ readonly placement: Placement; readonly isChosen: boolean; readonly notes: readonly string[] }> {
+  const inherited = latest && (await target.client.query({ kind: 'task', id: latest.id }))?.worktree;
+  const usual: WorkspaceChoice = inherited ? { ...inherited, workspace: 'worktree' } : defaultsOf(target, context);
+  const { setup, verify, workspace } = { ...usual, ...present(request) };
+  const isChosen = workspace !== undefined;
+  const given = present({ setup: request.setup, verify: request.verify });
+  if (workspace !== 'worktree') checkNoWorktrees(given);
+  const branches =
+    workspace === 'worktree'
+      ? await planBranches(target, { ...context, tasks: [], ...present({ dryRun: request.dryRun }) })
+      : undefined;
+  const ofNew = branches && { ...branches.place, ...present({ setup, verify }) };
+  const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
+    if (request.workspace === 'shared') return undefined;
+    if (own !== undefined) return { ...own, ...given };
+    return request.workspace === 'worktree' ? ofNew : undefined;
+  };
+  return { placement: { ofNew, ofKnown }, isChosen, notes: branches?.notes ?? [] };
+}
+
+/** The default run does not see the tasks of runs, so the same items can be worked on twice. */
+async function duplicateWarnings(
+  { client, run: chosen }: Target,
+  { origin }: ParsedSource,
+  { added }: ImportPlan,
+): Promise<readonly string[]> {
+  if (chosen !== undefined || added.length === 0) return [];
+  const sources = new Set(added.map(({ source }) => source));
+  for (const { id } of (await queryRuns(client)).filter(({ state }) => !hasEnded(state))) {
+    const tasks = await client.query({ kind: 'tasks', runId: id });
+    if (!tasks.some(({ source }) => sources.has(source ?? ''))) continue;
+    return [`run ${id} has tasks for the same items of ${origin}; to import into that run instead, use --run ${id}`];
+  }
+  return [];
+}
