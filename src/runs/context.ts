@@ -1,4 +1,5 @@
 import type { ClientIdentity } from '../swarm/client/client.ts';
+import type { HostOptions } from '../swarm/cluster/host.ts';
 import type { Roster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 
@@ -13,6 +14,8 @@ export interface RunContext {
   warn(text: string): void;
   /** Deletes the log of a swarm from etcd. */
   removeLog(roster: Roster): Promise<void>;
+  /** Present if a function of this process executes the tasks, instead of the executors of the run's settings. */
+  readonly embedWorkers?: HostOptions['embedWorkers'];
 }
 
 /** The part of the context that reading needs. */

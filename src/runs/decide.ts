@@ -18,13 +18,20 @@ import { type TaskEntry, withCatalog } from './catalog.ts';
 import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
 import { detachRun } from './detach.ts';
+import type { RunOptions } from './lifecycle.ts';
+import type { PlannedRun } from './plan.ts';
 import { planResume } from './resume.ts';
 import type { Review } from './start.ts';
+
+export interface DecideContext extends RunContext {
+  /** Hosts a run that a decision resumes, and resolves once it has started. Default: in a detached process. */
+  resume?(run: PlannedRun, options: RunOptions): Promise<void>;
+}
 
 export interface Decided {
   /** After the decision, with its full id. */
   readonly task: TaskDetail;
-  /** The run was stopped, and continues in a detached process. */
+  /** The run was stopped, and continues. */
   readonly resumed: boolean;
 }
 
@@ -35,7 +42,12 @@ export interface Decided {
  * @throws SwarmError UNKNOWN_TASK; WRONG_STATE if the decision does not apply; NOT_RUNNING for a task without a run whose
  *   swarm is down; the errors of resuming a run.
  */
-export async function decideTask(context: RunContext, name: string, decision: Decision, by: string): Promise<Decided> {
+export async function decideTask(
+  context: DecideContext,
+  name: string,
+  decision: Decision,
+  by: string,
+): Promise<Decided> {
   const find = (id: string): Promise<TaskEntry> => withCatalog(context, (catalog) => catalog.task(id));
   const entry = await find(name);
   const { folder, run, task } = entry;
@@ -73,10 +85,11 @@ export function checkChoice(task: TaskJson, choice: Choice): void {
 }
 
 /** False if another process has resumed the run first. */
-export async function tryResume(context: RunContext, run: string, review: Review): Promise<boolean> {
+export async function tryResume(context: DecideContext, run: string, review: Review): Promise<boolean> {
   try {
     const options = { budget: {}, keep: false, withPatches: false, isAttended: false, review };
-    await detachRun(await planResume({ run }, {}, context), options, context);
+    const planned = await planResume({ run }, {}, context);
+    await (context.resume?.(planned, options) ?? detachRun(planned, options, context));
     return true;
   } catch (error) {
     if (!hasCode(error, 'ALREADY_RUNNING')) throw error;

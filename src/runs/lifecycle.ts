@@ -161,6 +161,7 @@ class HostedRun {
       assignment: { runKey: run.key, workers: run.settings.roster },
       version: context.identity.version,
       environment: context.environment,
+      embedWorkers: context.embedWorkers,
       onEvent: (event) => onEvent({ type: 'supervisor', event }),
       onFailed: (error) => follower.fail(error),
     }).catch((error: unknown) => {

@@ -63,7 +63,9 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   const name = runName(origin.name, new Date());
   const parsed = parseTaskFile(origin.name, origin.text, besides);
   const { taskFile, base, into, worktrees } = await planWorktrees(parsed, { cwd, agents, name, options, warn });
-  checkWork(taskFile, await workforceFrom(options));
+  // A function takes both scripts and prompts.
+  const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
+  if (!isEmbedded) checkWork(taskFile, await workforceFrom(options));
   checkVariables(taskFile, environment);
   const warning = secretWarning(taskFile.tasks);
   if (warning !== undefined) warn(warning);
@@ -76,7 +78,7 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
-  const settings = { roster, besides, defaults: parsed.defaults, ...present({ worktrees }) };
+  const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, worktrees }) };
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
 }
 

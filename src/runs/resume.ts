@@ -45,8 +45,7 @@ export async function planResume(
   const settings = options.pr ? await withPullRequest(stored, run) : stored;
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
-  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
-  await checkExecutor(workforce, environment);
+  const workforce = await workforceFor(run, settings, context);
   const planned: PlannedRun = {
     key: run.key,
     name: run.id,
@@ -57,6 +56,22 @@ export async function planResume(
     ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
   };
   return withEdits(planned, workforce, context);
+}
+
+/** Undefined if a function executes the tasks. @throws SwarmError BAD_INPUT if the executor is not available here. */
+async function workforceFor(
+  { id }: RunJson,
+  { isEmbedded, roster }: RunSettings,
+  { embedWorkers, environment }: RunContext,
+): Promise<Workforce | undefined> {
+  if (embedWorkers !== undefined) return undefined;
+  if (isEmbedded) {
+    const message = `a function executes the tasks of run ${id}; continue it from a program, with openRun("${id}", { executor })`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  const workforce = await createWorkforce(roster.nodes.map((node) => executorOf(roster, node)));
+  await checkExecutor(workforce, environment);
+  return workforce;
 }
 
 export function stillRunning({ id }: Pick<RunJson, 'id'>): SwarmError {
@@ -91,7 +106,7 @@ async function findLatest(catalog: Catalog, file: string | undefined, { cwd, pro
 /** Tasks in worktrees keep their branches and base commit. */
 async function withEdits(
   run: PlannedRun,
-  workforce: Workforce,
+  workforce: Workforce | undefined,
   { environment, warn }: RunContext,
 ): Promise<PlannedRun> {
   const { base, file, name, settings } = run;
@@ -103,7 +118,7 @@ async function withEdits(
   const read = await readTaskFile(file, settings.besides);
   const remote = settings.worktrees?.remote;
   const taskFile = base === undefined ? read : inWorktrees(read, { run: name, base, ...present({ remote }) });
-  checkWork(taskFile, workforce);
+  if (workforce !== undefined) checkWork(taskFile, workforce);
   checkVariables(taskFile, environment);
   const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);

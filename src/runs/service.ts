@@ -9,7 +9,7 @@ import { cancelRun, deleteRun, type LandOptions, landEndedRun } from './actions.
 import { withCatalog } from './catalog.ts';
 import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
-import { type Decided, decideTask } from './decide.ts';
+import { type DecideContext, type Decided, decideTask } from './decide.ts';
 import { detachRun } from './detach.ts';
 import type { Landing } from './landing.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
@@ -17,6 +17,7 @@ import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf }
 import type { RunReport } from './report.ts';
 import { planResume, type ResumeChoice, type ResumeOptions } from './resume.ts';
 import { type RunUpdate, type WaitOptions, waitForRun } from './wait.ts';
+import { type RunChange, untilStopped, watchRun } from './watch.ts';
 
 export type { RunContext };
 
@@ -35,9 +36,9 @@ export interface RunPreview {
  * task by `RUN/TASK` or an unambiguous bare id. Other names are rejected with UNKNOWN_RUN or UNKNOWN_TASK and the candidates.
  */
 export class RunService {
-  readonly #context: RunContext;
+  readonly #context: DecideContext;
 
-  constructor(context: RunContext) {
+  constructor(context: DecideContext) {
     this.#context = context;
   }
 
@@ -99,6 +100,16 @@ export class RunService {
   /** See `waitForRun`. */
   wait(name: string, options: WaitOptions): Promise<RunUpdate> {
     return waitForRun(this.#context, name, options);
+  }
+
+  /** See `untilStopped`. */
+  untilStopped(name: string, signal?: AbortSignal): Promise<void> {
+    return untilStopped(this.#context, name, signal);
+  }
+
+  /** See `watchRun`. */
+  watch(name: string, signal?: AbortSignal): AsyncGenerator<RunChange> {
+    return watchRun(this.#context, name, signal);
   }
 
   /** See `cancelRun`. */

@@ -25,6 +25,8 @@ const schema = z.object({
   besides: z.object({ given: defaults, otherwise: defaults }),
   /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
   defaults: z.exactOptional(defaults),
+  /** A function executes its tasks, so only a program can resume it. */
+  isEmbedded: z.exactOptional(z.literal(true)),
   /** Present if tasks run in git worktrees. */
   worktrees: z.exactOptional(
     z.object({

@@ -7,7 +7,14 @@ import type { SwarmFolder } from '../data-dir/layout.ts';
 import { loadRoster } from '../data-dir/roster.ts';
 import type { Assignment } from './assignment.ts';
 import { abandonedCrews, createCrew, removeCrew } from './crew.ts';
-import { type LaunchedSwarm, launchSwarm, supervisorOf } from './launch.ts';
+import {
+  type EmbeddedLaunch,
+  type Instances,
+  type LaunchedSwarm,
+  launchInstances,
+  launchSwarm,
+  supervisorOf,
+} from './launch.ts';
 import { NODE_COMMAND } from './own-program.ts';
 import type { SupervisorEvent } from './supervisor.ts';
 
@@ -20,10 +27,14 @@ export interface HostOptions {
   readonly version: string;
   /** The environment of the instances. */
   readonly environment: NodeJS.ProcessEnv;
+  /** Runs the workers in this process. Default: each is a child process. */
+  readonly embedWorkers?: ((launch: EmbeddedLaunch) => Instances) | undefined;
   onEvent(event: SupervisorEvent): void;
   /** The swarm has lost its quorum, or this host all its workers, and restarting them does not help. */
   onFailed(error: SwarmError): void;
 }
+
+type Launched = LaunchedSwarm<Instances>;
 
 /** How often a host checks that the swarm still has a supervisor. */
 const POLL_MS: Millis = 100;
@@ -52,8 +63,8 @@ export class Host {
   readonly #down = new Set<string>();
   readonly #workers: string[] = [];
   #members: readonly string[] = [];
-  #swarm: LaunchedSwarm | undefined;
-  #crew: { readonly folder: SwarmFolder; launched?: LaunchedSwarm } | undefined;
+  #swarm: Launched | undefined;
+  #crew: { readonly folder: SwarmFolder; launched?: Launched } | undefined;
   #poll: NodeJS.Timeout | undefined;
   #takingOver: Promise<void> | undefined;
   #isHalted = false;
@@ -146,9 +157,12 @@ export class Host {
     await removeCrew(this.#options.folder, crew, this.#options.version).catch(ifSwarmError);
   }
 
-  #launch(folder: SwarmFolder, assignment: Assignment): Promise<LaunchedSwarm> {
-    const { environment } = this.#options;
+  #launch(folder: SwarmFolder, assignment: Assignment): Promise<Launched> {
+    const { embedWorkers, environment } = this.#options;
     const onEvent = (event: SupervisorEvent): void => this.#onEvent(folder, event);
+    if (embedWorkers !== undefined && assignment.workers !== undefined) {
+      return launchInstances(folder, assignment, () => embedWorkers({ assignment, folder, onEvent }));
+    }
     return launchSwarm({ folder, assignment, environment, nodeCommand: NODE_COMMAND, onEvent });
   }
 

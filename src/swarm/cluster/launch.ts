@@ -18,8 +18,14 @@ export interface LaunchOptions extends Pick<SupervisorOptions, 'environment' | '
   onEvent(event: SupervisorEvent): void;
 }
 
-export interface LaunchedSwarm {
-  readonly supervisor: Supervisor;
+/** The instances of one data directory, wherever they run. */
+export type Instances = Pick<Supervisor, 'drain' | 'halt' | 'start' | 'stop' | 'withdraw'>;
+
+/** What a program needs to run the instances of a host in its own process. */
+export type EmbeddedLaunch = Required<Pick<LaunchOptions, 'assignment' | 'folder' | 'onEvent'>>;
+
+export interface LaunchedSwarm<T extends Instances = Supervisor> {
+  readonly supervisor: T;
   /** Stops all instances gracefully and releases the supervisor lock. */
   stop(): Promise<void>;
 }
@@ -31,25 +37,36 @@ export interface LaunchedSwarm {
  */
 export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm> {
   const { assignment, environment, folder, nodeCommand, onEvent, onNeeded } = options;
+  const supervise = (): Supervisor =>
+    new Supervisor({
+      folder,
+      ids: loadRoster(folder).nodes.map(({ id }) => id as NodeId),
+      command: (id) => [
+        ...nodeCommand,
+        '--swarm',
+        folder.root,
+        '--id',
+        id,
+        ...(assignment === undefined ? [] : ['--assigned']),
+      ],
+      onEvent,
+      ...present({ environment, onNeeded }),
+    });
+  return launchInstances(folder, assignment, supervise);
+}
+
+/** Like `launchSwarm`, for the instances that `create` returns. */
+export async function launchInstances<T extends Instances>(
+  folder: SwarmFolder,
+  assignment: Assignment | undefined,
+  create: () => T,
+): Promise<LaunchedSwarm<T>> {
   const release = takeSupervision(folder);
   const unlock = (): void => {
     rmSync(folder.hostRun, { force: true });
     release();
   };
-  const supervisor = new Supervisor({
-    folder,
-    ids: loadRoster(folder).nodes.map(({ id }) => id as NodeId),
-    command: (id) => [
-      ...nodeCommand,
-      '--swarm',
-      folder.root,
-      '--id',
-      id,
-      ...(assignment === undefined ? [] : ['--assigned']),
-    ],
-    onEvent,
-    ...present({ environment, onNeeded }),
-  });
+  const supervisor = create();
   try {
     if (assignment !== undefined) saveAssignment(folder, assignment);
     await supervisor.start();

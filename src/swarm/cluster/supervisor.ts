@@ -53,7 +53,7 @@ const FIRST_RESTART_DELAY_MS = 50;
 /** Delay before restarting an instance that failed for an external reason, such as a full disk. */
 const RETRY_DELAY_MS = 5_000;
 /** Time for an instance orphaned by a previous supervisor to release its tasks and exit. */
-const ORPHAN_TIMEOUT_MS = 15_000;
+export const ORPHAN_TIMEOUT_MS = 15_000;
 const ORPHAN_POLL_MS = 50;
 /** Time for a stopping instance to release its tasks. */
 const STOP_GRACE_MS = 10_000;
