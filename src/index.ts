@@ -1,7 +1,11 @@
 /**
- * The public API: load agent files, start a swarm in this process, join a running swarm, or connect to one as a client.
- * Everything else is available through the command line.
+ * The public API: run a plan, load agent files, start a swarm in this process, join a running swarm, or connect to one as a
+ * client. Everything else is available through the command line.
  */
+
+export { listRuns, openRun, runPlan } from './api/run-plan.ts';
+
+// The rest, by module.
 
 export type { AgentDefinition } from './agents/definition.ts';
 export type { Diagnostic } from './agents/diagnostic.ts';
@@ -15,6 +19,7 @@ export type {
   NewTask,
   Reservation,
   ReserveOptions,
+  SubmitOptions,
   SwarmStatus,
   WorkOutcome,
 } from './api/client-port.ts';
@@ -24,7 +29,20 @@ export type { ExecutorChoice, WorkOptions } from './api/executor.ts';
 export type { SwarmInstance } from './api/instance.ts';
 export { type JoinedInstance, type JoinSwarmOptions, joinSwarm } from './api/join-swarm.ts';
 export type { SwarmEvent } from './api/notices.ts';
+export type {
+  OpenRunOptions,
+  ProjectOptions,
+  Run,
+  RunBudget,
+  RunLanding,
+  RunOutcome,
+  RunPlanOptions,
+  RunProgress,
+  RunStatus,
+  RunSummary,
+} from './api/run-port.ts';
 export { SwarmClient } from './api/swarm-client.ts';
+export type { PlanTask, TaskPlan } from './api/task-plan.ts';
 export type { Assignment, Work, WorkResult } from './api/work.ts';
 export type { HookReport } from './hooks/runner.ts';
 export { type ErrorCode, SwarmError } from './protocol/errors.ts';
@@ -81,5 +99,6 @@ export type {
 export { type HookOccasion, runHooks } from './swarm/worker/hook-policy.ts';
 export type { TaskEvent } from './tasks/change.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from './tasks/command.ts';
+export type { RunState } from './tasks/run.ts';
 export type { TaskDetail, TaskJson, TaskState } from './tasks/task.ts';
 export type { Usage } from './tasks/usage.ts';

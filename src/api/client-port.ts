@@ -5,9 +5,10 @@ import type { Overview } from '../swarm/port.ts';
 import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/command.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import type { Usage } from '../tasks/usage.ts';
+import type { PlanTask } from './task-plan.ts';
 
 /** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */
-export type NewTask = Partial<TaskSpec>;
+export type NewTask = Partial<TaskSpec> & Pick<PlanTask, 'maxCostUsd' | 'setup' | 'timeout' | 'verify' | 'workspace'>;
 
 /** A lease on one task. It expires after `leaseMs` unless it is renewed. */
 export interface Claim extends TaskFence, OpenedClaim {
@@ -59,6 +60,22 @@ export interface ClientOptions {
   readonly name?: string;
   /** Capabilities of this client. It only receives tasks whose requirements they cover. Default: none. */
   readonly capabilities?: readonly string[];
+  /**
+   * The id of a run, or a unique prefix. The client then sees only that run, with the task ids of its plan, and submits tasks
+   * to it. Default: the run of the calling task; else, in a swarm that a run has started, the only active run; else none, and
+   * tasks of runs are `RUN/TASK`.
+   */
+  readonly run?: string;
+}
+
+export interface SubmitOptions {
+  /** Idempotency key: repeating a submission with it has no effect and returns the original ids. */
+  readonly key?: string;
+  /**
+   * Receives warnings, such as why no worker can take a task. Default: `process.emitWarning` for tasks in worktrees or runs.
+   * Other tasks are then not checked, which saves a query.
+   */
+  onWarning?(text: string): void;
 }
 
 /** The result that a worker reports when an attempt ends. */

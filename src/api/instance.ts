@@ -3,6 +3,8 @@ import type { Executor } from '../executors/port.ts';
 import type { NodeStatus } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
+import { present } from '../protocol/present.ts';
+import type { Assignment } from '../swarm/cluster/assignment.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 
 /** An agent instance in this process: a Raft node, and a worker that executes the tasks assigned to it. */
@@ -22,7 +24,11 @@ export interface StartOptions {
   readonly name: NodeId;
   readonly executor: Executor | undefined;
   readonly isAgentChosen?: boolean;
+  /** Replaces what the roster says about its worker. */
+  readonly assignment?: Assignment;
   readonly onTrouble: ((error: unknown) => void) | undefined;
+  /** It has stopped by itself, or was removed. Default: `onTrouble`, else a process warning. */
+  readonly onStopped?: (error: unknown) => void;
 }
 
 /** Reports an error that stops an instance. Recoverable errors are returned in the responses to requests. */
@@ -41,13 +47,13 @@ export interface StartedInstance extends SwarmInstance {
 
 export async function startNamedInstance(options: StartOptions): Promise<StartedInstance> {
   const { executor, folder, isAgentChosen = false, name, onTrouble } = options;
-  const report = onTrouble ?? warn;
+  const report = options.onStopped ?? onTrouble ?? warn;
   const running = await startInstance({
     folder,
     id: name,
     isAgentChosen,
     version: 'library',
-    ...(executor === undefined ? {} : { executor }),
+    ...present({ assignment: options.assignment, executor }),
     onTrouble: (error) => onTrouble?.(error),
     onRoleChanged: () => undefined,
     onRemoved: () => report(new SwarmError('REMOVED', `${name} was removed from the swarm`)),

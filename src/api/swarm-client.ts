@@ -5,13 +5,12 @@ import { present } from '../protocol/present.ts';
 import { completeClaim, openClaim } from '../runs/claim.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { NO_TASK_NOW } from '../swarm/client/retry.ts';
-import { buildTask, newId } from '../swarm/client/task-requests.ts';
+import { newId } from '../swarm/client/task-requests.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
-import { findSwarmOrJoined } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
-import type { ResultValues, TaskCommand, TaskFence, TaskSpec } from '../tasks/command.ts';
+import type { ResultValues, TaskCommand, TaskFence } from '../tasks/command.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
 import type {
   Claim,
@@ -22,12 +21,14 @@ import type {
   NewTask,
   Reservation,
   ReserveOptions,
+  SubmitOptions,
   SwarmStatus,
   WorkOutcome,
 } from './client-port.ts';
-import { connectSwarm } from './connect.ts';
+import { type Connection, openConnection } from './connect.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { Notices, type SwarmEvent } from './notices.ts';
+import { submitThrough } from './submit.ts';
 import { type Work, workOn } from './work.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
@@ -45,6 +46,7 @@ export class SwarmClient implements Swarm {
   readonly name: string;
   readonly #swarm: Swarm;
   readonly #folder: SwarmFolder;
+  readonly #connection: Connection;
   readonly #capabilities: readonly string[];
   readonly #notices: Notices;
   readonly #keeper: LeaseKeeper;
@@ -52,38 +54,39 @@ export class SwarmClient implements Swarm {
   readonly #reserved = new Map<string, () => void>();
   readonly #closing = new AbortController();
 
-  private constructor(name: string, folder: SwarmFolder, swarm: Swarm, capabilities: readonly string[]) {
+  private constructor(name: string, connection: Connection, capabilities: readonly string[]) {
+    const { folder, reopen, swarm } = connection;
     this.name = name;
     this.#swarm = swarm;
     this.#folder = folder;
+    this.#connection = connection;
     this.#capabilities = capabilities;
-    this.#notices = new Notices((handlers) => connectSwarm({ dir: folder.root, name, ...handlers }));
+    this.#notices = new Notices(reopen);
     this.#keeper = new LeaseKeeper(swarm, this.#notices);
   }
 
-  /** @throws SwarmError NOT_RUNNING if the swarm is not running; BAD_INPUT if the name is invalid. */
+  /** @throws SwarmError NOT_RUNNING if the swarm is not running; UNKNOWN_RUN; BAD_INPUT if the name is invalid. */
   static async connect(options: ClientOptions = {}): Promise<SwarmClient> {
-    const { capabilities = [], dir, name = `program-${process.pid}` } = options;
+    const { capabilities = [], dir, name = `program-${process.pid}`, run } = options;
     if (!isId(name)) {
       throw new SwarmError('BAD_INPUT', `invalid name "${name}": expected 1 to 64 characters from A-Z a-z 0-9 . _ -`);
     }
-    const folder = findSwarmOrJoined(openProject({ dir }));
-    return new SwarmClient(name, folder, await connectSwarm({ dir: folder.root, name }), capabilities);
+    const connection = await openConnection(openProject({ dir }), { name, ...present({ run }) });
+    return new SwarmClient(name, connection, capabilities);
   }
 
   /**
-   * Submits tasks atomically and returns their ids in the same order. `key` is an idempotency key: repeating a submission
-   * with it has no effect and returns the original ids.
+   * Submits tasks atomically and returns their ids in the same order. Tasks in worktrees start at the HEAD of the swarm's
+   * repository, and are merged into `raft/tasks/result`, or into the result of their run.
    *
-   * @throws SwarmError DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED
+   * @throws SwarmError DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED; WRONG_STATE if the run has
+   *   ended.
    */
   async submit<const T extends readonly NewTask[]>(
     tasks: T,
-    { key = randomUUID() }: { readonly key?: string } = {},
+    options: SubmitOptions = {},
   ): Promise<{ readonly [K in keyof T]: string }> {
-    const specs = tasks.map(buildTask);
-    // Checked, and its defaults filled in, on the way out.
-    const { taskIds } = await this.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] });
+    const taskIds = await submitThrough(this.#connection, tasks, options);
     return taskIds as { readonly [K in keyof T]: string };
   }
 

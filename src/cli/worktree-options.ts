@@ -1,9 +1,8 @@
 /** The flags of `WorktreeOptions`. */
 import { type Command, Option } from 'commander';
+import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
 import { WORKSPACES } from '../swarm/task-file/fields.ts';
 import { parseInteger } from './options.ts';
-
-const MAX_VERIFY_JOBS = 64;
 
 /** Adds the flags that set defaults for tasks. */
 export function withSteps(command: Command): Command {

@@ -156,6 +156,9 @@ export const MAX_SESSION_RESULTS = 1_024;
 /** Remembered idempotency keys, answered claims and closed sessions; the oldest are dropped first. */
 export const MAX_REMEMBERED = 10_000;
 
+/** Concurrent `verify` commands of one swarm. More than there can be local instances would have no effect. */
+export const MAX_VERIFY_JOBS = 64;
+
 /** Runs that have not finished or been cancelled. They are never dropped. */
 export const MAX_UNFINISHED_RUNS = 1_000;
 

@@ -28,8 +28,8 @@ const STRICTEST = {
 
 /** What the types promise beyond what the examples use. Each `@ts-expect-error` is a promise to refuse. */
 const PROMISES = `
-import { createSwarm, loadAgent, loadAgentFile, runHooks, SwarmClient, SwarmError } from 'raft-manager';
-import type { ErrorCode, SwarmEvent, TaskState, Work, WorkOutcome } from 'raft-manager';
+import { createSwarm, loadAgent, loadAgentFile, openRun, runHooks, runPlan, SwarmClient, SwarmError } from 'raft-manager';
+import type { ErrorCode, Run, RunState, SwarmEvent, TaskState, Work, WorkOutcome } from 'raft-manager';
 
 export const sameFunction: typeof loadAgent = loadAgentFile;
 
@@ -41,7 +41,27 @@ export async function ids(client: SwarmClient): Promise<string> {
   await client.submit([{ prompt: 'a', priority: 'urgent' }]);
   // @ts-expect-error no such field
   await client.submit([{ promt: 'a' }]);
+  await client.submit([{ prompt: 'a', workspace: 'worktree', setup: 'npm ci', verify: 'npm test', timeout: '5m' }]);
   return one + other;
+}
+
+export async function plans(): Promise<Run> {
+  // @ts-expect-error a task of a plan has an id
+  await runPlan({ tasks: [{ prompt: 'a' }] });
+  // @ts-expect-error no such workspace
+  await runPlan({ workspace: 'container', tasks: [] });
+  // @ts-expect-error a stored executor cannot be replaced by name
+  await openRun('plan', { executor: 'codex' });
+  return runPlan('plan.yaml', { executor: ({ worktree }) => worktree?.path ?? '' });
+}
+
+export async function stopped(run: Run): Promise<Exclude<RunState, 'running'>> {
+  for await (const event of run.events()) {
+    if (event.type === 'task') await run.answer(event.task.id, event.task.reason);
+    // @ts-expect-error only output has text
+    else console.log(event.text);
+  }
+  return (await run.result()).state;
 }
 
 export function told(outcome: WorkOutcome): string {
@@ -90,11 +110,11 @@ const RESOLUTIONS = [
   { module: 'ESNext', moduleResolution: 'Bundler', skipLibCheck: true },
 ];
 
-/** The program that the manual begins with. */
-function manualProgram(): string {
+/** The first program in a section of the manual. */
+function manualProgram(heading: string): string {
   const manual = readFileSync(join(ROOT, 'docs', 'api.md'), 'utf8');
-  const [, program] = /^## From a program.*?```ts\n(.*?)```/ms.exec(manual) ?? [];
-  if (program === undefined) throw new Error('docs/api.md has no program under "From a program"');
+  const [, program] = new RegExp(`^## ${heading}\n.*?\`{3}ts\n(.*?)\`{3}`, 'ms').exec(manual) ?? [];
+  if (program === undefined) throw new Error(`docs/api.md has no program under "${heading}"`);
   return program;
 }
 
@@ -110,7 +130,8 @@ function openConsumer(options: object): string {
     cpSync(join(ROOT, file), join(folder, 'node_modules/raft-manager', file));
   cpSync(join(ROOT, 'examples'), folder, { recursive: true });
   writeFileSync(join(folder, 'promises.ts'), PROMISES);
-  writeFileSync(join(folder, 'manual.ts'), manualProgram());
+  writeFileSync(join(folder, 'manual.ts'), manualProgram('From a program'));
+  writeFileSync(join(folder, 'manual-client.ts'), manualProgram('The client'));
   writeFileSync(join(folder, 'package.json'), '{ "name": "consumer", "type": "module" }');
   writeFileSync(
     join(folder, 'tsconfig.json'),

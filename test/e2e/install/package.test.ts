@@ -38,6 +38,14 @@ async function expectWorkingPackage(project: Project): Promise<void> {
   const { tasks } = JSON.parse(await run('run', 'tasks.yaml', '--agents', '1', '--json'));
   expect(tasks).toMatchObject([{ state: 'completed', output: expect.stringContaining('hello from the package') }]);
 
+  project.write(
+    'plan.mjs',
+    `import { runPlan } from 'raft-manager';
+     const run = await runPlan('tasks.yaml', { agents: 1, detach: true });
+     console.log((await run.result()).tasks[0].output.trim());`,
+  );
+  expect(await outputOf(project, [process.execPath, 'plan.mjs'])).toBe('hello from the package\n');
+
   await run('up', '--agents', '1');
   await expectBoard(project, executable);
   await run('down');

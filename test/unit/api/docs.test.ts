@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { RunHandle } from '../../../src/api/run-handle.ts';
 import * as api from '../../../src/index.ts';
 import { RETRY_SAFETY } from '../../../src/protocol/errors.ts';
 
@@ -22,6 +23,13 @@ describe('docs/api.md', () => {
       .flatMap((row) => row.split(' | ')[0]?.match(/`(\w+)\(/g) ?? [])
       .map((name) => name.slice(1, -1));
     const methods = Object.getOwnPropertyNames(api.SwarmClient.prototype);
+    expect(named.sort()).toEqual(methods.filter((name) => name !== 'constructor').sort());
+  });
+
+  test('names every method of a run, and no other', () => {
+    const [, table = ''] = /^\| member of a run \|.*\n\|---\|---\|\n((?:\|.*\n)+)/m.exec(PAGE) ?? [];
+    const named = table.split('\n').flatMap((row) => row.split(' | ')[0]?.match(/(?<=`)\w+(?=\()/g) ?? []);
+    const methods = Object.getOwnPropertyNames(RunHandle.prototype);
     expect(named.sort()).toEqual(methods.filter((name) => name !== 'constructor').sort());
   });
 

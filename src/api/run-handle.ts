@@ -1,0 +1,112 @@
+import { SwarmError } from '../protocol/errors.ts';
+import { submitTasks } from '../runs/submit.ts';
+import { allCompleted } from '../tasks/completion.ts';
+import type { Decision } from '../tasks/decision.ts';
+import type { RunJson } from '../tasks/run.ts';
+import type { TaskDetail } from '../tasks/task.ts';
+import { bareId, splitTaskId } from '../tasks/task-id.ts';
+import type { Hosting } from './run-hosting.ts';
+import { checkOptions, limitsFrom } from './run-options.ts';
+import type { Run, RunLanding, RunOutcome, RunProgress, RunStatus, RunSummary } from './run-port.ts';
+
+type Options<Method extends 'add' | 'events' | 'land' | 'result' | 'resume'> = NonNullable<Parameters<Run[Method]>[0]>;
+
+export function summaryOf(run: RunJson): RunSummary {
+  const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
+  return { id, state, file, counts, usage, budget, paused, base, branch, into, result, createdAt, endedAt };
+}
+
+/** See `Run`. */
+export class RunHandle implements Run {
+  readonly id: string;
+  /** Unlike the id, it is never given to another run. */
+  readonly #key: string;
+  readonly #hosting: Hosting;
+
+  constructor({ id, key }: Pick<RunJson, 'id' | 'key'>, hosting: Hosting) {
+    this.id = id;
+    this.#key = key;
+    this.#hosting = hosting;
+  }
+
+  async status(): Promise<RunStatus> {
+    const { run, tasks } = await this.#hosting.service.get(this.#key);
+    return { ...summaryOf(run), tasks };
+  }
+
+  async *events({ signal }: Options<'events'> = {}): AsyncGenerator<RunProgress, void, undefined> {
+    for await (const event of this.#hosting.service.watch(this.#key, signal)) {
+      yield event.type === 'run' ? { type: 'run', run: summaryOf(event.run) } : event;
+    }
+    if (signal?.aborted !== true) await this.#hosting.idle();
+  }
+
+  async result({ signal }: Options<'result'> = {}): Promise<RunOutcome> {
+    for (;;) {
+      await this.#hosting.service.untilStopped(this.#key, signal);
+      signal?.throwIfAborted();
+      await this.#hosting.idle();
+      const status = await this.status();
+      const { result, state, tasks } = status;
+      // A decision may have resumed it in the meantime.
+      if (state === 'running') continue;
+      return { ...status, state, succeeded: state === 'finished' && allCompleted(tasks) && result?.error == null };
+    }
+  }
+
+  answer(taskId: string, text: string): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'answer', text });
+  }
+
+  approve(taskId: string): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'approve' });
+  }
+
+  retry(taskId: string): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'retry' });
+  }
+
+  drop(taskId: string): Promise<TaskDetail> {
+    return this.#decide(taskId, { choice: 'drop' });
+  }
+
+  async #decide(taskId: string, decision: Decision): Promise<TaskDetail> {
+    const { context, service } = this.#hosting;
+    const { run = this.id, task: id } = splitTaskId(taskId);
+    if (run !== this.id) throw new SwarmError('UNKNOWN_TASK', `task ${taskId} is not in run ${this.id}`);
+    const { task } = await service.decide(`${run}/${id}`, decision, context.identity.name);
+    return { ...task, id, dependsOn: task.dependsOn.map(bareId) };
+  }
+
+  async add(tasks: Options<'add'>): Promise<readonly string[]> {
+    // The service would take another object for the name of a file.
+    if (!Array.isArray(tasks)) throw new SwarmError('BAD_INPUT', 'add: expected an array of tasks');
+    const { context } = this.#hosting;
+    const { taskIds, warnings } = await submitTasks(context, { run: this.#key, tasks });
+    for (const warning of warnings) context.warn(warning);
+    return taskIds.map(bareId);
+  }
+
+  async cancel(): Promise<void> {
+    const { context, service } = this.#hosting;
+    await service.cancel(this.#key, context.identity.name);
+  }
+
+  async resume(options: Options<'resume'> = {}): Promise<void> {
+    checkOptions('resume', options);
+    const planned = await this.#hosting.service.planResume({ run: this.#key }, {});
+    if (options.signal !== undefined) this.#hosting.interruptOn(options.signal);
+    await this.#hosting.start(planned, { budget: limitsFrom(options.budget) });
+  }
+
+  async land(options: Options<'land'> = {}): Promise<RunLanding> {
+    checkOptions('land', options);
+    const target = { ...options, pr: options.pr === true || undefined };
+    const { into, pullRequest = null } = await this.#hosting.service.land(this.#key, target);
+    return { into, pullRequest };
+  }
+
+  async delete(): Promise<void> {
+    await this.#hosting.service.delete(this.#key);
+  }
+}

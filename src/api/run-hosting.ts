@@ -1,0 +1,108 @@
+/** Hosts runs for a program: in its process, or detached. */
+import { resolve } from 'node:path';
+import { removeLog } from '../compose.ts';
+import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import type { RunEvent } from '../runs/events.ts';
+import type { RunOptions } from '../runs/lifecycle.ts';
+import type { PlannedRun } from '../runs/plan.ts';
+import { type RunContext, RunService } from '../runs/service.ts';
+import { takeOverProject } from '../swarm/cluster/take-over.ts';
+import { EmbeddedInstances } from './embedded-instances.ts';
+import { resolveExecutor } from './executor.ts';
+import type { RunPlanOptions } from './run-port.ts';
+
+type HostingOptions = Pick<RunPlanOptions, 'cwd' | 'detach' | 'dir' | 'executor' | 'onWarning' | 'signal'>;
+
+/** @throws SwarmError BAD_INPUT for options that contradict each other; DATA_FOREIGN. */
+export async function openHosting(options: HostingOptions): Promise<Hosting> {
+  const { detach = false, executor: choice, onWarning = (text) => process.emitWarning(text), signal } = options;
+  const executor = typeof choice === 'function' ? await resolveExecutor({ executor: choice }) : undefined;
+  if (detach && executor !== undefined) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'a detached run cannot call a function of this process; specify an executor by name',
+    );
+  }
+  const cwd = resolve(options.cwd ?? '.');
+  const context: RunContext = {
+    project: await takeOverProject({ cwd, dir: options.dir && resolve(cwd, options.dir) }),
+    cwd,
+    environment: process.env,
+    identity: { name: `program-${process.pid}`, version: 'library' },
+    warn: onWarning,
+    removeLog,
+    ...(executor && { embedWorkers: (launch) => new EmbeddedInstances({ ...launch, executor }) }),
+  };
+  const hosting = new Hosting(context, detach ? 'detached' : 'here');
+  if (signal !== undefined) hosting.interruptOn(signal);
+  return hosting;
+}
+
+/** The service for one run, and the executions of that run in this process. */
+export class Hosting {
+  readonly context: RunContext;
+  readonly service: RunService;
+  readonly #location: 'here' | 'detached';
+  /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
+  readonly #executions = new Set<Promise<void>>();
+  #signal = new AbortController().signal;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(context: RunContext, location: 'here' | 'detached') {
+    this.#location = location;
+    this.context = context;
+    this.service = new RunService({
+      ...context,
+      resume: async (run, options) => void (await this.start(run, options)),
+    });
+  }
+
+  /** Applies to later starts. @throws SwarmError BAD_INPUT if they are detached. */
+  interruptOn(signal: AbortSignal): void {
+    if (this.#location === 'detached') {
+      throw new SwarmError('BAD_INPUT', 'a signal cannot interrupt a detached run; remove `signal` or `detach`');
+    }
+    this.#signal = signal;
+  }
+
+  /** Returns the id of the run once its tasks are in the log. */
+  async start(
+    run: PlannedRun,
+    { notify, ...given }: Pick<RunOptions, 'budget' | 'review'> & { readonly notify?: string | undefined },
+  ): Promise<string> {
+    const options = { keep: false, withPatches: false, isAttended: false, ...given, ...present({ notify }) };
+    if (this.#location === 'detached') return (await this.service.detach(run, options)).id;
+    this.#signal.throwIfAborted();
+    return new Promise((resolveId, reject) => {
+      let onError = reject;
+      const onEvent = (event: RunEvent): void => {
+        if (event.type === 'warning') this.context.warn(event.text);
+        if (event.type !== 'started') return;
+        this.#failure = undefined;
+        onError = (error: unknown) => {
+          this.#failure = { error };
+        };
+        resolveId(event.runId);
+      };
+      // Each execution has its own signals, so that its listeners do not accumulate on the caller's.
+      const host = { signal: AbortSignal.any([this.#signal]), haltSignal: new AbortController().signal, onEvent };
+      const execution: Promise<void> = this.service
+        .execute(run, options, host)
+        .then((report) => resolveId(report.run.id))
+        .catch((error: unknown) => onError(error))
+        .finally(() => this.#executions.delete(execution));
+      this.#executions.add(execution);
+    });
+  }
+
+  /**
+   * Waits until the executions so far have stopped their workers.
+   *
+   * @throws the error that ended the latest one.
+   */
+  async idle(): Promise<void> {
+    await Promise.all(this.#executions);
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+}

@@ -1,0 +1,176 @@
+/** The public types of runs. */
+import type { ExecutorName } from '../executors/port.ts';
+import type { Millis } from '../protocol/ids.ts';
+import type { RunJson } from '../tasks/run.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import type { ExecutorChoice } from './executor.ts';
+import type { PlanTask, TaskPlan } from './task-plan.ts';
+import type { Work } from './work.ts';
+
+/** Limits for all tasks of a run together. When one is reached, no task starts and the run is `interrupted`. */
+export interface RunBudget {
+  readonly maxTokens?: number;
+  readonly maxCostUsd?: number;
+}
+
+export interface ProjectOptions {
+  /** A directory in the project. Relative paths are resolved against it. Default: the current directory. */
+  readonly cwd?: string;
+  /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the project. */
+  readonly dir?: string;
+  /** Receives what the command line would print as a warning. Default: `process.emitWarning`. */
+  onWarning?(text: string): void;
+}
+
+/** How a handle runs the workers, whenever it starts or resumes its run. */
+export interface OpenRunOptions extends ProjectOptions {
+  /** Executes the tasks in this process. Required to resume a run that was started with a function. */
+  readonly executor?: Work;
+  /** Interrupts the run: running tasks get five seconds to finish, and the run can be resumed. */
+  readonly signal?: AbortSignal;
+  /** Hosts the run in a process that outlives this one. Cannot be combined with `signal` or a function. */
+  readonly detach?: boolean;
+}
+
+/** `retries`, `workspace`, `setup`, `verify` and `into` replace those at the top of the plan. */
+export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
+  /** For a plan that is an object: the start of the run's id. Default: `plan`. */
+  readonly name?: string;
+  /** Default: that of the agent file, else `command`. */
+  readonly executor?: ExecutorChoice;
+  /** The number of workers, 1 to 64. Default: 3. */
+  readonly agents?: number;
+  /** One executor for each worker, instead of `executor` and `agents`. */
+  readonly workers?: readonly ExecutorName[];
+  /** Assigned to the workers round-robin. Default: the bundled raft-manager agent, or coder for worktrees. */
+  readonly agentFiles?: readonly string[];
+  /** `model` and `maxTurns` apply to prompts without their own. */
+  readonly model?: string;
+  readonly maxTurns?: number;
+  readonly budget?: RunBudget;
+  /** Opens a pull request against `into` instead of updating that branch. */
+  readonly pr?: boolean;
+  /** The git remote through which workers on several machines share branches. */
+  readonly remote?: string;
+  /** How many `verify` commands may run concurrently. Default: 1. */
+  readonly verifyJobs?: number;
+  /** How long an unresponsive worker keeps its task, 100 ms to 7 days. Default: five minutes. */
+  readonly leaseMs?: Millis;
+  /** `desktop` or a webhook URL, notified when a task needs review or the run ends. */
+  readonly notify?: string;
+}
+
+/** A run without its tasks. */
+export type RunSummary = Pick<
+  RunJson,
+  | 'base'
+  | 'branch'
+  | 'budget'
+  | 'counts'
+  | 'createdAt'
+  | 'endedAt'
+  | 'file'
+  | 'id'
+  | 'into'
+  | 'paused'
+  | 'result'
+  | 'state'
+  | 'usage'
+>;
+
+export interface RunStatus extends RunSummary {
+  /** In order of submission, with their ids as in the plan. */
+  readonly tasks: readonly TaskJson[];
+}
+
+/** A run that has stopped. One that is `needs-review` or `interrupted` can continue. */
+export interface RunOutcome extends RunStatus {
+  readonly state: Exclude<RunSummary['state'], 'running'>;
+  /** The run has finished, every task is completed, and the last attempt to land, if any, did not fail. */
+  readonly succeeded: boolean;
+}
+
+/** An event of `Run.events`. */
+export type RunProgress =
+  /** The run has a new state. */
+  | { readonly type: 'run'; readonly run: RunSummary }
+  /** A task was added, or has a new state. */
+  | { readonly type: 'task'; readonly task: TaskJson }
+  /** Live output of a running task: at most 4 KiB a second, and incomplete. */
+  | { readonly type: 'output'; readonly taskId: string; readonly text: string };
+
+/** Where the result of a run has landed. */
+export interface RunLanding {
+  /** The branch that now contains it; null for a pull request. */
+  readonly into: string | null;
+  /** The URL of the pull request. */
+  readonly pullRequest: string | null;
+}
+
+/**
+ * A handle of one run. It holds no connection, so it needs no closing. Tasks are named by their ids in the plan.
+ *
+ * A decision applies to a task that is parked or has failed, and resumes the run if that has stopped. It returns the task in
+ * its new state, and throws a `SwarmError` UNKNOWN_TASK, or WRONG_STATE with the decisions that apply.
+ */
+export interface Run {
+  /** Also names its branches: `raft/ID/result`. */
+  readonly id: string;
+
+  /** Reads the run and its tasks. Needs no running swarm. */
+  status(): Promise<RunStatus>;
+
+  /**
+   * Yields the current state of every task and of the run, and then their changes. Ends when the run has stopped and all
+   * events are consumed, or when `signal` is aborted; a decision inside the loop therefore keeps it going. A state that
+   * lasts only during a reconnection may be skipped.
+   *
+   * @throws SwarmError as `result`.
+   */
+  events(options?: { readonly signal?: AbortSignal }): AsyncGenerator<RunProgress, void, undefined>;
+
+  /**
+   * Waits until the run is not running, and the workers that this handle started have stopped. Failed tasks are not errors.
+   *
+   * @throws SwarmError NO_QUORUM if the instances of this handle stay down; the abort reason of `signal`, which ends only the
+   *   wait.
+   */
+  result(options?: { readonly signal?: AbortSignal }): Promise<RunOutcome>;
+
+  /** Gives the agent of a prompt an answer of up to 4 KiB, and lets it continue. */
+  answer(taskId: string, text: string): Promise<TaskDetail>;
+  /** Opens a gate, or allows changes that were parked for review. */
+  approve(taskId: string): Promise<TaskDetail>;
+  retry(taskId: string): Promise<TaskDetail>;
+  /** Cancels a parked task. The run finishes without it and its dependents. */
+  drop(taskId: string): Promise<TaskDetail>;
+
+  /**
+   * Adds all tasks or none, with the defaults of the plan, and returns their ids. Does not resume a stopped run.
+   *
+   * @throws SwarmError BAD_INPUT, DUPLICATE_TASK, UNKNOWN_DEPENDENCY; WRONG_STATE if the run has ended.
+   */
+  add(tasks: readonly (Omit<PlanTask, 'id'> & { readonly id?: string })[]): Promise<readonly string[]>;
+
+  /** Cancels the unfinished tasks, and waits for the workers to stop. @throws SwarmError WRONG_STATE if it has finished. */
+  cancel(): Promise<void>;
+
+  /**
+   * Starts a stopped run again, with the edits to its task file, and retries its failed and parked tasks. `signal` replaces
+   * that of the handle, and an absent limit of `budget` keeps its value.
+   *
+   * @throws SwarmError ALREADY_RUNNING; WRONG_STATE if the run has ended.
+   */
+  resume(options?: { readonly budget?: RunBudget; readonly signal?: AbortSignal }): Promise<void>;
+
+  /**
+   * Verifies the result of a finished or cancelled run in a clean checkout, and merges it into `into` or opens a pull request.
+   * Default: the `into` of the run, else the branch that is checked out. `signal` aborts `verify`.
+   *
+   * @throws SwarmError WRONG_STATE with the cause if it does not land; BAD_INPUT for an invalid branch.
+   */
+  land(options?: { readonly into?: string; readonly pr?: boolean; readonly signal?: AbortSignal }): Promise<RunLanding>;
+
+  /** Removes the run from the history. Its branches stay. @throws SwarmError WRONG_STATE if it is running. */
+  delete(): Promise<void>;
+}

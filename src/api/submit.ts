@@ -1,0 +1,38 @@
+import { randomUUID } from 'node:crypto';
+import { present } from '../protocol/present.ts';
+import { buildTask } from '../swarm/client/task-requests.ts';
+import { loadRoster } from '../swarm/data-dir/roster.ts';
+import { openProject } from '../swarm/data-dir/state-folder.ts';
+import type { TaskSpec } from '../tasks/command.ts';
+import { bareId } from '../tasks/task-id.ts';
+import type { NewTask, SubmitOptions } from './client-port.ts';
+import { type Connection, severalRuns } from './connect.ts';
+
+/** The keys of the task file that the log does not have. */
+const FILE_KEYS = ['workspace', 'setup', 'verify', 'timeout', 'maxCostUsd'] as const;
+
+/** Tasks that need no branch, defaults or warnings take one command. All others go through the service. */
+export async function submitThrough(
+  connection: Connection,
+  tasks: readonly NewTask[],
+  options: SubmitOptions,
+): Promise<readonly string[]> {
+  const { folder, identity, scope, swarm } = connection;
+  const { key = randomUUID(), onWarning = (text) => process.emitWarning(text) } = options;
+  const specs = tasks.map(buildTask);
+  const isPlain = scope.runId === undefined && options.onWarning === undefined && !tasks.some(hasFileKey);
+  // `execute` validates them, and fills in their defaults.
+  if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
+  if (scope.candidates.length > 0) throw severalRuns(scope.candidates);
+  const { submitTasks } = await import('../runs/submit.ts');
+  const project = openProject({ dir: folder.root });
+  const context = { cwd: loadRoster(folder).workspace, environment: process.env, identity, project };
+  const client = { ...swarm, ...present({ runId: scope.runId }) };
+  const { taskIds, warnings } = await submitTasks(context, { client, key, tasks: specs });
+  for (const warning of warnings) onWarning(warning);
+  return scope.runId === undefined ? taskIds : taskIds.map(bareId);
+}
+
+function hasFileKey(task: NewTask): boolean {
+  return FILE_KEYS.some((key) => key in task);
+}

@@ -1,0 +1,50 @@
+/** The task file, as an object. */
+import type { Priority } from '../tasks/command.ts';
+
+/** Where a task works, and how its changes are checked. */
+interface WorkspaceKeys {
+  /** `worktree`: in a separate git worktree, whose changes are committed, verified and merged. Default: `shared`. */
+  readonly workspace?: 'shared' | 'worktree';
+  /** A shell command that prepares a new worktree, such as `npm ci`. */
+  readonly setup?: string;
+  /** A shell command that must succeed before the changes are merged, such as `npm test`. */
+  readonly verify?: string;
+}
+
+/** A task with the keys of the task file. It requires `prompt` or `run`. */
+export interface PlanTask extends WorkspaceKeys {
+  /** 1 to 64 letters, digits, dots, underscores or dashes; unique in its run. */
+  readonly id: string;
+  readonly title?: string;
+  /** The item that it was imported from. */
+  readonly source?: string;
+  /** Instructions for a model. */
+  readonly prompt?: string;
+  /** A shell command. */
+  readonly run?: string;
+  /** Capabilities that its worker must have. */
+  readonly requires?: readonly string[];
+  readonly priority?: Priority;
+  /** Ids of tasks in the same run that must be completed first. */
+  readonly dependsOn?: readonly string[];
+  /** For one attempt: seconds, or a duration such as `5m`. Default: one hour. */
+  readonly timeout?: number | string;
+  /** Additional attempts after a failure. Default: 2. */
+  readonly retries?: number;
+  /** Stored in the log. Use `envFrom` for secrets. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Names of variables to take from the worker's environment. */
+  readonly envFrom?: readonly string[];
+  readonly model?: string;
+  readonly maxTurns?: number;
+  readonly maxTokens?: number;
+  readonly maxCostUsd?: number;
+}
+
+/** The content of a task file. `retries`, `workspace`, `setup` and `verify` apply to tasks without their own. */
+export interface TaskPlan extends WorkspaceKeys {
+  readonly tasks: readonly PlanTask[];
+  readonly retries?: number;
+  /** The branch to merge the result into when all tasks are completed. */
+  readonly into?: string;
+}
