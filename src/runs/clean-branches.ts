@@ -3,7 +3,9 @@ import { SwarmError } from '../protocol/errors.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isSettled, type TaskJson } from '../tasks/task.ts';
+import { bareId } from '../tasks/task-id.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../workspace/clean-up.ts';
+import { taskBranch } from '../workspace/place.ts';
 import { type Catalog, withCatalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 
@@ -18,25 +20,33 @@ const MAX_LISTED = 10;
 export async function cleanRuns(
   context: ReadContext,
   repository: string,
-  { force = false, run: name }: Omit<CleanOptions, 'unfinished'>,
+  { force = false, run: name }: Omit<CleanOptions, 'active' | 'unfinished'>,
 ): Promise<Cleaned> {
-  const { runs, unfinished } = await withCatalog(context, readRuns);
+  const { active, runs, unfinished } = await withCatalog(context, readRuns);
   const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
   }
-  return cleanWorktrees(repository, { force, run, unfinished });
+  return cleanWorktrees(repository, { active, force, run, unfinished });
 }
 
-async function readRuns(catalog: Catalog): Promise<{ runs: readonly RunJson[]; unfinished: ReadonlySet<string> }> {
+interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'unfinished'>> {
+  readonly runs: readonly RunJson[];
+}
+
+async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
   const runs = (await catalog.runs()).map(({ run }) => run);
   const unfinished = new Set(runs.filter(({ state }) => !hasEnded(state)).map(({ id }) => id));
   const log = catalog.sources.find(({ kind }) => kind === 'project')?.log;
-  for (const { id } of (await catalog.tasks()).filter(mayContinue)) {
-    const worktree = (await log?.spec(id))?.worktree;
+  const active = new Set<string>();
+  for (const task of await catalog.tasks()) {
+    const { id, runId, state } = task;
+    const worktree = mayContinue(task) ? (await log?.spec(id))?.worktree : undefined;
     if (worktree !== undefined) unfinished.add(worktree.run);
+    const run = runId ?? worktree?.run;
+    if (state === 'running' && run !== undefined) active.add(taskBranch(run, bareId(id)));
   }
-  return { runs, unfinished };
+  return { active, runs, unfinished };
 }
 
 /** For tasks that were added to a swarm. They share branches without being a run in the log. */

@@ -110,6 +110,8 @@ export interface CleanOptions {
   readonly force?: boolean;
   /** Runs that may continue. They keep their branches. */
   readonly unfinished?: ReadonlySet<string>;
+  /** Branches of tasks that are being worked on. A claimant works in its worktree without holding a lock. */
+  readonly active?: ReadonlySet<string>;
 }
 
 export interface Cleaned {
@@ -135,7 +137,7 @@ export interface KeptRun {
  * @throws SwarmError BAD_INPUT for `force` without `run`; WRONG_STATE for `force` with an unfinished run.
  */
 export async function cleanWorktrees(repository: string, options: CleanOptions = {}): Promise<Cleaned> {
-  const { force = false, run: only, unfinished = new Set() } = options;
+  const { active = new Set(), force = false, run: only, unfinished = new Set() } = options;
   if (force && only === undefined) {
     throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
@@ -147,7 +149,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   for (const [run, names] of await namesByRun(repository)) {
     if (only !== undefined && run !== only) continue;
     const entries = await describeRun(repository, run, names);
-    all.push(await cleanRun(repository, { entries, force, run, isUnfinished: unfinished.has(run) }));
+    all.push(await cleanRun(repository, { active, entries, force, run, isUnfinished: unfinished.has(run) }));
   }
   return {
     removed: all.flatMap(({ removed }) => removed),
@@ -162,13 +164,16 @@ interface RunToClean {
   readonly entries: readonly Found[];
   readonly force: boolean;
   readonly isUnfinished: boolean;
+  readonly active: ReadonlySet<string>;
 }
 
-async function cleanRun(repository: string, { entries, force, isUnfinished, run }: RunToClean): Promise<Cleaned> {
+async function cleanRun(repository: string, options: RunToClean): Promise<Cleaned> {
+  const { active, entries, force, isUnfinished, run } = options;
   const removed: WorktreeEntry[] = [];
   const kept: Cleaned['kept'][number][] = [];
   for (const { record, ...entry } of entries) {
-    const reason = await removeOne(repository, { record, entry, force });
+    const isClaimed = entry.usedBy === null && active.has(entry.branch);
+    const reason = isClaimed ? 'its task is claimed' : await removeOne(repository, { record, entry, force });
     if (reason !== undefined) kept.push({ ...entry, reason });
     else if (entry.usedAt !== null) removed.push(entry);
   }

@@ -22,6 +22,8 @@ test('a script claims a task with its worktree, and completes it there once veri
   const { fence, worktree } = JSON.parse((await run(top, 'task', 'claim', 't', '--json')).stdout);
   const path = join(`${top}.worktrees`, 'tasks', 't');
   expect(worktree).toMatchObject({ path, verify, run: 'tasks' });
+  expect((await run(top, 'worktrees', 'clean')).stdout).toContain('its task is claimed');
+  expect(existsSync(path)).toBe(true);
   const complete = ['task', 'complete', 't', '--fence', String(fence)];
   write(path, { 'a.txt': 'bad\n' });
   expect(await run(path, ...complete)).toMatchObject({

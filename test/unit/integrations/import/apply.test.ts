@@ -127,6 +127,16 @@ test('pruning lets the tasks go on that depended on an item which a person has t
   ]);
 });
 
+test('pruning completes a task in a worktree as unchanged', async () => {
+  const swarm = machineClient();
+  swarm.log.ok({ kind: 'raise-level', level: 6 });
+  await importInto(swarm, '- [ ] T001 A\n- [ ] T002 B\n');
+  const worktree = { run: 'r1', base: 'a'.repeat(40), verify: 'false' };
+  swarm.log.ok({ kind: 'revise', task: { ...swarm.log.task('T001').spec, worktree } });
+  const plan = await applyImport(swarm.client, read('- [x] T001 A\n- [ ] T002 B\n'));
+  expect(await pruneTasks(swarm.client, plan)).toEqual({ completed: ['T001'], cancelled: [], kept: [] });
+});
+
 test('pruning leaves a task that an agent works on, if others wait for it', async () => {
   const swarm = machineClient();
   await importInto(swarm, '- [ ] T001 A\n- [ ] T002 B\n');
