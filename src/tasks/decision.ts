@@ -1,5 +1,5 @@
 import type { CommandOf } from './command.ts';
-import { waitsForSubmission } from './submission.ts';
+import { waitsForSubmission } from './submission-gate.ts';
 import { isFinished, type TaskJson } from './task.ts';
 
 /** What a person can decide on a task that waits for one. */

@@ -6,6 +6,7 @@ import { blocksDependents, queueTask, updateDependents } from './dependencies.ts
 import { RUN_LEVEL } from './run.ts';
 import { whySealed } from './run-lifecycle.ts';
 import type { MachineState } from './state.ts';
+import { submissionOfGate } from './submission-gate.ts';
 import { isFinished, type TaskRecord } from './task.ts';
 import { splitTaskId } from './task-id.ts';
 
@@ -138,24 +139,6 @@ const ABANDONED_LEVEL = 5;
 function isAbandoned({ level, tasks }: MachineState, id: string): boolean {
   const record = tasks.get(id);
   return level >= ABANDONED_LEVEL && record?.phase.state === 'cancelled' && record.reason === ABANDONED;
-}
-
-export function gateOfSubmission(key: string): string {
-  return `submission ${key} is not complete`;
-}
-
-/** Such a gate, or the reason of a task that waits at it. */
-const SUBMISSION_GATE = /^(?:waits for approval: )?submission (.+) is not complete$/s;
-
-/** True for the reason of a task that waits for the rest of its submission, and not for a person. */
-export function waitsForSubmission(reason: string): boolean {
-  return SUBMISSION_GATE.test(reason);
-}
-
-/** The key of the submission at whose gate a task waits. */
-export function submissionOfGate({ phase, spec }: TaskRecord): string | undefined {
-  if (phase.state !== 'parked' || phase.cause !== 'gate') return undefined;
-  return SUBMISSION_GATE.exec(spec.gate ?? '')?.[1];
 }
 
 export interface IncompleteSubmission {

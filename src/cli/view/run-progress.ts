@@ -4,7 +4,7 @@ import { plainLines } from '../../shell/plain-text.ts';
 import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
-import { waitsForSubmission } from '../../tasks/submission.ts';
+import { waitsForSubmission } from '../../tasks/submission-gate.ts';
 import type { TaskJson, TaskState } from '../../tasks/task.ts';
 import type { Usage } from '../../tasks/usage.ts';
 import { lastLines } from './table.ts';

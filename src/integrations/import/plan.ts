@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '../../protocol/present.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
-import { waitsForSubmission } from '../../tasks/submission.ts';
+import { waitsForSubmission } from '../../tasks/submission-gate.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { hashOf, type Item, idFrom, keyIn, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';

@@ -7,7 +7,8 @@ import type { TaskCommand } from '../../tasks/command.ts';
 import { LATEST_LEVEL, USAGE_LEVEL } from '../../tasks/level.ts';
 import { RETRY_PAUSED_LEVEL } from '../../tasks/lifecycle.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
-import { ABANDONED, submissionOfGate, waitsForSubmission } from '../../tasks/submission.ts';
+import { ABANDONED } from '../../tasks/submission.ts';
+import { submissionOfGate, waitsForSubmission } from '../../tasks/submission-gate.ts';
 import { hasOpenTasks, leaseOf } from '../../tasks/task.ts';
 import { hasLimits, limitsOf, type UsageLimits } from '../../tasks/usage.ts';
 
