@@ -121,12 +121,16 @@ async function warningOf(group: Stranded, target: Target, context: SubmitContext
   const ids = tasks.slice(0, MAX_IDS).map(({ id }) => inLog(id));
   const more = tasks.length > MAX_IDS ? ` and ${tasks.length - MAX_IDS} more` : '';
   const claim = ['task', 'claim', inLog(first), ...requires.flatMap((name) => ['--capabilities', name])];
+  // Both commands need the run's swarm.
+  const when = run === undefined || run.state === 'running' ? '' : ' after resuming';
   const cancel = commandLine(context, ['task', 'cancel', inLog(first)]);
   return [
     `${ids.join(', ')}${more} will stay queued: ${why}${run === undefined ? '' : ' in this run'}.`,
     ...(run === undefined ? await workerRemedy(group, target, context) : []),
-    `To work on a task yourself, run: ${commandLine(context, claim)}`,
-    ...(run === undefined ? [] : [`The workers of a run do not change. To let it end without a task, run: ${cancel}`]),
+    `To work on a task yourself${when}, run: ${commandLine(context, claim)}`,
+    ...(run === undefined
+      ? []
+      : [`The workers of a run do not change. To let it end without a task${when}, run: ${cancel}`]),
   ].join('\n');
 }
 
