@@ -24,6 +24,8 @@ export interface StartOptions {
   readonly name: NodeId;
   readonly executor: Executor | undefined;
   readonly isAgentChosen?: boolean;
+  /** It takes the tasks of the run with this key. */
+  readonly runKey?: string | undefined;
   /** Replaces what the roster says about its worker. */
   readonly assignment?: Assignment;
   readonly onTrouble: ((error: unknown) => void) | undefined;
@@ -53,7 +55,7 @@ export async function startNamedInstance(options: StartOptions): Promise<Started
     id: name,
     isAgentChosen,
     version: 'library',
-    ...present({ assignment: options.assignment, executor }),
+    ...present({ assignment: options.assignment, executor, runKey: options.runKey }),
     onTrouble: (error) => onTrouble?.(error),
     onRoleChanged: () => undefined,
     onRemoved: () => report(new SwarmError('REMOVED', `${name} was removed from the swarm`)),

@@ -5,7 +5,9 @@ import { SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { prepareToJoin } from '../siblings/security-manager/join.ts';
+import { joinedFolder } from '../swarm/cluster/joined-folder.ts';
 import { idStem } from '../swarm/cluster/plan-swarm.ts';
+import { forgetEarlierRun, runToHelp } from '../swarm/cluster/run-helper.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { resolveExecutor, storedWorkOptions, type WorkOptions } from './executor.ts';
 import { type SwarmInstance, startNamedInstance } from './instance.ts';
@@ -46,7 +48,7 @@ const NAME_PATTERN = /^[A-Za-z0-9._-]{1,48}$/;
 
 /**
  * Starts an instance in this process and adds it to a running swarm as a learner: it replicates the log and executes tasks,
- * but does not vote. Resolves when the instance is registered.
+ * but does not vote. In a swarm that a run has started, it works for that run. Resolves when the instance is registered.
  *
  * @throws SwarmError NOT_RUNNING if no node responds; TIMEOUT if the instance is not admitted within 60 seconds; UNAUTHORIZED if
  *   the token is missing or invalid; DATA_FOREIGN if the state directory contains an instance of that name from another
@@ -62,6 +64,8 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
   }
   const executor = await resolveExecutor(options);
   const token = options.token ?? process.env.RAFT_MANAGER_TOKEN;
+  const project = await takeOverProject({ dir: options.dir });
+  forgetEarlierRun(joinedFolder(project, name as NodeId));
   const folder = await prepareToJoin({
     name: name as NodeId,
     seeds: nodes,
@@ -69,18 +73,32 @@ export async function joinSwarm(options: JoinSwarmOptions = {}): Promise<JoinedI
     requireHooks: false,
     work: storedWorkOptions(options),
     definition,
-    project: await takeOverProject({ dir: options.dir }),
+    project,
     ...present({ token, listen, advertised: advertise }),
   });
   const isAgentChosen = options.agent !== undefined;
-  const instance = await startNamedInstance({ folder, name: name as NodeId, executor, isAgentChosen, onTrouble });
-  const client = await SwarmClient.connect({ dir: folder.root, name: instance.id });
+  const runKey = await runToHelp(folder, 'library');
+  const instance = await startNamedInstance({
+    folder,
+    name: name as NodeId,
+    executor,
+    isAgentChosen,
+    onTrouble,
+    runKey,
+  });
+  const identity = { dir: folder.root, name: instance.id };
+  let client = await SwarmClient.connect(identity);
   const stop = async (): Promise<void> => {
     await client.close();
     await instance.stop();
   };
   try {
     await waitForRegistration(client, instance.id);
+    if (runKey !== undefined) {
+      // Finding the run takes a query, which the instance cannot serve before it is a member.
+      await client.close();
+      client = await SwarmClient.connect({ ...identity, run: runKey });
+    }
     return { ...instance, client, stop };
   } catch (error) {
     await stop();

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
+  joinSwarm,
   listRuns,
   openRun,
   type RunPlanOptions,
@@ -66,7 +67,7 @@ test('a function works in worktrees, a decision inside the event loop resumes th
   await allGone(project);
 });
 
-test('runs share the swarm: a client sees one of them, a budget stops it, and a signal interrupts the other', async () => {
+test('runs share the swarm: a client and an instance join one, a budget stops it, and a signal interrupts the other', async () => {
   const { project, where } = openSetting();
   const interrupt = new AbortController();
   const worker = new EventEmitter();
@@ -82,7 +83,11 @@ test('runs share the swarm: a client sees one of them, a budget stops it, and a 
 
   const lone = await SwarmClient.connect({ dir: where.dir });
   onTestFinished(() => lone.close());
-  expect(await lone.submit([{ id: 'c', prompt: 'c', dependsOn: ['b'] }])).toEqual(['c']);
+  expect(await lone.submit([{ id: 'c', prompt: 'c', dependsOn: ['a'] }])).toEqual(['c']);
+  const guest = await joinSwarm({ dir: where.dir, name: 'guest', executor: () => 'helped' });
+  onTestFinished(() => guest.stop());
+  expect(await guest.client.settled(['b'])).toMatchObject([{ id: 'b', output: 'helped' }]);
+  await guest.stop();
 
   const usage = { turns: 1, inputTokens: 10, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0, costMicros: 0 };
   const spend: Work = () => ({ output: 'spent', usage });
@@ -96,7 +101,7 @@ test('runs share the swarm: a client sees one of them, a budget stops it, and a 
   const named = await SwarmClient.connect({ dir: where.dir, run: second.id });
   onTestFinished(() => named.close());
   const states = async (client: SwarmClient) => (await client.tasks()).map(({ id, state }) => `${id} ${state}`);
-  expect(await states(lone)).toEqual(['a running', 'b queued', 'c queued']);
+  expect(await states(lone)).toEqual(['a running', 'b completed', 'c queued']);
   expect(await states(named)).toEqual(['a completed', 'b queued']);
   const settled = named.settled(['b']);
   await second.resume({ budget: { maxTokens: 100 } });
