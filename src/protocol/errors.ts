@@ -80,6 +80,7 @@ export const RETRY_SAFETY = {
   NOT_RUNNING: 'safe',
   NO_AGENT_FILE: 'useless',
   HOOK_DENIED: 'useless',
+  OWN_WORK: 'useless',
 } as const satisfies Readonly<Record<string, RetrySafety>>;
 
 /** What can go wrong in operation. */

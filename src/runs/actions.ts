@@ -26,6 +26,7 @@ import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { type Landing, landRun } from './landing.ts';
 import { takeRunLock } from './lock.ts';
+import { checkOutsideRun } from './own-work.ts';
 import { worktreesOf } from './settings.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
@@ -109,6 +110,7 @@ export interface LandOptions {
  */
 export async function landEndedRun(context: RunContext, name: string, options: LandOptions): Promise<Landing> {
   const { run: found } = await findEntry(context, name);
+  checkOutsideRun('land', found.id, context.environment);
   checkLandable(found);
   const unlock = await takeRunLock(context, found.key);
   const folder = runFolderOf(context.project, found.key);

@@ -15,6 +15,7 @@ import { findWork, type ShownWork } from '../workspace/task-work.ts';
 import { type Catalog, type LogSource, type RunEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { checkChoice, decideTask } from './decide.ts';
+import { checkOutsideRun } from './own-work.ts';
 import { settingsOf } from './settings.ts';
 import { defaultRun, type TaskFilter } from './task-access.ts';
 
@@ -48,9 +49,11 @@ export class ReviewQueue {
   readonly deferred = new Map<string, Map<string, Decision>>();
   readonly #sources: readonly ReviewSource[];
   readonly #preferredRun: string | undefined;
+  readonly #environment: NodeJS.ProcessEnv;
 
-  /** `preferredRun`: its tasks take precedence when a bare id is resolved. */
-  constructor(sources: readonly ReviewSource[], preferredRun: string | undefined) {
+  /** `preferredRun`: its tasks take precedence when a bare id is resolved. `environment`: the reviewer's. */
+  constructor(sources: readonly ReviewSource[], preferredRun: string | undefined, environment: NodeJS.ProcessEnv) {
+    this.#environment = environment;
     this.#sources = sources;
     this.#preferredRun = preferredRun;
   }
@@ -96,6 +99,7 @@ export class ReviewQueue {
       throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
     }
     const item = await this.#itemOf(found, pending);
+    this.#checkReviewer(item, choice);
     checkChoice(item.task, choice);
     return item;
   }
@@ -104,14 +108,19 @@ export class ReviewQueue {
    * Applies a decision, or adds it to `deferred` if the run is stopped. `by` names the user. Returns the ids of the
    * unfinished tasks that depend on this one.
    *
-   * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
+   * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ source, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
+    this.#checkReviewer({ source }, decision.choice);
     parseCommand(commandFor(task.id, decision, by));
     const dependents = dependentsOf(task.id, await source.tasks());
     if (source.run === undefined || source.isRunning) await source.decide(task.id, decision, by);
     else this.deferred.set(source.run.id, (this.deferred.get(source.run.id) ?? new Map()).set(task.id, decision));
     return dependents;
+  }
+
+  #checkReviewer({ source }: Pick<ReviewItem, 'source'>, choice: Choice): void {
+    if (choice === 'approve') checkOutsideRun(choice, source.run?.id ?? null, this.#environment);
   }
 
   async #pending(): Promise<readonly Pending[]> {
@@ -158,13 +167,19 @@ export function withReviewQueue<T>(
   return withCatalog(context, async (catalog) => {
     if (filter.run !== undefined) {
       const entry = await catalog.run(filter.run);
-      return use(new ReviewQueue(hasEnded(entry.run.state) ? [] : [sourceOfRun(context, entry)], entry.run.id));
+      return use(
+        new ReviewQueue(
+          hasEnded(entry.run.state) ? [] : [sourceOfRun(context, entry)],
+          entry.run.id,
+          context.environment,
+        ),
+      );
     }
     const unfinished = (await catalog.runs()).filter(({ run }) => !hasEnded(run.state));
     const runs = unfinished.map((entry) => sourceOfRun(context, entry));
     const sources = [...runs.filter(({ isRunning }) => isRunning), ...runs.filter(({ isRunning }) => !isRunning)];
     const preferred = runs.some(({ isRunning }) => isRunning) ? await defaultRun(context) : undefined;
-    return use(new ReviewQueue([...(await withoutRun(context, catalog)), ...sources], preferred));
+    return use(new ReviewQueue([...(await withoutRun(context, catalog)), ...sources], preferred, context.environment));
   });
 }
 

@@ -5,11 +5,13 @@ import { applyDefaultScope } from '../swarm/client/run-scope.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { TaskCommand } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { type Catalog, type TaskEntry, unknownTaskAmong, withCatalog } from './catalog.ts';
 import type { ReadContext, RunContext } from './context.ts';
+import { checkOutsideRun } from './own-work.ts';
 
 export interface TaskFilter {
   /** The id, key or unique prefix of a run. Only its tasks count, and they have bare ids. */
@@ -81,18 +83,28 @@ export interface TaskChange<T> {
  * Calls `use` with a client that accepts `name`, which is resolved as in `findTask`. The swarm of a run is started for the
  * call if it is down. A run that needed review resumes in a detached process if the change lets it continue.
  *
- * @throws SwarmError as `findTask`; WRONG_STATE if the task's run has ended; the errors of resuming a run.
+ * @throws SwarmError as `findTask`; WRONG_STATE if the task's run has ended; OWN_WORK if `kind`, that of the command
+ *   which `use` executes, is an approval from inside the run; the errors of resuming a run.
  */
 export function changeTask<T>(
   context: RunContext,
-  request: TaskFilter & { readonly name: string },
+  request: TaskFilter & { readonly name: string; readonly kind: TaskCommand['kind'] },
   use: (client: ClusterClient) => Promise<T>,
 ): Promise<TaskChange<T>> {
+  const check = ({ runId = null }: TaskDetail): void => {
+    if (request.kind === 'approve') checkOutsideRun('approve', runId, context.environment);
+  };
   return locate<TaskChange<T>>(
     context,
     request,
-    async ({ client }) => ({ result: await use(client) }),
-    (entry) => changeStored(context, entry, use),
+    async ({ client }, task) => {
+      check(task);
+      return { result: await use(client) };
+    },
+    (entry) => {
+      check(entry.task);
+      return changeStored(context, entry, use);
+    },
   );
 }
 

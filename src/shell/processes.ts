@@ -155,6 +155,17 @@ async function findMarked(mark: Mark): Promise<readonly number[]> {
   return pids.filter((_pid, at) => words.every((word) => `\0${environments[at]}`.includes(word))).map(Number);
 }
 
+/** The variables that the ancestors of this process were started with, the parent first. Linux only: none elsewhere. */
+export async function* ancestorEnvironments(): AsyncGenerator<Readonly<Record<string, string>>> {
+  if (process.platform !== 'linux') return;
+  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) {
+    const entries = Buffer.from(await readEnvironment(String(pid)), 'latin1')
+      .toString()
+      .split('\0');
+    yield Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
+  }
+}
+
 /** Empty for a process that has ended, or belongs to another user. */
 async function readEnvironment(pid: string): Promise<string> {
   try {

@@ -37,7 +37,7 @@ async function reservePaths(paths: readonly string[], options: ReserveOptions): 
   const granted =
     options.task === undefined
       ? await withSwarm(options, reserve)
-      : (await changeTask(readContext(options), { name: options.task }, reserve)).result;
+      : (await changeTask(readContext(options), { name: options.task, kind: 'reserve' }, reserve)).result;
   const words = `${granted.reservationId} reserved with fence ${granted.fence}: ${command.paths.join(' ')}`;
   printResult(options, { ...granted, holder, paths: command.paths, mode }, words);
 }

@@ -26,10 +26,14 @@ export async function change<C extends TaskCommand>(
   describe: (result: ResultValues[C['kind']]) => string,
 ): Promise<void> {
   const valid = parseCommand(command) as C;
-  const { stopped } = await changeTask(readContext(options), { name: id, run: options.run }, async (client) => {
-    const done = describe(await client.execute(valid));
-    printResult(options, options.json && (await recordOf(client, id)), done);
-  });
+  const { stopped } = await changeTask(
+    readContext(options),
+    { name: id, kind: valid.kind, run: options.run },
+    async (client) => {
+      const done = describe(await client.execute(valid));
+      printResult(options, options.json && (await recordOf(client, id)), done);
+    },
+  );
   if (stopped === undefined) return;
   const { resumed, runId } = stopped;
   if (resumed) warn(`run ${runId} continues in the background; see "${ownCommand()} runs show ${runId}"`);
