@@ -75,7 +75,8 @@ export function mayBeSet(name: string): boolean {
   return VARIABLE_NAME.test(name) && !RUNS_BEFORE_SCRIPT.test(name);
 }
 
-function mayBeInherited(name: string): boolean {
+/** False for a variable that makes the shell or the programs of a script load other code. */
+export function mayBeInherited(name: string): boolean {
   return mayBeSet(name) && !RUNS_IN_PROGRAMS.test(name);
 }
 

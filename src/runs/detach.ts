@@ -1,5 +1,6 @@
 /** Hosts a run in a process that outlives its caller. */
 import { closeSync } from 'node:fs';
+import { withoutSession } from '../executors/variables.ts';
 import { type ErrorCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { spawnOwn } from '../shell/own-environment.ts';
@@ -41,7 +42,7 @@ export async function detachRun(
   prepareStateFolder(project.state);
   const logFile = hostLogOf(runFolderOf(project, run.key));
   const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));
-  const spawned = spawnOwn(await loadSpawn(), [...RAFT_MANAGER, 'run-host'], log, environment);
+  const spawned = spawnOwn(await loadSpawn(), [...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed')
     throw new SwarmError('STOPPED', `cannot start the run: ${(await spawned.error).message}`);
