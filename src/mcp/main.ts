@@ -1,17 +1,16 @@
 import { Console } from 'node:console';
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { hasCode, ifSwarmError, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { ancestorTaskVariables, isInsideTask } from '../runs/own-work.ts';
 import { processStart, starterOf } from '../shell/processes.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { Membership } from './membership.ts';
 import type { Price, ToolSet } from './server.ts';
-import { Session, sessionName } from './session.ts';
+import { type Caller, Session, sessionName } from './session.ts';
 import { SwarmLink } from './swarm-link.ts';
 
-export interface ServeOptions {
-  /** The client's session id; undefined: this process is a session of its own. */
-  readonly sessionId: string | undefined;
+export interface ServeOptions extends Caller {
   /** Capabilities of the session, besides prompts. */
   readonly capabilities: readonly string[];
   readonly version: string;
@@ -42,7 +41,9 @@ export async function serveMcp(options: ServeOptions): Promise<void> {
   // Libraries that log to the console must not write into the protocol.
   globalThis.console = new Console(process.stderr, process.stderr);
   const { capabilities, sessionId, tools = 'all', version } = options;
+  const environment = await callerEnvironment(options);
   const link = new SwarmLink({
+    environment,
     open: options.open,
     name: sessionName(sessionId ?? String(process.pid)),
     version,
@@ -50,7 +51,7 @@ export async function serveMcp(options: ServeOptions): Promise<void> {
     onTrouble: complain,
   });
   const membership = new Membership({ link, sessionId, capabilities, version, onTrouble: complain });
-  const session = new Session({ link, membership, capabilities, version });
+  const session = new Session({ caller: { ...options, environment }, link, membership, capabilities, version });
   const ended = endOfSession();
   // Starts the swarm while the protocol library is loaded.
   link.open();
@@ -63,6 +64,12 @@ export async function serveMcp(options: ServeOptions): Promise<void> {
   await ended;
   await Promise.race([leave({ connection, link, membership, session }), delay(LEAVING_MS)]);
   process.exit(isRefused(options) ? REFUSED : 0);
+}
+
+/** With the variables that mark a task, if the client runs in one and did not pass them on. */
+async function callerEnvironment({ environment, open }: ServeOptions): Promise<NodeJS.ProcessEnv> {
+  const project = isInsideTask(environment) ? undefined : orElse(open, ifSwarmError);
+  return project === undefined ? environment : { ...environment, ...(await ancestorTaskVariables(project.state)) };
 }
 
 /** Exit code of every command that may not use the state folder. */

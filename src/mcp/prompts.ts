@@ -7,7 +7,7 @@ export function registerPrompts(server: McpServer): void {
     'coordinate',
     {
       title: 'Coordinate',
-      description: 'Split a goal into tasks, submit them to the swarm, and report the results.',
+      description: 'Split a goal into tasks, run them in parallel, and report the results.',
       argsSchema: z.object({ goal: z.string().describe('the goal to accomplish') }),
     },
     ({ goal }) => userMessage(coordination(goal)),
@@ -31,17 +31,16 @@ function coordination(goal: string): string {
 
 ${goal}
 
-1. Call swarm_status. If there is no quorum, stop and report that.
-2. Split the goal into independent tasks. Give each a self-contained prompt that does not rely on this conversation. Use
-   dependsOn for tasks that must complete first, and requires for required capabilities.
-3. Submit all tasks in one task_submit call. Set key to an idempotency key, so that a retry does not create duplicates.
-4. Work on the tasks that no other worker claims: call task_next, do the work, then call task_update with the fence. Call
-   files_reserve before editing files that other agents might edit, and files_release afterwards.
-5. Monitor the remaining tasks with task_list until all have finished. A parked or blocked task needs the user's attention:
-   report why.
-6. Report the result of every task by id, including which tasks failed and why.
-
-A claim or completion takes effect only if the call succeeds. On STALE_FENCE, stop working on that task immediately.`;
+1. Call run_status. If an unfinished run already covers the goal, continue with it at step 4.
+2. Split the goal into independent tasks. Give each an id and a self-contained prompt that does not rely on this
+   conversation. Use dependsOn for tasks that must complete first.
+3. Call run_start once with all tasks. Set verify to the project's test command, and setup to the command that prepares a
+   fresh checkout. The run starts its own agents.
+4. Call run_status with the run and the latest cursor as after, until the run is no longer running.
+5. For a parked or failed task, read its details with task_list, then answer or retry it with task_review. Ask the user
+   before you approve or drop a task.
+6. When the run has finished, call run_land if the user wants the result merged.
+7. Report the result of every task by id, including which tasks failed and why.`;
 }
 
 const RECOVERY = `The swarm is not making progress. Find the cause and fix it:
@@ -50,8 +49,8 @@ const RECOVERY = `The swarm is not making progress. Find the cause and fix it:
    shows which nodes are down, and "raft-manager up" restarts those on this machine. Wait for a quorum before you continue.
 2. Check whether the swarm is paused or its budget is exhausted. Report either condition; only the user may change it.
 3. Call task_list with the states failed, parked and blocked, and read each reason. Pass a taskId to see a task's notes and
-   output. A blocked task is waiting for the dependency named in its reason. Once the cause is fixed, run
-   "raft-manager task retry ID" to retry a failed or parked task.
+   output. A blocked task is waiting for the dependency named in its reason. Once the cause is fixed, call task_review to
+   retry a failed or parked task. If run_status lists an interrupted run, resume it with run_update.
 4. Call task_list with the state running. A task whose agent is no longer a member returns to the queue when its lease
    expires. Cancel a task only if the user asks you to.
 5. If swarm_status lists tasks that you have claimed but are not working on, call task_update with action release.

@@ -52,15 +52,20 @@ export function registerResources(server: McpServer, session: Session): void {
       id: async (beginning) => (await listed(session)).map(({ id }) => id).filter((id) => id.startsWith(beginning)),
     },
   });
+  const readTask = async (uri: string, id: string): Promise<ReadResourceResult> => {
+    const task = await orFail(() => session.query({ kind: 'task', id }));
+    if (task === null) throw new ResourceNotFoundError(uri);
+    return json(uri, async () => task);
+  };
+  const description = 'One task with its prompt or command, notes and output.';
+  server.registerResource('task', tasks, { title: 'Task', description, ...JSON_TYPE }, ({ href }, { id }) =>
+    readTask(href, String(id)),
+  );
   server.registerResource(
-    'task',
-    tasks,
-    { title: 'Task', description: 'One task with its prompt or command, notes and output.', ...JSON_TYPE },
-    async ({ href }, { id }) => {
-      const task = await orFail(() => session.query({ kind: 'task', id: String(id) }));
-      if (task === null) throw new ResourceNotFoundError(href);
-      return json(href, async () => task);
-    },
+    'run-task',
+    new ResourceTemplate(taskUri('{run}/{id}'), { list: undefined }),
+    { title: 'Task of a run', description, ...JSON_TYPE },
+    ({ href }, { id, run }) => readTask(href, `${run}/${id}`),
   );
 }
 

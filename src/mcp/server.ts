@@ -7,10 +7,12 @@ import { definitionOf, errorResult, resultOf, type Tool, type ToolDefinition } f
 import { documentTools } from './tools/documents.ts';
 import { fileTools } from './tools/files.ts';
 import { performanceTools } from './tools/performance.ts';
+import { runControlTools, runStatusTool } from './tools/runs.ts';
+import { submitTool } from './tools/submit.ts';
 import { swarmTools } from './tools/swarm.ts';
 import { taskTools } from './tools/tasks.ts';
 
-/** `work`: tasks, files and the status, which are what most sessions use. */
+/** `work`: runs, tasks, files and the status, which are what most sessions use. */
 export type ToolSet = 'all' | 'work';
 
 export interface ServerOptions {
@@ -22,17 +24,19 @@ export interface ServerOptions {
   onTrouble(error: unknown): void;
 }
 
-const INSTRUCTIONS =
-  'A durable task queue shared with other agents. Claim a task with task_next, and report the result with task_update and the fence that task_next returned. Reserve files before editing them if other agents might edit them too. Every error includes a next step.';
+const RUN_INSTRUCTIONS =
+  'To do coding tasks in parallel, verified and merged: call run_start, wait with run_status, answer parked tasks with task_review, then call run_land. Runs outlive the session; run_status lists earlier ones.';
+
+const QUEUE_INSTRUCTIONS =
+  'Tasks are in a durable queue shared with other agents. Claim a task with task_next, and report the result with task_update and the fence that task_next returned. Reserve files before editing them if other agents might edit them too. Every error includes a next step.';
 
 /** The server of one connection. A client that probes revisions opens several for one session. */
 export function createServer(options: ServerOptions): McpServer {
   const { session, version } = options;
-  const server = new McpServer(
-    { name: 'raft-manager', title: 'Raft manager', version },
-    { instructions: INSTRUCTIONS },
-  );
-  for (const tool of toolsOf(options.tools)) registerTool(server, tool, options);
+  const instructions = session.isWorker ? QUEUE_INSTRUCTIONS : `${RUN_INSTRUCTIONS} ${QUEUE_INSTRUCTIONS}`;
+  const server = new McpServer({ name: 'raft-manager', title: 'Raft manager', version }, { instructions });
+  const tools = toolsOf(options.tools).filter((tool) => !(session.isWorker && runControlTools.includes(tool)));
+  for (const tool of tools) registerTool(server, tool, options);
   registerSubscriptions(server, session, options);
   registerResources(server, session);
   registerPrompts(server);
@@ -72,11 +76,12 @@ function progressReporter(
 }
 
 /** A new tool is one more entry in one of these lists. Every session has all definitions in its context. */
-const TOOLS: readonly Tool[] = [...taskTools, ...fileTools, ...swarmTools, ...documentTools, ...performanceTools];
+const WORK_TOOLS: readonly Tool[] = [...runControlTools, runStatusTool, submitTool, ...taskTools, ...fileTools];
+const TOOLS: readonly Tool[] = [...WORK_TOOLS, ...swarmTools, ...documentTools, ...performanceTools];
 
 function toolsOf(set: ToolSet = 'all'): readonly Tool[] {
   if (set === 'all') return TOOLS;
-  return [...taskTools, ...fileTools, ...swarmTools.filter(({ name }) => name === 'swarm_status')];
+  return [...WORK_TOOLS, ...swarmTools.filter(({ name }) => name === 'swarm_status')];
 }
 
 /** What every session loads into its context: the definitions of all tools, as `tools/list` sends them. */

@@ -1,16 +1,48 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis, type NodeId } from '../protocol/ids.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
+import type { WorkerChoice } from '../runs/delegated-plan.ts';
+import type { DelegatedRuns } from '../runs/delegation.ts';
+import { isInsideTask } from '../runs/own-work.ts';
+import type { RunContext, RunService } from '../runs/service.ts';
+import type { Submission, SubmitRequest } from '../runs/submit.ts';
+import type { SubmitContext } from '../runs/submit-target.ts';
+import { holdLines } from '../swarm/client/account-holds.ts';
+import { chooseScope } from '../swarm/client/run-scope.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
+import { listSubagents, sessionFolder, sessionHolder } from '../swarm/data-dir/claude-session.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import { compareNodes, type Verdict } from '../swarm/server/auditor.ts';
+import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { ResultValues, TaskCommand } from '../tasks/command.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import type { SwarmEvent, SwarmLink } from './swarm-link.ts';
 
+/** The client that started this server. */
+export interface Caller {
+  /** Undefined: this process is a session of its own. */
+  readonly sessionId: string | undefined;
+  /** The directory that it works in. */
+  readonly cwd: string;
+  readonly environment: NodeJS.ProcessEnv;
+  /** For the runs that it starts. */
+  readonly workers: WorkerChoice;
+}
+
+/** The project's runs, for one tool call. */
+interface RunAccess {
+  readonly service: RunService;
+  readonly delegated: DelegatedRuns;
+  /** Collected during the call. */
+  readonly warnings: readonly string[];
+}
+
 interface SessionOptions {
+  readonly caller: Caller;
   readonly link: SwarmLink;
   readonly membership: { readonly current: string | undefined; holder(): Promise<string> };
   readonly capabilities: readonly string[];
@@ -41,6 +73,11 @@ export class Session {
     return this.#options.membership.current;
   }
 
+  /** Whether the client is the agent of a task. */
+  get isWorker(): boolean {
+    return isInsideTask(this.#options.caller.environment);
+  }
+
   /** Waits for the member id. @throws SwarmError NOT_RUNNING, NO_QUORUM */
   holder(): Promise<string> {
     return this.#options.membership.holder();
@@ -61,6 +98,65 @@ export class Session {
   async query<Q extends Query>(query: Q): Promise<Answers[Q['kind']]> {
     const { client } = await this.#options.link.linked();
     return client.query(query);
+  }
+
+  /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
+  async submit(request: SubmitRequest & { readonly tasks: readonly InlineTask[] }): Promise<Submission> {
+    const [{ checkAgentVariables }, { submitTasks }] = await Promise.all([
+      import('../runs/delegated-plan.ts'),
+      import('../runs/submit.ts'),
+    ]);
+    checkAgentVariables(request.tasks);
+    const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
+    if (this.isWorker && request.run !== undefined && request.run !== ownRun) {
+      throw new SwarmError('BAD_INPUT', 'run: a task can add tasks only to its own run; omit run');
+    }
+    const { client } = await this.#options.link.linked();
+    return submitTasks(this.#context(), { ...request, client });
+  }
+
+  /** The run that calls without one are about: the caller's own, or that of a separate swarm. */
+  async defaultRun(): Promise<string | undefined> {
+    const { client, folder } = await this.#options.link.linked();
+    return (await chooseScope(client, { environment: this.#options.caller.environment, folder })).runId;
+  }
+
+  /** Runs can be read after an operator has stopped the swarm. */
+  async runs(): Promise<RunAccess> {
+    const { caller, link } = this.#options;
+    await link.linked().catch(ifCode('NOT_RUNNING'));
+    const [runs, delegation] = await Promise.all([import('../runs/service.ts'), import('../runs/delegation.ts')]);
+    const warnings: string[] = [];
+    const context: RunContext = {
+      ...this.#context(),
+      warn: (text) => void (warnings.includes(text) || warnings.push(text)),
+      removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
+    };
+    const delegate = { swarm: this, names: this.#names(context.project), workers: caller.workers };
+    return {
+      service: new runs.RunService(context),
+      delegated: new delegation.DelegatedRuns(context, delegate),
+      warnings,
+    };
+  }
+
+  /** One line for each account of an agent that waits for a login or the end of a usage limit. */
+  async accountWarnings(): Promise<readonly string[]> {
+    return holdLines((await this.query({ kind: 'overview' }).catch(ifSwarmError))?.holds, Date.now());
+  }
+
+  #context(): SubmitContext {
+    const { caller, link } = this.#options;
+    return { project: link.project(), cwd: caller.cwd, environment: caller.environment, identity: link.identity };
+  }
+
+  /** The names under which the session claims: through this server, from its shells, and as its running subagents. */
+  #names({ state }: ProjectFolder): readonly [string, ...string[]] {
+    const { caller, link } = this.#options;
+    const own = [link.identity.name, ...(this.name === undefined ? [] : [this.name])] as const;
+    if (caller.sessionId === undefined) return own;
+    const subagents = listSubagents(sessionFolder(state, caller.sessionId)).map(({ name }) => name);
+    return [...own, sessionHolder(caller.sessionId), ...subagents];
   }
 
   /** What the siblings' clients need: the swarm, its folder, and the author of changes. */

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
+import { type ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
+import { runOfTask } from '../swarm/client/run-scope.ts';
 import { keeperOf } from '../swarm/cluster/background-swarm.ts';
 import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -21,6 +22,8 @@ export interface LinkOptions {
   /** Appears in the nodes' logs. */
   readonly name: string;
   readonly version: string;
+  /** If it is that of a task in a run, the session sees only that run. */
+  readonly environment: NodeJS.ProcessEnv;
   /** Starts the project's swarm, unless another process is starting it. */
   start(): Promise<void>;
   onTrouble(error: unknown): void;
@@ -49,12 +52,24 @@ export class SwarmLink {
   #starting: Promise<void> | undefined;
   /** False once a swarm was found: if an operator stops it, the session must not start it again (`#hasEnded`). */
   #mayStart = true;
+  /** Until the swarm of a run is also the session's, a request without a run would go to that run. */
+  #keeping: Promise<void> | undefined;
   #watch: NodeJS.Timeout | undefined;
   #isClosed = false;
   #lastTrouble = '';
 
   constructor(options: LinkOptions) {
     this.#options = options;
+  }
+
+  get identity(): ClientIdentity {
+    const { name, version } = this.#options;
+    return { name, version };
+  }
+
+  /** @throws SwarmError DATA_FOREIGN */
+  project(): ProjectFolder {
+    return this.#options.open();
   }
 
   /** Starts to look for the swarm, and starts it if none runs. */
@@ -78,7 +93,7 @@ export class SwarmLink {
    */
   async linked(): Promise<LinkedSwarm> {
     const there = this.#find();
-    if (there !== undefined) return there;
+    if (there !== undefined) return this.#keeping === undefined ? there : this.#whenKept();
     if ((this.#mayStart || this.#hasEnded()) && !this.#isClosed) {
       this.#starting ??= this.#start();
       await this.#starting;
@@ -86,6 +101,12 @@ export class SwarmLink {
     const started = this.#find();
     if (started !== undefined) return started;
     throw new SwarmError('NOT_RUNNING', `no swarm is running in ${this.#options.open().state}`);
+  }
+
+  async #whenKept(): Promise<LinkedSwarm> {
+    await this.#keeping;
+    this.#keeping = undefined;
+    return this.linked();
   }
 
   /** True if the swarm ended by itself, because nothing needed it. */
@@ -124,6 +145,8 @@ export class SwarmLink {
       onNotice: (notice) => this.#tell(notice),
       onRelinked: () => this.#tell({ type: 'resync' }),
     });
+    const runId = runOfTask(folder, this.#options.environment);
+    if (runId !== undefined) client.scopeTo(runId);
     this.#starting = undefined;
     this.#linked = {
       project,
@@ -136,8 +159,10 @@ export class SwarmLink {
     if (project.named !== undefined || (isStanding && keeperOf(folder) !== undefined)) this.#mayStart = false;
     // A swarm that only runs keep up ends with them, and has no workers for the session's tasks.
     else if (this.#mayStart && isStanding) {
-      this.#options.start().then(
-        () => (this.#mayStart = false),
+      this.#keeping = this.#options.start().then(
+        () => {
+          this.#mayStart = false;
+        },
         (error: unknown) => this.#complain(error),
       );
     }

@@ -38,15 +38,18 @@ export function defineTool<In extends z.ZodObject, Out extends z.ZodObject>(opti
     ...head,
     input: advertised(input, 'input'),
     output: advertised(output, 'output'),
-    async call(given, call) {
-      const parsed = input.safeParse(given ?? {});
-      if (parsed.success) return run(parsed.data, call);
-      const faults = parsed.error.issues.map(({ path, message }) => {
-        return path.length === 0 ? message : `${path.join('.')}: ${message}`;
-      });
-      throw new SwarmError('BAD_INPUT', faults.join('; '));
-    },
+    call: async (given, call) => run(parseInput(input, given ?? {}), call),
   };
+}
+
+/** @throws SwarmError BAD_INPUT with the path of each invalid argument. */
+export function parseInput<In extends z.ZodObject>(input: In, given: unknown): z.output<In> {
+  const parsed = input.safeParse(given);
+  if (parsed.success) return parsed.data;
+  const faults = parsed.error.issues.map(({ path, message }) => {
+    return path.length === 0 ? message : `${path.join('.')}: ${message}`;
+  });
+  throw new SwarmError('BAD_INPUT', faults.join('; '));
 }
 
 /** A definition as `tools/list` returns it. */
@@ -86,6 +89,7 @@ function compact(schema: z.ZodType, io: 'input' | 'output'): Record<string, unkn
     override: ({ jsonSchema }) => {
       if (jsonSchema.maximum === Number.MAX_SAFE_INTEGER) delete jsonSchema.maximum;
       if (jsonSchema.minimum === Number.MIN_SAFE_INTEGER) delete jsonSchema.minimum;
+      delete jsonSchema.propertyNames;
       if (io === 'output') delete jsonSchema.additionalProperties;
     },
   });
@@ -112,17 +116,20 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
     'Run "raft-manager up" in the project, or ask the user to run it, then retry; this server reconnects automatically. Do not proceed as if the call had succeeded.',
   NO_QUORUM:
     'A majority of the voters is unreachable. Wait a few seconds and retry; swarm_status shows which nodes are down. Do not proceed as if the call had succeeded.',
-  OUTCOME_UNKNOWN: 'The call may or may not have taken effect. Call task_list with the taskId before retrying.',
+  OUTCOME_UNKNOWN: 'The call may or may not have taken effect. Check with task_list or run_status before retrying.',
   BUSY: 'Wait a second and retry.',
   STALE_FENCE:
     'Stop working on the task and do not modify its files: it has finished or was reassigned. Call task_next for another task.',
   NOT_CLAIMABLE: 'Inspect the task with task_list, or call task_next without taskId to claim the next ready task.',
   UNKNOWN_DOCUMENT: 'Call crdt with action "list" to list the documents.',
   UNKNOWN_TASK: 'Call task_list to list the task ids.',
+  UNKNOWN_RUN: 'Call run_status without arguments to list the runs.',
+  OWN_WORK: 'Report that the work is ready for review. Do not approve or land it by other means.',
+  HOOK_DENIED: 'Tell the user; only the user may allow the commands of an agent file.',
   DUPLICATE_TASK: 'Use different ids, or omit them. To retry a submission, reuse its original key.',
   UNKNOWN_DEPENDENCY: 'Submit the dependencies first, or in the same call.',
   CYCLIC_DEPENDENCY: 'Remove one of the listed dependencies to break the cycle.',
-  WRONG_STATE: 'Call task_list with the taskId to check the state of the task.',
+  WRONG_STATE: 'Check the current state with task_list or run_status.',
   RESERVED: 'Do not modify these files. Work on other files or another task, or wait until the holder releases them.',
   UNKNOWN_RESERVATION: 'The reservation was already released or has expired; no action is needed.',
   PAUSED: 'The swarm is paused. Wait, or ask the user to run "raft-manager swarm resume".',

@@ -27,6 +27,8 @@ const schema = z.object({
   defaults: z.exactOptional(defaults),
   /** A function executes its tasks, so only a program can resume it. */
   isEmbedded: z.exactOptional(z.literal(true)),
+  /** As in `RunPlan`. */
+  sharesBudget: z.exactOptional(z.boolean()),
   /** Present if tasks run in git worktrees. */
   worktrees: z.exactOptional(
     z.object({

@@ -40,7 +40,7 @@ export async function openRun(
   const plan = {
     settings: encodeSettings(context.project, key, settings),
     leaseMs: settings.roster.leaseMs,
-    ...present({ base, file, into }),
+    ...present({ base, file, into, sharesBudget: settings.sharesBudget }),
   };
   const adopt = readReleasedRun(folder) !== undefined;
   const limits = { ...(run.resumedIn === undefined ? limitsOf(settings.roster) : {}), ...limitsOf(budget) };

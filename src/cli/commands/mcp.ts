@@ -1,9 +1,11 @@
+import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { present } from '../../protocol/present.ts';
+import type { WorkerChoice } from '../../runs/delegated-plan.ts';
 import type { CompactOptions } from '../../swarm/data-dir/etcd-retention.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { compactOption } from '../compact-etcd.ts';
-import { dirOption, engineOption, type PlaceOptions } from '../options.ts';
+import { collect, dirOption, engineOption, type PlaceOptions, parseExecutor } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { printLine } from '../reach.ts';
 
@@ -15,10 +17,16 @@ export function defineMcp(command: Command): void {
     .addOption(session.env('CLAUDE_CODE_SESSION_ID'))
     .addOption(capabilities.env('RAFT_MANAGER_CAPABILITIES'))
     .addOption(
-      new Option('--tools <set>', 'tools to expose; "work" has only those for tasks, files and status')
+      new Option('--tools <set>', 'tools to expose; "work" has only those for runs, tasks, files and status')
         .choices(['all', 'work'])
         .default('all'),
     )
+    .addOption(
+      new Option('--executor <kind>', 'executor for the runs that the session starts (default: claude-code)').argParser(
+        parseExecutor,
+      ),
+    )
+    .addOption(new Option('--agent-file <file>', 'agent file for these runs; repeatable').argParser(collect))
     .addOption(engineOption())
     .addOption(compactOption())
     .option('--print-tools', 'print the tool definitions and their size in tokens, then exit')
@@ -35,7 +43,7 @@ Example, for .mcp.json:
     .action(executeMcp);
 }
 
-interface McpOptions extends PlaceOptions, CompactOptions {
+interface McpOptions extends PlaceOptions, CompactOptions, WorkerChoice {
   readonly session?: string;
   readonly capabilities?: string;
   readonly engine?: string;
@@ -51,6 +59,9 @@ async function executeMcp(options: McpOptions): Promise<void> {
   const { serveMcp } = await import('../../mcp/main.ts');
   await serveMcp({
     open: () => openProject(where),
+    cwd,
+    environment: process.env,
+    workers: present({ executor: options.executor, agentFile: options.agentFile?.map((file) => resolve(cwd, file)) }),
     sessionId: options.session === '' ? undefined : options.session,
     capabilities: (options.capabilities ?? '').split(',').flatMap((one) => one.trim() || []),
     version: packageVersion(),

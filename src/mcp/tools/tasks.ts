@@ -5,30 +5,13 @@ import { present } from '../../protocol/present.ts';
 import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '../../runs/claim.ts';
 import type { ClaimContext } from '../../runs/claim-worktree.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { buildTask } from '../../swarm/client/task-requests.ts';
-import type { TaskFence, TaskSpec } from '../../tasks/command.ts';
-import { secretWarning } from '../../tasks/secrets.ts';
+import { withBareIds } from '../../swarm/client/run-view.ts';
+import type { TaskFence } from '../../tasks/command.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { asData } from '../../tasks/text.ts';
-import { microsOf } from '../../tasks/usage.ts';
 import { LEASE_MS, type Session } from '../session.ts';
 import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
 import { claimWhenReady, NOT_ASKED, tryClaim } from './waiting.ts';
-
-const taskInput = z.strictObject({
-  id: taskIdSchema.optional(),
-  title: z.string().optional(),
-  prompt: z.string().optional().describe('prompt for a model'),
-  run: z.string().optional().describe('shell command'),
-  requires: z.array(z.string()).optional().describe('capabilities the worker must have'),
-  dependsOn: z.array(z.string()).optional().describe('ids of tasks that must complete first'),
-  priority: z.enum(['critical', 'high', 'normal', 'low']).optional(),
-  retries: z.int().min(0).optional(),
-  timeoutMs: z.int().positive().optional(),
-  envFrom: z.array(z.string()).optional().describe('variables to pass from the worker environment'),
-  model: z.string().optional(),
-  maxCostUsd: z.number().positive().optional(),
-});
 
 const nextInput = z.strictObject({
   taskId: taskIdSchema.optional().describe('task to claim; default: the next ready task'),
@@ -54,29 +37,6 @@ const updateInput = z.strictObject({
 
 export const taskTools: readonly Tool[] = [
   defineTool({
-    name: 'task_submit',
-    title: 'Submit tasks',
-    description:
-      'Submit tasks to the swarm atomically. Each requires prompt or run, and can be claimed by any worker with the required capabilities. Monitor them with task_list.',
-    annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
-    input: z.strictObject({
-      tasks: z.array(taskInput).min(1),
-      key: z.string().optional().describe('idempotency key: a retry creates no duplicates'),
-    }),
-    output: z.object({ taskIds: z.array(z.string()), repeated: z.boolean() }),
-    async run({ key = randomUUID(), tasks }, { session }) {
-      const specs = tasks.map(specOf);
-      // The command's schema fills in the defaults.
-      const submitted = await session.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] });
-      const ids = submitted.taskIds.join(', ');
-      const warning = secretWarning(specs);
-      return {
-        data: { taskIds: [...submitted.taskIds], repeated: submitted.repeated },
-        text: `${submitted.repeated ? 'already submitted with this key' : 'submitted'}: ${ids}${warning === undefined ? '' : `\nWarning: ${warning}`}`,
-      };
-    },
-  }),
-  defineTool({
     name: 'task_next',
     title: 'Claim the next task',
     description:
@@ -90,12 +50,14 @@ export const taskTools: readonly Tool[] = [
       const capabilities = [...new Set([...session.capabilities, ...(wanted.capabilities ?? [])])];
       const requestId = wanted.requestId ?? randomUUID();
       const { taskId: named } = wanted;
-      const asked = { claimant: { id, capabilities }, requestId, leaseMs: LEASE_MS, ...present({ taskId: named }) };
+      const runId = named === undefined ? await session.defaultRun() : undefined;
+      const scope = present({ runId, taskId: named });
+      const asked = { claimant: { id, capabilities }, requestId, leaseMs: LEASE_MS, ...scope };
       const claim = (): Promise<TaskFence> => session.execute({ kind: 'claim', ...asked });
       if (named !== undefined) return claimResult(await claim(), call);
       // A repeated call may have claimed its task already, even if nothing is ready now.
       const first = wanted.requestId === undefined ? NOT_ASKED : await tryClaim(claim);
-      const waiting = { claim, capabilities, waitMs: wanted.waitSeconds * 1_000 };
+      const waiting = { claim, capabilities, runId, waitMs: wanted.waitSeconds * 1_000 };
       const claimed = first.kind === 'claimed' ? first.claim : await claimWhenReady(waiting, call);
       if (claimed !== undefined) return claimResult(claimed, call);
       const hint = await worktreeHint(session, capabilities);
@@ -120,7 +82,7 @@ export const taskTools: readonly Tool[] = [
     name: 'task_list',
     title: 'List tasks',
     description:
-      'List the most recent tasks and their states. With taskId, show that task with its prompt or command, notes and output.',
+      'List the most recent tasks and their states. With taskId (ID or RUN/ID), show its prompt or command, notes and output.',
     annotations: { readOnlyHint: true, openWorldHint: false },
     input: z.strictObject({
       taskId: taskIdSchema.optional(),
@@ -133,11 +95,13 @@ export const taskTools: readonly Tool[] = [
     }),
     async run({ limit, state, taskId: id }, { session }) {
       if (id !== undefined) {
-        const task = await session.query({ kind: 'task', id });
-        if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist`);
+        // A run with a separate swarm has its tasks in another log.
+        const task = (await session.query({ kind: 'task', id })) ?? (await (await session.runs()).service.task(id));
         return { data: { tasks: [detailOf(task)], total: 1 }, text: detailText(task) };
       }
-      const all = await session.query({ kind: 'tasks' });
+      const runId = await session.defaultRun();
+      const found = await session.query({ kind: 'tasks', ...present({ runId }) });
+      const all = runId === undefined ? found : withBareIds(runId, found);
       const wanted = state === undefined ? all : all.filter((task) => state.includes(task.state));
       const shown = wanted.slice(-limit);
       const lines = shown.map(lineOf).join('; ') || 'no tasks';
@@ -146,10 +110,6 @@ export const taskTools: readonly Tool[] = [
     },
   }),
 ];
-
-function specOf({ maxCostUsd, ...task }: z.output<typeof taskInput>): Partial<TaskSpec> {
-  return buildTask(present({ ...task, maxCostMicros: maxCostUsd === undefined ? undefined : microsOf(maxCostUsd) }));
-}
 
 /** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */
 const MAX_OUTPUT_SHOWN = 8_000;

@@ -1,4 +1,5 @@
 import type { Millis } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
 import { isNoTaskNow } from '../../swarm/client/retry.ts';
 import type { TaskFence } from '../../tasks/command.ts';
 import type { StateCounts } from '../../tasks/task.ts';
@@ -23,6 +24,8 @@ export const NOT_ASKED: ClaimAttempt = { kind: 'not-asked', why: 'no task is rea
 
 interface Waiting {
   readonly capabilities: readonly string[];
+  /** Undefined: tasks without a run. */
+  readonly runId: string | undefined;
   readonly waitMs: Millis;
   claim(): Promise<TaskFence>;
 }
@@ -51,10 +54,10 @@ export async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call
 
 /** Queries before it claims: a query costs nothing, a refused claim costs a log entry. */
 async function claimIfReady(
-  { capabilities, claim }: Pick<Waiting, 'capabilities' | 'claim'>,
+  { capabilities, claim, runId }: Omit<Waiting, 'waitMs'>,
   session: Session,
 ): Promise<{ readonly attempted: ClaimAttempt; readonly counts: StateCounts }> {
-  const query = { kind: 'brief', holders: [], capabilities, since: null } as const;
+  const query = { kind: 'brief', holders: [], capabilities, since: null, ...present({ runId }) } as const;
   const { counts, paused, ready } = await session.query(query);
   if (paused !== null) return { attempted: { kind: 'not-asked', why: `paused ${asData(paused)}` }, counts };
   return { attempted: ready === null ? NOT_ASKED : await tryClaim(claim), counts };

@@ -40,6 +40,11 @@ export async function queryRuns(client: Pick<Swarm, 'query'>): Promise<readonly 
   return level < RUN_LEVEL ? [] : (await client.query({ kind: 'runs' })).toReversed();
 }
 
+/** The run of the calling task. Undefined if `folder` is not its swarm: a task may also talk to another one, with --dir. */
+export function runOfTask(folder: SwarmFolder, environment: NodeJS.ProcessEnv): string | undefined {
+  return environment.RAFT_MANAGER_DIR === folder.root ? environment.RAFT_MANAGER_RUN : undefined;
+}
+
 export interface ScopeRequest {
   /** The data directory that `client` is connected to. */
   readonly folder: SwarmFolder;
@@ -73,9 +78,8 @@ export async function chooseScope(
   { environment, folder, run }: ScopeRequest,
 ): Promise<Scope> {
   if (run !== undefined) return { runId: findRun(await queryRuns(client), run).id, candidates: [] };
-  const { RAFT_MANAGER_DIR: swarmOfTask, RAFT_MANAGER_RUN: runOfTask } = environment;
-  // A task may also talk to another swarm, with --dir.
-  if (runOfTask !== undefined && swarmOfTask === folder.root) return { runId: runOfTask, candidates: [] };
+  const own = runOfTask(folder, environment);
+  if (own !== undefined) return { runId: own, candidates: [] };
   const isPrivate = dirname(folder.root).endsWith('/runs');
   if (!isPrivate && loneRunOf(folder) === undefined) return { runId: undefined, candidates: [] };
   const runs = await queryRuns(client);

@@ -40,7 +40,7 @@ test('the inspector lists the tools, calls one, and reads a resource', async () 
   const project = openProject();
   await bringUp(project, 1);
   const listed = (await inspect(project, '--method', 'tools/list')) as { readonly tools: readonly object[] };
-  expect(listed.tools).toHaveLength(14);
+  expect(listed.tools).toHaveLength(19);
   const tasks = JSON.stringify([{ id: 'one', prompt: 'p' }]);
   const submit = ['--tool-name', 'task_submit', '--tool-arg', `tasks=${tasks}`, 'key=k'];
   expect(await inspect(project, '--method', 'tools/call', ...submit)).toMatchObject({

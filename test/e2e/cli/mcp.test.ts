@@ -283,6 +283,6 @@ test('prints the size of the tools', async () => {
   const count = lines.pop() ?? '';
   const { tools } = JSON.parse(lines.join('\n')) as { readonly tools: readonly object[] };
   const tokens = Math.ceil(JSON.stringify({ tools }).length / 3.5);
-  expect(count).toContain(`14 tools, ${JSON.stringify({ tools }).length} characters of JSON`);
+  expect(count).toContain(`19 tools, ${JSON.stringify({ tools }).length} characters of JSON`);
   expect(count).toContain(`about ${tokens} tokens`);
 });

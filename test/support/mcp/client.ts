@@ -12,6 +12,8 @@ import type { Playground } from '../claude-code/playground.ts';
 interface ClientOptions {
   readonly sessionId?: string;
   readonly capabilities?: readonly string[];
+  /** The variables of the server, besides PATH. */
+  readonly environment?: NodeJS.ProcessEnv;
   start?(): Promise<void>;
   /** Default: the project of the playground. */
   open?(): ProjectFolder;
@@ -46,13 +48,15 @@ export async function connectClient(
   options: ClientOptions = {},
 ): Promise<TestClient> {
   const { capabilities = [], open = () => project, sessionId, start = noStart, wrap = (own) => own } = options;
+  const environment = { PATH: process.env.PATH, ...options.environment };
   const troubles: unknown[] = [];
   const onTrouble = (error: unknown): void => {
     troubles.push(error);
   };
-  const link = new SwarmLink({ open, name: 'test', version: VERSION, start, onTrouble });
+  const link = new SwarmLink({ open, environment, name: 'test', version: VERSION, start, onTrouble });
   const membership = new Membership({ link, sessionId, capabilities, version: VERSION, onTrouble });
-  const session = new Session({ link, membership, capabilities, version: VERSION });
+  const caller = { sessionId, cwd: project.project, environment, workers: {} };
+  const session = new Session({ caller, link, membership, capabilities, version: VERSION });
   const served = { session: wrap(session), version: VERSION, era: 'legacy', onTrouble } as const;
   const server = createServer(served);
   const client = new Client({ name: 'test', version: VERSION });

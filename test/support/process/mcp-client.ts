@@ -19,6 +19,10 @@ export interface McpClient {
 interface McpClientOptions {
   readonly sessionId?: string;
   readonly revision?: 'auto';
+  /** Options of `raft-manager mcp`. */
+  readonly args?: readonly string[];
+  /** Default: the folder of the project. */
+  readonly cwd?: string;
   /** A shell starts the server, and its `pid` is given. Another process of it holds the server's standard input open. */
   readonly hasShell?: 'node' | 'npx';
   /** What the server finds in its environment besides. */
@@ -44,12 +48,12 @@ const STARTS = {
 
 /** Starts `raft-manager mcp` as an agent's client does. */
 export async function connectMcp(project: Project, options: McpClientOptions = {}): Promise<McpClient> {
-  const { environment = {}, hasShell, revision, sessionId } = options;
+  const { args = [], cwd = project.folder, environment = {}, hasShell, revision, sessionId } = options;
   const transport = new StdioClientTransport({
     ...(hasShell
       ? { command: 'bash', args: ['-c', '{ cat; sleep 600; } | "$@"; exit', 'client', ...STARTS[hasShell]] }
-      : { command: process.execPath, args: [MAIN, 'mcp'] }),
-    cwd: project.folder,
+      : { command: process.execPath, args: [MAIN, 'mcp', ...args] }),
+    cwd,
     env: { ...mcpEnvironment(project, sessionId), ...environment },
     stderr: 'pipe',
   });

@@ -5,12 +5,20 @@ import { openPlayground } from '../../support/claude-code/playground.ts';
 import { connectClient } from '../../support/mcp/client.ts';
 
 /** The maximum size of the definitions. Tokenizers need fewer tokens for JSON than one per 3.5 characters. */
-const MAX_TOKENS = 3_500;
+const MAX_TOKENS = 4_500;
+
+/** The tools that start, accept or end work. */
+const CONTROL = ['run_start', 'task_review', 'run_update', 'run_land'];
 
 describe('the definitions of the tools', () => {
-  test('are fourteen', async () => {
+  test('are nineteen', async () => {
     const { tools } = await priceOfTools();
     expect(tools.map(({ name }) => name)).toEqual([
+      'run_start',
+      'task_review',
+      'run_update',
+      'run_land',
+      'run_status',
       'task_submit',
       'task_next',
       'task_update',
@@ -28,9 +36,14 @@ describe('the definitions of the tools', () => {
     ]);
   });
 
-  test('are seven for work alone', async () => {
+  test('are twelve for work alone', async () => {
     const { tools } = await priceOfTools('work');
     expect(tools.map(({ name }) => name)).toEqual([
+      'run_start',
+      'task_review',
+      'run_update',
+      'run_land',
+      'run_status',
       'task_submit',
       'task_next',
       'task_update',
@@ -45,7 +58,7 @@ describe('the definitions of the tools', () => {
     const { characters, tokens, tools } = await priceOfTools();
     expect(characters).toBe(JSON.stringify({ tools }).length);
     expect(tokens).toBe(Math.ceil(characters / 3.5));
-    expect(tokens).toBeLessThanOrEqual(MAX_TOKENS);
+    expect(tokens).toBeLessThan(MAX_TOKENS);
   });
 
   test('are exactly what a client receives', async () => {
@@ -57,18 +70,29 @@ describe('the definitions of the tools', () => {
     expect(JSON.stringify({ tools }).length).toBe(characters);
   });
 
+  test.each([
+    { why: 'a coding agent', environment: { RAFT_MANAGER_WORK: 'mark' } },
+    { why: 'a shell command', environment: { TASK_ID: 'a', FENCE: '7', RAFT_MANAGER_DIR: '/swarm' } },
+  ])('lack those that accept work inside the task of $why', async ({ environment }) => {
+    const { client } = await connectClient(openPlayground(), { environment });
+    const all = (await priceOfTools()).tools.map(({ name }) => name);
+    const listed = (await client.listTools()).tools.map(({ name }) => name);
+    expect(listed).toEqual(all.filter((name) => !CONTROL.includes(name)));
+    await expect(client.callTool({ name: 'run_land', arguments: { run: 'plan' } })).rejects.toThrow('not found');
+  });
+
   test('have titles, schemas and the hints by which users allow them', async () => {
     const { tools } = await priceOfTools();
-    for (const { annotations, inputSchema, outputSchema, title } of tools) {
+    for (const { annotations, inputSchema, name, outputSchema, title } of tools) {
       expect(title).not.toBe('');
-      expect(annotations).toMatchObject({ readOnlyHint: expect.any(Boolean), openWorldHint: false });
+      expect(annotations).toMatchObject({ readOnlyHint: expect.any(Boolean), openWorldHint: CONTROL.includes(name) });
       expect(inputSchema).toMatchObject({ type: 'object', additionalProperties: false });
       expect(outputSchema).toMatchObject({ type: 'object', required: expect.any(Array) });
     }
     const readOnly = tools.filter(({ annotations }) => annotations.readOnlyHint).map(({ name }) => name);
-    expect(readOnly).toEqual(['task_list', 'swarm_status', 'members', 'log_tail']);
+    expect(readOnly).toEqual(['run_status', 'task_list', 'swarm_status', 'members', 'log_tail']);
     const destructive = tools.filter(({ annotations }) => annotations.destructiveHint);
-    expect(destructive.map(({ name }) => name)).toEqual(['task_update', 'security']);
+    expect(destructive.map(({ name }) => name)).toEqual([...CONTROL, 'task_update', 'security']);
   });
 });
 

@@ -37,7 +37,10 @@ describe('resources', () => {
     expect(resources.map(({ uri }) => uri)).toEqual(['swarm://status', 'swarm://log', 'swarm://tasks/one']);
     expect(resources[2]).toMatchObject({ title: '"The first" (queued)', mimeType: 'application/json' });
     const { resourceTemplates } = await mcp.client.listResourceTemplates();
-    expect(resourceTemplates).toMatchObject([{ uriTemplate: 'swarm://tasks/{id}' }]);
+    expect(resourceTemplates).toMatchObject([
+      { uriTemplate: 'swarm://tasks/{id}' },
+      { uriTemplate: 'swarm://tasks/{run}/{id}' },
+    ]);
     expect(JSON.parse(await read(mcp, 'swarm://status'))).toMatchObject({
       quorum: true,
       tasks: { queued: 1 },

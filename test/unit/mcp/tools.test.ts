@@ -123,7 +123,7 @@ describe('a repeated call', () => {
     const { mcp } = await openSwarm();
     const tasks = [{ prompt: 'a' }, { prompt: 'b' }];
     const first = await mcp.call('task_submit', { key: 'k', tasks });
-    expect(await mcp.call('task_submit', { key: 'k', tasks })).toEqual({ ...first, repeated: true });
+    expect(await mcp.call('task_submit', { key: 'k', tasks })).toEqual({ taskIds: first.taskIds, repeated: true });
     expect(await mcp.call('task_list')).toMatchObject({ total: 2 });
   });
 
@@ -229,14 +229,14 @@ describe('wrong input', () => {
       why: 'no work',
       tool: 'task_submit',
       input: { tasks: [{ id: 'x' }] },
-      says: 'requires a prompt or a run command',
+      says: 'task `x` has nothing to do; add `run`',
     },
     { why: 'no tasks', tool: 'task_submit', input: { tasks: [] }, says: 'tasks: ' },
     {
       why: 'no id',
       tool: 'task_submit',
       input: { tasks: [{ id: 'x y', prompt: 'p' }] },
-      says: 'tasks[0].id: expected 1 to 64 characters',
+      says: 'tasks[0]: invalid id `x y`; use 1 to 64 characters',
     },
     {
       why: 'no fence',

@@ -1,0 +1,92 @@
+/** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
+import { choicesOf, waitsForPerson } from '../tasks/decision.ts';
+import type { RunJson } from '../tasks/run.ts';
+import { countsText, type TaskJson } from '../tasks/task.ts';
+import { asData, clip } from '../tasks/text.ts';
+import { costText, isNothing } from '../tasks/usage.ts';
+import type { Answer } from './tool.ts';
+
+/** These keep a result small enough for a model's context. */
+const MAX_RUNS = 20;
+const MAX_TASKS = 40;
+const MAX_OUTPUT_CHARS = 600;
+
+export interface RunSnapshot {
+  readonly run: RunJson;
+  /** With bare ids. */
+  readonly tasks: readonly TaskJson[];
+  /** The log index up to which events are included. */
+  readonly cursor: number;
+}
+
+/** Unfinished runs are always listed. `runs`: newest first. */
+export function listAnswer(runs: readonly RunJson[]) {
+  const shown = runs.filter(({ state }, at) => at < MAX_RUNS || (state !== 'finished' && state !== 'cancelled'));
+  const next = runs.length === 0 ? 'Call run_start to start a run.' : 'Call run_status with a run to see its tasks.';
+  const more = runs.length > shown.length ? [`and ${runs.length - shown.length} earlier runs`] : [];
+  const lines = runs.length === 0 ? ['no runs'] : [...shown.map(headOf), ...more];
+  return { data: { runs: shown.map(rowOf), total: runs.length, next }, text: [...lines, `Next: ${next}`].join('\n') };
+}
+
+export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonly string[]) {
+  const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
+  const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
+  const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
+  const next = nextStep(run, { cursor, pending: rows.find(({ choices }) => choices !== undefined)?.taskId });
+  const lines = [
+    headOf(run),
+    ...rows.map(({ taskId, state, ...rest }) => `${taskId} ${state}: ${asData(rest)}`),
+    ...(tasks.length > rows.length ? [`and ${tasks.length - rows.length} more tasks; see task_list`] : []),
+    `Next: ${next}`,
+  ];
+  return withWarnings({ data: { ...rowOf(run), tasks: rows, cursor, next }, text: lines.join('\n') }, warnings);
+}
+
+export function withWarnings<Data>({ data, text }: Answer<Data>, warnings: readonly string[]): Answer<Data> {
+  if (warnings.length === 0) return { data, text };
+  const lines = warnings.map((warning) => `Warning: ${asData(warning)}`);
+  return { data: { ...data, warnings }, text: [text, ...lines].join('\n') };
+}
+
+function rowOf({ branch, counts, file, id, result, state, usage }: RunJson) {
+  const cost = isNothing(usage) ? null : costText(usage);
+  return { run: id, state, file, counts: countsText(counts), cost, branch, result };
+}
+
+function headOf(run: RunJson): string {
+  const { cost, counts } = rowOf(run);
+  const { into = null, pullRequest = null } = run.result ?? {};
+  const landed = into ?? pullRequest;
+  const parts = [counts || 'no tasks', cost ?? [], landed === null ? [] : `landed: ${asData(landed)}`];
+  return `run ${run.id} is ${run.state}: ${parts.flat().join('; ')}`;
+}
+
+/** A task that needs review has the end of its output, where its agent explains or asks. */
+function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
+  const { id, merged, output, reason, state, title, verified } = task;
+  // The cut may split a character.
+  const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
+  const review = choices.length === 0 ? {} : { choices, output: tail };
+  const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
+  return { taskId: `${run.id}/${id}`, state, ...details, choices: undefined, ...review };
+}
+
+function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: string | undefined }): string {
+  const { budget, paused, state } = run;
+  const wait = `Call run_status with run "${run.id}" and after ${cursor} to wait for the next event.`;
+  const review = `Call task_review with taskId "${pending}" and one of its choices, or ask the user.`;
+  if (state === 'cancelled') return 'Report that the run was cancelled.';
+  if (state === 'finished') return afterFinish(run);
+  if (paused !== null) return `Tell the user that the run is paused (${asData(paused)}); only the user can resume it.`;
+  if (budget.exhausted !== null) return `Tell the user that ${budget.exhausted}; only the user can raise the budget.`;
+  if (state === 'running') return pending === undefined ? wait : `${review} The other tasks continue. ${wait}`;
+  if (state === 'needs-review' && pending !== undefined) return review;
+  return `Call run_update with run "${run.id}" and action "resume" to continue it.`;
+}
+
+function afterFinish({ branch, id, result }: RunJson): string {
+  if (branch === null || (result?.into ?? result?.pullRequest) != null) return 'Report the results.';
+  const land = `If the user wants it merged, call run_land with run "${id}".`;
+  const failure = result?.error == null ? '' : ` It did not land: ${asData(result.error)}.`;
+  return `The result is on the branch ${branch}.${failure} ${land}`;
+}

@@ -1,0 +1,169 @@
+import * as z from 'zod';
+import { SwarmError } from '../../protocol/errors.ts';
+import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import type { RunService } from '../../runs/service.ts';
+import { plainLines } from '../../shell/plain-text.ts';
+import type { Decision } from '../../tasks/decision.ts';
+import { microsOf } from '../../tasks/usage.ts';
+import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';
+import { type Call, defineTool, parseInput, type Tool, taskIdSchema } from '../tool.ts';
+import { stepsShape, taskInput } from './submit.ts';
+
+const runOutput = z.object({ run: z.string(), state: z.string(), next: z.string() });
+
+/** These tools run agents and commands, or change branches. Clients that go by the hints ask the user first. */
+const STARTS_WORK = { readOnlyHint: false, destructiveHint: true, openWorldHint: true } as const;
+
+/** The whole schema of a task is advertised only once, by `task_submit`. */
+const mainKeys = taskInput.pick({ id: true, prompt: true, run: true, dependsOn: true }).loose();
+const inlineTasks = z.array(taskInput.omit({ timeoutMs: true })).min(1);
+
+const statusInput = z.strictObject({
+  run: z.string().optional(),
+  after: z.int().optional().describe('cursor of the previous result'),
+  waitSeconds: z.int().min(0).max(3_600).default(50),
+});
+
+export const runStatusTool: Tool = defineTool({
+  name: 'run_status',
+  title: 'Show or await runs',
+  description:
+    'List runs, or show one with its tasks. With after, first wait until a task finishes or needs review, or the run stops.',
+  annotations: { readOnlyHint: true, openWorldHint: false },
+  input: statusInput,
+  output: z.object({ next: z.string() }),
+  async run({ after, run, waitSeconds }, call) {
+    const { service, warnings } = await call.session.runs();
+    if (run === undefined) {
+      if (after !== undefined) throw new SwarmError('BAD_INPUT', 'after requires run');
+      return withWarnings(listAnswer(await service.list()), warnings);
+    }
+    if (after !== undefined) await waitForEvent(service, { after, run, waitSeconds }, call);
+    return showRun(service, run, { call, warnings });
+  },
+});
+
+/** Tools that start, accept or end work. A server inside a task does not have them. */
+export const runControlTools: readonly Tool[] = [
+  defineTool({
+    name: 'run_start',
+    title: 'Start a run',
+    description:
+      'Do tasks in parallel, verified and merged. Starts agents, each in a git worktree, and merges work that passes verify into a result branch. Continues after this session ends. Specify tasks or file.',
+    annotations: STARTS_WORK,
+    input: z.strictObject({
+      tasks: z.array(mainKeys).optional().describe('also take the other keys of task_submit'),
+      file: z.string().optional().describe('task file, YAML or JSON'),
+      name: z.string().optional(),
+      ...stepsShape,
+      into: z.string().optional().describe('branch to land on when all tasks complete'),
+      agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
+      maxCostUsd: z.number().positive().optional(),
+    }),
+    output: runOutput,
+    async run({ maxCostUsd, tasks: given, ...plan }, call) {
+      const tasks = given && parseInput(z.object({ tasks: inlineTasks }), { tasks: given }).tasks.map(present);
+      const { delegated, service, warnings } = await call.session.runs();
+      const budget = maxCostUsd === undefined ? {} : { maxCostMicros: microsOf(maxCostUsd) };
+      const { key } = await delegated.start(present({ ...plan, tasks }), budget);
+      return showRun(service, key, { call, warnings });
+    },
+  }),
+  defineTool({
+    name: 'task_review',
+    title: 'Review a task',
+    description:
+      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is) or drop only if the user says so.',
+    annotations: STARTS_WORK,
+    input: z.strictObject({
+      taskId: taskIdSchema,
+      action: z.enum(['answer', 'retry', 'approve', 'drop']),
+      text: z.string().optional().describe('the answer'),
+    }),
+    output: z.object({ taskId: z.string(), state: z.string(), next: z.string() }),
+    async run({ action, taskId, text }, call) {
+      const decision = decisionOf(action, text);
+      const { delegated, service, warnings } = await call.session.runs();
+      const { id, runId, state } = (await delegated.decide(taskId, decision)).task;
+      const run = runId == null ? undefined : await showRun(service, runId, { call, warnings });
+      const { cursor, next = 'Call task_list with the taskId to follow the task.' } = run?.data ?? {};
+      const data = { taskId: id, state, next, ...present({ cursor, run: runId ?? undefined }) };
+      return withWarnings({ data, text: `${id} is ${state}\nNext: ${next}` }, warnings);
+    },
+  }),
+  defineTool({
+    name: 'run_update',
+    title: 'Resume or cancel a run',
+    description: 'Resume a stopped run and retry its failed and parked tasks, or cancel a run.',
+    annotations: STARTS_WORK,
+    input: z.strictObject({ run: z.string(), action: z.enum(['resume', 'cancel']) }),
+    output: runOutput,
+    async run({ action, run }, call) {
+      const { delegated, service, warnings } = await call.session.runs();
+      const { key } = await (action === 'resume' ? delegated.resume(run) : delegated.cancel(run));
+      return showRun(service, key, { call, warnings });
+    },
+  }),
+  defineTool({
+    name: 'run_land',
+    title: 'Land a run',
+    description: 'Verify the result of a finished run and merge it into a branch, or open a pull request (pr).',
+    annotations: STARTS_WORK,
+    input: z.strictObject({
+      run: z.string(),
+      into: z.string().optional().describe('default: the current branch'),
+      pr: z.boolean().optional(),
+    }),
+    output: z.object({ lines: z.array(z.string()) }),
+    async run({ into, pr, run }, { reportProgress, session, signal }) {
+      const { delegated, warnings } = await session.runs();
+      const { lines, ...landing } = await delegated.land(run, {
+        into,
+        pr: pr || undefined,
+        signal,
+        onEvent(event) {
+          if (event.type === 'verify-output') reportProgress(plainLines(event.text).at(-1) ?? '', MAX_VERIFY_SECONDS);
+        },
+      });
+      const { into: landedOn, pullRequest } = landing;
+      const data = { into: landedOn, lines: [...lines], ...present({ pullRequest }) };
+      return withWarnings({ data, text: lines.join('\n') }, warnings);
+    },
+  }),
+];
+
+/** An upper bound for progress notifications. */
+const MAX_VERIFY_SECONDS = 3_600;
+/** Progress notifications keep clients from timing out. */
+const PROGRESS_MS = 10_000;
+
+async function waitForEvent(
+  service: RunService,
+  { after, run, waitSeconds }: { readonly after: number; readonly run: string; readonly waitSeconds: number },
+  { reportProgress, signal }: Call,
+): Promise<void> {
+  const progress = setInterval(() => reportProgress(`run ${run} is running`, waitSeconds), PROGRESS_MS);
+  try {
+    await service.wait(run, { after, signal, timeoutMs: waitSeconds * 1_000 });
+  } finally {
+    clearInterval(progress);
+  }
+}
+
+async function showRun(
+  service: RunService,
+  name: string,
+  { call, warnings }: { readonly call: Call; readonly warnings: readonly string[] },
+) {
+  const { run, tasks } = await service.get(name);
+  const holds = run.state === 'running' ? await call.session.accountWarnings() : [];
+  return runAnswer({ run, tasks, cursor: run.settledIndex }, [...warnings, ...holds]);
+}
+
+/** @throws SwarmError BAD_INPUT */
+function decisionOf(choice: Decision['choice'], text: string | undefined): Decision {
+  if (choice === 'answer' && text !== undefined) return { choice, text };
+  if (choice !== 'answer' && text === undefined) return { choice };
+  throw new SwarmError('BAD_INPUT', 'text: required with the answer action, and not valid with other actions');
+}

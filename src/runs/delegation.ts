@@ -1,0 +1,139 @@
+/** Starts and continues runs on behalf of a model, within the limits that the user has set. */
+import { SwarmError } from '../protocol/errors.ts';
+import type { Overview, Swarm } from '../swarm/port.ts';
+import type { Decision } from '../tasks/decision.ts';
+import { hasEnded, RUN_LEVEL, type RunJson } from '../tasks/run.ts';
+import { isPrompt, type TaskJson } from '../tasks/task.ts';
+import type { UsageLimits } from '../tasks/usage.ts';
+import type { LandOptions } from './actions.ts';
+import type { Decided } from './decide.ts';
+import {
+  checkAgentVariables,
+  type DelegatedPlan,
+  optionsOf,
+  sourceOf,
+  type WorkerChoice,
+  withPromptExecutor,
+} from './delegated-plan.ts';
+import type { Landing } from './landing.ts';
+import { checkNotWorker } from './own-work.ts';
+import type { PlannedRun } from './plan.ts';
+import { type RunContext, RunService } from './service.ts';
+
+/** The session on whose behalf runs are started. */
+export interface Delegate {
+  /** The project's swarm. */
+  readonly swarm: Pick<Swarm, 'query'>;
+  /** Every name under which the session claims tasks. The first is the author of its decisions. */
+  readonly names: readonly [string, ...string[]];
+  readonly workers: WorkerChoice;
+}
+
+const DETACHED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
+
+/**
+ * Methods that start workers reject with PAUSED or BUDGET_EXHAUSTED where the user's commands would lift a pause or renew a
+ * budget. The other errors are those of `RunService`.
+ */
+export class DelegatedRuns {
+  readonly #context: RunContext;
+  readonly #service: RunService;
+  readonly #delegate: Delegate;
+
+  constructor(context: RunContext, delegate: Delegate) {
+    // These would give a run a separate swarm, outside the budget of the project's.
+    const { RAFT_MANAGER_ENGINE: _engine, RAFT_MANAGER_COMPACT_ETCD: _compact, ...environment } = context.environment;
+    this.#context = { ...context, environment };
+    this.#service = new RunService(this.#context);
+    this.#delegate = delegate;
+  }
+
+  /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
+  async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
+    const planned = await this.#plan(plan);
+    const overview = await this.#checkSwarm();
+    checkBudgetLeft('the swarm', overview);
+    if (overview.level < RUN_LEVEL && (overview.budget.maxCostUsd ?? overview.budget.maxTokens) !== null) {
+      const message =
+        'the swarm has a budget, and a member of an older release cannot apply it to runs; upgrade all members';
+      throw new SwarmError('LEVEL_TOO_LOW', message);
+    }
+    const settings = { ...planned.settings, sharesBudget: true };
+    return this.#service.detach({ ...planned, settings }, { ...DETACHED, budget });
+  }
+
+  /** Resumes a stopped run, detached, and retries its failed and parked tasks. */
+  async resume(name: string): Promise<RunJson> {
+    const { run, tasks } = await this.#service.get(name);
+    const planned = await this.#planResume(run);
+    for (const task of tasks) checkTaskBudget(task);
+    return this.#service.detach(planned, DETACHED);
+  }
+
+  /** @throws SwarmError OWN_WORK if the session approves a task that it worked on. */
+  async decide(name: string, decision: Decision): Promise<Decided> {
+    const { names } = this.#delegate;
+    const task = await this.#service.task(name);
+    if (decision.choice === 'approve') checkNotWorker('approve', [task], names);
+    if (decision.choice !== 'drop') checkTaskBudget(task);
+    const run = task.runId == null ? undefined : (await this.#service.get(task.runId)).run;
+    if (run !== undefined && run.state !== 'running' && !hasEnded(run.state)) await this.#planResume(run);
+    return this.#service.decide(task.id, decision, names[0]);
+  }
+
+  cancel(name: string): Promise<RunJson> {
+    return this.#service.cancel(name, this.#delegate.names[0]);
+  }
+
+  /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run. */
+  async land(name: string, options: LandOptions): Promise<Landing> {
+    const { run, tasks } = await this.#service.get(name);
+    const merged = tasks.filter((task) => task.merged);
+    checkNotWorker('land', merged, this.#delegate.names);
+    return this.#service.land(run.key, options);
+  }
+
+  async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
+    const { cwd, project, warn } = this.#context;
+    const source = sourceOf(plan, cwd);
+    const options = optionsOf(plan, project, this.#delegate.workers);
+    const planned = await this.#service.plan(source, await withPromptExecutor(options, source));
+    checkAgentVariables(planned.tasks);
+    if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
+      warn('prompts without `workspace: worktree` share the checkout, and their changes are not verified or merged');
+    }
+    return planned;
+  }
+
+  async #planResume(run: RunJson): Promise<PlannedRun> {
+    const planned = await this.#service.planResume({ run: run.key }, {});
+    await this.#checkSwarm();
+    checkNotPaused(`run ${run.id}`, run);
+    checkBudgetLeft(`run ${run.id}`, run);
+    checkAgentVariables(planned.changed);
+    return planned;
+  }
+
+  async #checkSwarm(): Promise<Overview> {
+    const overview = await this.#delegate.swarm.query({ kind: 'overview' });
+    checkNotPaused('the swarm', overview);
+    return overview;
+  }
+}
+
+function checkNotPaused(name: string, { paused }: Pick<Overview, 'paused'>): void {
+  if (paused !== null) throw new SwarmError('PAUSED', `${name} is paused${paused === '' ? '' : ` (${paused})`}`);
+}
+
+function checkBudgetLeft(name: string, { budget: { exhausted } }: Pick<Overview, 'budget'>): void {
+  if (exhausted !== null) throw new SwarmError('BUDGET_EXHAUSTED', `the budget of ${name} is used up: ${exhausted}`);
+}
+
+/** A retry gives a task its whole budget again. */
+function checkTaskBudget({ code, history = [], id, state }: TaskJson): void {
+  if (state !== 'parked' || (code !== 'BUDGET' && history.at(-1)?.outcome !== 'over-budget')) return;
+  throw new SwarmError(
+    'BUDGET_EXHAUSTED',
+    `task ${id} has used up its budget; the user can renew it with "raft-manager review"`,
+  );
+}
