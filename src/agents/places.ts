@@ -91,6 +91,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '33426b559cace49e464fcd3b1baa28272268d0aa0e16920f9890f3c8184efa98',
     '91d1b8dcf924f9b1d518875e101bb723ef43bac96bd66b1ab6da13503c84c4e3',
     '2585b3ef627bc4248c978b9649915048cb60fe1efd0a1dea569f05e3c95e510f',
+    'ae3455f58f4959d3180c53d157b9b1feab342ee6191bd2aa87073201318c040e',
   ],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
