@@ -5,6 +5,7 @@ import type { Millis } from '../protocol/ids.ts';
 import { type ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { runOfTask } from '../swarm/client/run-scope.ts';
 import { keeperOf } from '../swarm/cluster/background-swarm.ts';
+import { supervisorOf } from '../swarm/cluster/launch.ts';
 import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -156,7 +157,7 @@ export class SwarmLink {
       since: performance.now(),
     };
     const isStanding = folder.root === project.standing;
-    if (project.named !== undefined || (isStanding && keeperOf(folder) !== undefined)) this.#mayStart = false;
+    if (project.named !== undefined || (isStanding && !isKeptByRuns(folder))) this.#mayStart = false;
     // A swarm that only runs keep up ends with them, and has no workers for the session's tasks.
     else if (this.#mayStart && isStanding) {
       this.#keeping = this.#options.start().then(
@@ -218,6 +219,11 @@ export class SwarmLink {
     if (message !== this.#lastTrouble) this.#options.onTrouble(error);
     this.#lastTrouble = message;
   }
+}
+
+function isKeptByRuns(folder: SwarmFolder): boolean {
+  // A host that is taking over supervises the swarm before it has written `hostRun`.
+  return keeperOf(folder) === undefined && (existsSync(folder.hostRun) || supervisorOf(folder) !== undefined);
 }
 
 function liveSwarmIn(folder: SwarmFolder): string | undefined {
