@@ -100,7 +100,10 @@ const PACKAGE_SKILLS = join(PACKAGE_AGENTS, '../skills');
  * The fingerprints of the texts that `init` has installed as skills, by their path in `skills/`. Only such texts are
  * updated and removed. Add a line when a skill changes, and keep the released ones.
  */
-export const RELEASED_SKILLS: Readonly<Record<string, readonly string[]>> = {};
+const RELEASED_SKILLS: Readonly<Record<string, readonly string[]>> = {
+  'swarm-run/SKILL.md': ['91f892d3498bd3fb88c31c2784dc92c7bf680bc0e052c3336d9004e2f372f63f'],
+  'swarm-status/SKILL.md': ['24300891b0de83716eb3f7cc215abb54d3e0e1188b3bb46a4b8cd3c7bd33edca'],
+};
 
 function skillFiles(): (readonly [string, OwnFile])[] {
   const names = readdirSync(PACKAGE_SKILLS, { recursive: true, encoding: 'utf8' });

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { Keeper } from './keeper.ts';
 import type { ClusterStatus } from './status.ts';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -24,7 +25,7 @@ export interface WaitOptions {
  * @throws SwarmError DISK_FULL; NO_QUORUM after 60 s.
  */
 export async function waitForLeader(
-  supervisor: { readonly shortage: string | undefined },
+  keeper: Pick<Keeper, 'learners' | 'shortage'>,
   { fetchStatus, folder, onSlow, stop }: WaitOptions,
 ): Promise<ClusterStatus | undefined> {
   const quorumSufficesAt = performance.now() + ALL_RESPOND_MS;
@@ -33,9 +34,10 @@ export async function waitForLeader(
   for (const deadline = performance.now() + READY_TIMEOUT_MS; performance.now() < deadline; ) {
     if (stop.aborted) return undefined;
     const clusterStatus = await fetchStatus();
-    const isComplete = clusterStatus.nodes.every(({ role }) => role !== 'down');
-    if (clusterStatus.quorum && (isComplete || performance.now() >= quorumSufficesAt)) return clusterStatus;
-    const { shortage } = supervisor;
+    const isComplete =
+      clusterStatus.nodes.every(({ role }) => role !== 'down') || performance.now() >= quorumSufficesAt;
+    if (clusterStatus.quorum && isComplete && areAdmitted(keeper.learners, clusterStatus, slowAt)) return clusterStatus;
+    const { shortage } = keeper;
     if (performance.now() > slowAt) {
       if (shortage !== undefined) throw new SwarmError('DISK_FULL', shortage);
       if (!isReported) {
@@ -49,6 +51,12 @@ export async function waitForLeader(
     'NO_QUORUM',
     `no coordinator was elected within ${READY_TIMEOUT_MS / 1_000} s; see the node.log files in ${folder.root}/nodes`,
   );
+}
+
+/** After `deadline`, the swarm is reported without the learners that are still missing. */
+function areAdmitted(learners: readonly string[], { nodes }: ClusterStatus, deadline: number): boolean {
+  const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.role !== 'down');
+  return learners.every(isUp) || performance.now() > deadline;
 }
 
 function describeDelay({ nodes }: ClusterStatus, folder: SwarmFolder): string {

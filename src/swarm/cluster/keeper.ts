@@ -39,6 +39,7 @@ export class Keeper {
   #swarm: LaunchedSwarm | undefined;
   #standIns: Promise<Host> | undefined;
   #surplus: Host | undefined;
+  #learners: readonly string[] = [];
   #takingOver: Promise<void> | undefined;
 
   /** @throws SwarmError ALREADY_RUNNING if the swarm has a keeper. */
@@ -50,6 +51,11 @@ export class Keeper {
   /** The low disk space warning of an instance that this process supervises. */
   get shortage(): string | undefined {
     return this.#swarm?.supervisor.shortage;
+  }
+
+  /** The member ids of the learners that `start` has added. They are admitted a moment later. */
+  get learners(): readonly string[] {
+    return this.#learners;
   }
 
   /** The caller must hold the start lock, and call `stop` even after an error. @throws the error of an instance. */
@@ -65,6 +71,7 @@ export class Keeper {
     }
     // A crew would count as a use of a temporary swarm, which would then never stop.
     this.#surplus = await this.#openCrew(isTemporary(folder) ? [] : nodes.slice(length));
+    this.#learners = (await this.#crews()).flatMap(({ members }) => members);
   }
 
   /** The workers release their tasks and exit. If runs use the swarm, one of their hosts takes it over. */
