@@ -14,6 +14,7 @@ import {
   runFolderOf,
   saveArchive,
 } from '../swarm/data-dir/run-folder.ts';
+import { TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
 import type { RunResult } from '../tasks/command.ts';
 import { hasEnded, type RunJson, resultJson } from '../tasks/run.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
@@ -23,6 +24,7 @@ import { type RunEntry, withCatalog } from './catalog.ts';
 import { archiveRun, releaseRun, removePrivateLog } from './clean-up.ts';
 import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
+import { keepRunCosts } from './costs.ts';
 import type { RunListener } from './events.ts';
 import { type Landing, landRun } from './landing.ts';
 import { takeRunLock } from './lock.ts';
@@ -57,6 +59,7 @@ export async function cancelRun(context: RunContext, name: string, by: string): 
   });
   const deadline = performance.now() + HOST_EXIT_MS;
   while (hostOf(folder) !== undefined && performance.now() < deadline) await delay(POLL_MS);
+  if (hostOf(folder) === undefined) await keepRunCosts(context, key);
   // A host does this itself, and removes the order.
   const order = hostOf(folder) === undefined ? readRunOrder(folder) : undefined;
   if (order !== undefined) await releaseRun(folder, context, { keep: order.keep === true });
@@ -64,7 +67,7 @@ export async function cancelRun(context: RunContext, name: string, by: string): 
 }
 
 /**
- * Removes a run and its tasks from the history. Branches and worktrees stay.
+ * Removes a run, its tasks and their transcripts from the history. Branches, worktrees and its cost file stay.
  *
  * @throws SwarmError UNKNOWN_RUN; WRONG_STATE if it is running.
  */
@@ -77,6 +80,7 @@ export async function deleteRun(context: RunContext, name: string): Promise<RunJ
   const folder = runFolderOf(context.project, key);
   const unlock = await takeRunLock(context, key);
   try {
+    await keepRunCosts(context, key);
     if (entry.kind === 'project') {
       await withRunClient(context, entry, async (client) => {
         // The log still has the run as running if its host died.
@@ -86,6 +90,7 @@ export async function deleteRun(context: RunContext, name: string): Promise<RunJ
     }
     await removePrivateLog(folder, context);
     removeRun(folder);
+    new TranscriptFolder(context.project.state).removeRun(key);
   } finally {
     unlock();
   }

@@ -5,8 +5,10 @@ import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '.
 
 /** The usage of one swarm. */
 export interface SwarmCosts {
-  /** The name of the swarm or run. */
+  /** The name of the swarm, or the key of the run. */
   readonly swarm: string;
+  /** The id of the run, while a log has it. */
+  readonly runId?: string;
   readonly spending: readonly Spending[];
 }
 
@@ -18,20 +20,22 @@ export interface CostRow {
   readonly name: string | null;
   /** Set for tasks, whose ids are unique only within a swarm. */
   readonly swarm: string | null;
+  /** Set for tasks of a run that a log still has. */
+  readonly runId: string | null;
   readonly usage: Usage;
 }
 
 /** Days are in chronological order; other groups are sorted by cost, highest first. */
 export function costRows(costs: readonly SwarmCosts[], by: Grouping): readonly CostRow[] {
   const rows = new Map<string, CostRow>();
-  for (const { spending, swarm } of costs) {
+  for (const { runId = null, spending, swarm } of costs) {
+    const scope = by === 'task' ? { swarm, runId } : { swarm: null, runId: null };
     for (const entry of spending) {
       const day = entry.at === null ? null : dayOf(entry.at);
       const name = by === 'day' ? day : entry[by];
-      const scope = by === 'task' ? swarm : null;
-      const key = JSON.stringify([name, scope]);
+      const key = JSON.stringify([name, scope.swarm]);
       const usage = addUsage(rows.get(key)?.usage ?? NO_USAGE, entry.usage);
-      rows.set(key, { name, swarm: scope, usage });
+      rows.set(key, { name, ...scope, usage });
     }
   }
   const byDay = (a: CostRow, b: CostRow): number => ((a.name ?? '') < (b.name ?? '') ? -1 : 1);
@@ -46,7 +50,7 @@ export function lastDays(costs: readonly SwarmCosts[], days: number): readonly S
   first.setDate(first.getDate() - days + 1);
   const from = dayOf(first.getTime());
   const isRecent = ({ at }: Spending): boolean => at !== null && dayOf(at) >= from;
-  return costs.map(({ spending, swarm }) => ({ swarm, spending: spending.filter(isRecent) }));
+  return costs.map((one) => ({ ...one, spending: one.spending.filter(isRecent) }));
 }
 
 export function totalOf(costs: readonly SwarmCosts[]): Usage {

@@ -1,55 +1,94 @@
+/** Reads what the runs and swarms of a project have used, from their logs and from the cost files that outlive those. */
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../protocol/errors.ts';
-import { type ClientIdentity, withClient } from '../swarm/client/client.ts';
-import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
-import { hasLiveNode, swarmFolders } from '../swarm/data-dir/discovery.ts';
+import { swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { removedRunCosts } from '../swarm/data-dir/run-costs.ts';
-import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { saveRunCosts, storedRunCosts } from '../swarm/data-dir/run-costs.ts';
+import { readArchive, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import type { RunJson } from '../tasks/run.ts';
 import { type Spending, spendingOfSwarm } from '../tasks/spending.ts';
-import { toJson } from '../tasks/task.ts';
+import type { TaskJson } from '../tasks/task.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { withCatalog } from './catalog.ts';
+import type { ReadContext } from './context.ts';
 import type { SwarmCosts } from './cost-rows.ts';
+import { archiveLog, type RunLog, SwarmLog } from './log-reader.ts';
 
 export interface ProjectCosts {
   readonly costs: readonly SwarmCosts[];
-  /** Swarms that could not be read, and so are missing from `costs`. */
+  /** Logs that could not be read, and so are missing from `costs` unless a cost file covers them. */
   readonly skipped: readonly { readonly directory: string; readonly error: SwarmError }[];
 }
 
 /**
- * Reads the usage of all swarms and runs of a project: running, stopped or removed.
+ * Reads the usage of all swarms and runs of a project: running, stopped or removed. Each run counts once, by its key. A log
+ * that has usage of the run takes precedence over its cost file, which is written only when the run stops.
  *
  * @throws SwarmError DATA_DAMAGED or DATA_FOREIGN for an unreadable cost file or roster.
  */
-export async function readProjectCosts(project: ProjectFolder, identity: ClientIdentity): Promise<ProjectCosts> {
-  const removed = project.named === undefined ? removedRunCosts(project) : [];
-  const costs: SwarmCosts[] = removed.map(({ run, spending }) => ({ swarm: run, spending }));
+export async function readProjectCosts(context: ReadContext): Promise<ProjectCosts> {
+  const { project } = context;
+  const logged: SwarmCosts[] = [];
   const skipped: ProjectCosts['skipped'][number][] = [];
-  const seen = new Set<string>();
-  for (const folder of swarmFolders(project)) {
-    if (!existsSync(folder.roster)) continue;
-    const { clusterId, name } = loadRoster(folder);
-    // An instance that joined a swarm of this project has the same log.
-    if (seen.has(clusterId)) continue;
-    seen.add(clusterId);
+  for (const folder of distinctLogs(swarmFolders(project))) {
     try {
-      costs.push({ swarm: name, spending: await readSpending(folder, identity) });
+      logged.push(...(await (existsSync(folder.roster) ? readSwarm(context, folder) : readArchived(folder))));
     } catch (error) {
       if (!(error instanceof SwarmError)) throw error;
       skipped.push({ directory: folder.root, error });
     }
   }
-  return { costs, skipped };
+  const used = logged.filter(({ spending }) => spending.length > 0);
+  const stored = project.named === undefined ? storedRunCosts(project, new Set(used.map(({ swarm }) => swarm))) : [];
+  return { costs: [...stored.map(({ run, spending }) => ({ swarm: run, spending })), ...used], skipped };
 }
 
-async function readSpending(folder: SwarmFolder, identity: ClientIdentity): Promise<readonly Spending[]> {
-  if (hasLiveNode(folder)) {
-    return withClient({ ...identity, folder }, async (client) => {
-      const { usage } = await client.query({ kind: 'overview' });
-      return spendingOfSwarm(await client.query({ kind: 'tasks' }), usage);
-    });
+/** Writes the cost file of a run from its log. Its host does the same when it stops, unless it is killed. */
+export async function keepRunCosts(context: ReadContext, key: string): Promise<void> {
+  const spending = await withCatalog(context, async (catalog) => {
+    const { log, run } = await catalog.run(key);
+    return spendingOfRun(run, await log.tasks(run.id));
+  });
+  saveRunCosts(runFolderOf(context.project, key), spending);
+}
+
+/** An instance that joined a swarm of this project has the same log. */
+function distinctLogs(folders: readonly SwarmFolder[]): readonly SwarmFolder[] {
+  const ids = folders.map((folder) => (existsSync(folder.roster) ? loadRoster(folder).clusterId : folder.root));
+  return folders.filter((_, index) => ids.indexOf(ids[index] ?? '') === index);
+}
+
+async function readArchived(folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
+  const archive = readArchive(folder);
+  return archive === undefined ? [] : readLog(archiveLog(archive), archive.run.key);
+}
+
+async function readSwarm(context: ReadContext, folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
+  const { name } = loadRoster(folder);
+  const log = new SwarmLog(context, folder);
+  return readLog(log, name).finally(() => log.close());
+}
+
+/** `name`: that of the swarm, for tasks without a run. Totals are read first, so that they never exceed their tasks. */
+async function readLog(log: RunLog, name: string): Promise<readonly SwarmCosts[]> {
+  const total = await log.defaultRunUsage();
+  const runs = await log.runs();
+  const byRun = new Map<string | null, TaskJson[]>();
+  for (const task of await log.tasks()) {
+    const tasks = byRun.get(task.runId ?? null) ?? [];
+    byRun.set(task.runId ?? null, tasks);
+    tasks.push(task);
   }
-  const machine = await readStoppedSwarm(folder);
-  return machine === undefined ? [] : spendingOfSwarm([...machine.tasks.values()].map(toJson), machine.usage);
+  return [
+    { swarm: name, spending: spendingOfSwarm(byRun.get(null) ?? [], total) },
+    ...runs.map((run) => ({ swarm: run.key, runId: run.id, spending: spendingOfRun(run, byRun.get(run.id) ?? []) })),
+  ];
+}
+
+function spendingOfRun({ usage }: RunJson, tasks: readonly TaskJson[]): readonly Spending[] {
+  return spendingOfSwarm(
+    tasks.map((task) => ({ ...task, id: bareId(task.id) })),
+    usage,
+  );
 }

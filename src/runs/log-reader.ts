@@ -15,6 +15,7 @@ import { TaskMachine } from '../tasks/machine.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { type TaskDetail, type TaskJson, toJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
+import { NO_USAGE, type Usage } from '../tasks/usage.ts';
 import type { ReadContext } from './context.ts';
 import { adoptInMemory, adoptionOf } from './released-run.ts';
 
@@ -27,6 +28,8 @@ export interface RunLog {
   /** @throws SwarmError UNKNOWN_TASK if a bare id is ambiguous. */
   task(name: string): Promise<TaskDetail | null>;
   spec(id: string): Promise<TaskSpec | null>;
+  /** The usage of tasks without a run, including those that the log no longer keeps. */
+  defaultRunUsage(): Promise<Usage>;
 }
 
 function machineLog(machine: TaskMachine): RunLog {
@@ -35,6 +38,7 @@ function machineLog(machine: TaskMachine): RunLog {
     tasks: async (runId) => (runId === undefined ? [...machine.tasks.values()] : machine.tasksOfRun(runId)).map(toJson),
     task: async (name) => findDetail(machine, name),
     spec: async (id) => findTask(machine, id)?.spec ?? null,
+    defaultRunUsage: async () => machine.defaultRunUsage,
   };
 }
 
@@ -46,6 +50,7 @@ export function archiveLog({ run, tasks }: RunArchive): RunLog {
     tasks: async () => tasks.map(({ detail }) => detail),
     task: async (name) => find(name)?.detail ?? null,
     spec: async (id) => find(id)?.spec ?? null,
+    defaultRunUsage: async () => NO_USAGE,
   };
 }
 
@@ -55,6 +60,10 @@ function liveLog(client: ClusterClient): RunLog {
     tasks: (runId) => client.query(runId === undefined ? { kind: 'tasks' } : { kind: 'tasks', runId }),
     task: (id) => client.query({ kind: 'task', id }),
     spec: (id) => client.query({ kind: 'spec', id }),
+    async defaultRunUsage() {
+      const { usage, defaultRunUsage = usage } = await client.query({ kind: 'overview' });
+      return defaultRunUsage;
+    },
   };
 }
 
@@ -87,6 +96,10 @@ export class SwarmLog implements RunLog {
 
   spec(id: string): Promise<TaskSpec | null> {
     return this.#read((log) => log.spec(id));
+  }
+
+  defaultRunUsage(): Promise<Usage> {
+    return this.#read((log) => log.defaultRunUsage());
   }
 
   async close(): Promise<void> {

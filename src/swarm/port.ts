@@ -35,6 +35,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   })[];
   /** The part of `usage` that counts against `budget`. Absent before level 6, where it is all of `usage`. */
   readonly usageWithoutRuns?: Usage;
+  /** The part of `usage` of tasks without a run. Absent before level 6, where it is all of `usage`. */
+  readonly defaultRunUsage?: Usage;
   readonly budget: {
     readonly maxTokens: number | null;
     readonly maxCostUsd: number | null;

@@ -117,6 +117,7 @@ export function countUsage(
   const budgets = budgetsAffectedBy(state, run);
   state.usage = addUsage(state.usage ?? NO_USAGE, added);
   if (run !== undefined) {
+    state.allRunUsage = addUsage(state.allRunUsage ?? NO_USAGE, added);
     if (run.plan.sharesBudget !== true) state.runUsage = addUsage(state.runUsage ?? NO_USAGE, added);
     putRun(change, { ...run, usage: addUsage(run.usage, added) });
   }

@@ -42,7 +42,7 @@ import {
 import { type IncompleteSubmission, incompleteSubmission, submit } from './submission.ts';
 import type { TaskRecord, TaskState } from './task.ts';
 import { resolveTasks, tasksNamed } from './task-lookup.ts';
-import { NO_USAGE, type Usage } from './usage.ts';
+import { NO_USAGE, type Usage, usageSince } from './usage.ts';
 
 export interface ApplyResult {
   readonly result: TaskResult;
@@ -178,6 +178,12 @@ export class TaskMachine {
   /** Total of all tasks, including those removed from the history. */
   get usage(): Usage {
     return this.#state.usage ?? NO_USAGE;
+  }
+
+  /** The part of `usage` of tasks without a run, including those that were removed from the history. */
+  get defaultRunUsage(): Usage {
+    const { allRunUsage } = this.#state;
+    return allRunUsage === undefined ? this.usage : usageSince(allRunUsage, this.usage);
   }
 
   /** The part of `usage` that counts against the swarm's budget. */

@@ -37,6 +37,7 @@ function createRun({ at, index, state }: Change, command: CommandOf<'start-run'>
   for (let number = 2; state.runs.has(id) || reserved.has(id); number++) id = `${name}-${number}`;
   const usage = adopt ? (state.usage ?? NO_USAGE) : NO_USAGE;
   if (adopt) state.runUsage = usage;
+  if (adopt) state.allRunUsage = usage;
   const budget = adopt ? limitsAfter(state.settings, {}) : {};
   return {
     id,

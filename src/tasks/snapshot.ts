@@ -41,6 +41,7 @@ interface Header {
   /** Absent until the log contains usage, so that releases without it create the same image. */
   readonly usage?: Usage;
   readonly runUsage?: Usage;
+  readonly allRunUsage?: Usage;
   readonly counts: Readonly<Partial<Record<Section, number>>>;
 }
 
@@ -105,8 +106,8 @@ export function captureImage({ state, hash, appliedIndex }: MachineImage): Itera
   const counts = Object.fromEntries(
     Object.entries(sections).map(([name, items]) => [name, items.length]),
   ) as Header['counts'];
-  const { nextOrder, paused, settings, level, usage, runUsage } = state;
-  const scalars = { nextOrder, paused, settings, level, ...present({ usage, runUsage }) };
+  const { nextOrder, paused, settings, level, usage, runUsage, allRunUsage } = state;
+  const scalars = { nextOrder, paused, settings, level, ...present({ usage, runUsage, allRunUsage }) };
   return pieces({ format: FORMAT, appliedIndex, hash: hash.hex, ...scalars, counts }, sections);
 }
 
@@ -175,13 +176,13 @@ export class ImageReader {
       if (found !== count) throw damaged(`expected ${count} ${name}, found ${found}`);
     }
     for (const record of this.#early) this.#state.index.refresh(record);
-    const { nextOrder, paused, settings, level, usage, runUsage, hash, appliedIndex } = header;
+    const { nextOrder, paused, settings, level, usage, runUsage, allRunUsage, hash, appliedIndex } = header;
     Object.assign(this.#state, {
       nextOrder,
       paused,
       settings,
       level,
-      ...present({ usage, runUsage }),
+      ...present({ usage, runUsage, allRunUsage }),
     });
     return { state: this.#state, hash: RunningHash.from(hash), appliedIndex };
   }

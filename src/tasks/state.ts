@@ -73,6 +73,8 @@ export interface MachineState {
   usage?: Usage;
   /** The part of `usage` of runs with a separate budget. It does not count against the budget in `settings`. */
   runUsage?: Usage;
+  /** The part of `usage` of all runs, including those that share the budget and those that were removed. */
+  allRunUsage?: Usage;
   /** Commands of higher levels are ignored, since some member does not know them. */
   level: number;
   readonly members: Map<string, Member>;

@@ -9,10 +9,10 @@ import {
   totalOf,
 } from '../../runs/cost-rows.ts';
 import { readProjectCosts } from '../../runs/costs.ts';
-import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { EXIT, warn } from '../exit.ts';
 import { parseInteger, type ReachOptions, withReach } from '../options.ts';
-import { identityOf, printResult, tableLines } from '../reach.ts';
+import { printResult, tableLines } from '../reach.ts';
+import { readContext } from '../run-context.ts';
 import { costColumns } from '../view/costs.ts';
 import { usageWords } from '../view/status.ts';
 
@@ -43,7 +43,7 @@ const MAX_ROWS = 10;
 
 async function showCosts(options: CostOptions): Promise<void> {
   const { by, days } = options;
-  const { costs: all, skipped } = await readProjectCosts(openProject({ dir: options.dir }), identityOf(options));
+  const { costs: all, skipped } = await readProjectCosts(readContext(options));
   for (const { directory, error } of skipped) warn(`skipped ${directory}: ${error.message}`);
   if (skipped.length > 0) process.exitCode = EXIT.failed;
   const costs = days === undefined ? all : lastDays(all, days);
@@ -67,6 +67,6 @@ function tableOf(by: Grouping, rows: readonly CostRow[], isWhole: boolean): read
   ];
 }
 
-function rowJson(by: Grouping, { name, swarm, usage }: CostRow): Readonly<Record<string, unknown>> {
-  return { [by]: name, ...(by === 'task' ? { swarm } : {}), costUsd: costUsdOf(usage), usage };
+function rowJson(by: Grouping, { name, runId, swarm, usage }: CostRow): Readonly<Record<string, unknown>> {
+  return { [by]: name, ...(by === 'task' ? { swarm, runId } : {}), costUsd: costUsdOf(usage), usage };
 }

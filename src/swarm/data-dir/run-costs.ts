@@ -1,4 +1,4 @@
-/** The cost files of runs. They outlive the directory of a run, which is removed when its tasks are completed. */
+/** The cost files of runs. They outlive the record of a run in the log. */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
@@ -24,10 +24,15 @@ export function saveRunCosts({ root }: SwarmFolder, spending: readonly Spending[
   for (const name of costFiles(folder).slice(0, -MAX_COST_FILES)) rmSync(join(folder, name), { force: true });
 }
 
-/** The costs of runs whose directories were removed, oldest first. @throws SwarmError DATA_FOREIGN, DATA_DAMAGED */
-export function removedRunCosts({ costs, runs }: Pick<ProjectPlace, 'costs' | 'runs'>): readonly RunCosts[] {
-  const removed = costFiles(costs).filter((name) => !existsSync(join(runs, basename(name, '.json'))));
-  return removed.map((name) => ({ run: basename(name, '.json'), spending: readCosts(join(costs, name)) }));
+/** The costs in all files except those of the runs with these keys, oldest first. @throws SwarmError DATA_FOREIGN, DATA_DAMAGED */
+export function storedRunCosts(
+  { costs }: Pick<ProjectPlace, 'costs'>,
+  except: ReadonlySet<string>,
+): readonly RunCosts[] {
+  const keys = costFiles(costs).map((name) => basename(name, '.json'));
+  return keys
+    .filter((run) => !except.has(run))
+    .map((run) => ({ run, spending: readCosts(join(costs, `${run}.json`)) }));
 }
 
 /** Oldest first, because each name starts with the time of its run. */

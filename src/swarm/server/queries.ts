@@ -130,6 +130,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     }),
     usage: machine.usage,
     usageWithoutRuns: machine.usageWithoutRuns,
+    defaultRunUsage: machine.defaultRunUsage,
     budget: {
       maxTokens: isBound(maxTokens) ? maxTokens : null,
       maxCostUsd: isBound(maxCostMicros) ? usdOf(maxCostMicros) : null,

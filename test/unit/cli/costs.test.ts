@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -6,7 +6,7 @@ import { costColumns } from '../../../src/cli/view/costs.ts';
 import { table } from '../../../src/cli/view/table.ts';
 import { costRows, costUsdOf, totalOf } from '../../../src/runs/cost-rows.ts';
 import { locateProject, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { removedRunCosts, saveRunCosts } from '../../../src/swarm/data-dir/run-costs.ts';
+import { saveRunCosts, storedRunCosts } from '../../../src/swarm/data-dir/run-costs.ts';
 import type { Spending } from '../../../src/tasks/spending.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 
@@ -69,7 +69,7 @@ test('what has been used at an unknown time is of no day', () => {
   expect(costRows(unknown, 'day')).toMatchObject([{ name: null }]);
 });
 
-test('what a run has used is known after its folder is gone, and counted once while that is there', () => {
+test('what a run has used is stored, and read unless a log has it', () => {
   const state = mkdtempSync(join(tmpdir(), 'raft-manager-costs-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const project = locateProject(state, {}, state);
@@ -78,7 +78,6 @@ test('what a run has used is known after its folder is gone, and counted once wh
   saveRunCosts(run, []);
   expect(readdirSync(state)).toEqual([]);
   saveRunCosts(run, spending);
-  expect(removedRunCosts(project)).toEqual([{ run: '20261223T100000Z-1', spending }]);
-  mkdirSync(run.root, { recursive: true });
-  expect(removedRunCosts(project)).toEqual([]);
+  expect(storedRunCosts(project, new Set())).toEqual([{ run: '20261223T100000Z-1', spending }]);
+  expect(storedRunCosts(project, new Set(['20261223T100000Z-1']))).toEqual([]);
 });
