@@ -22,13 +22,20 @@ import { printJson, printLine } from '../reach.ts';
 import { submitContext, textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
 import { controlCommands } from './task-change.ts';
+import { historyCommands } from './task-history.ts';
 import { importCommand } from './task-import.ts';
 import { inspectCommands } from './task-inspect.ts';
 import { workCommands } from './task-work.ts';
 
 /** Submits, imports, shows, works on, cancels and retries tasks. */
 export function defineTask(task: Command): void {
-  for (const command of [addCommand(), ...inspectCommands(), ...workCommands(), ...controlCommands()])
+  for (const command of [
+    addCommand(),
+    ...inspectCommands(),
+    ...historyCommands(),
+    ...workCommands(),
+    ...controlCommands(),
+  ])
     task.addCommand(withReach(command));
   task.addCommand(importCommand());
   withExamples(task, 'raft-manager task add build --run "npm run build"');

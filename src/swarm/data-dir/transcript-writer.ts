@@ -12,6 +12,8 @@ import {
   type UntimedEntry,
 } from './transcript-file.ts';
 
+type TextEntry = Extract<UntimedEntry, { readonly text: string }>;
+
 /** Chunks of output are collected for this long, so that a program that prints single characters causes few writes. */
 const FLUSH_MS = 200;
 
@@ -27,7 +29,7 @@ export class TranscriptWriter {
   readonly #onError: (error: unknown) => void;
   #file: number | undefined;
   #bytes = 0;
-  #chunk: (TranscriptEntry & { readonly text: string }) | undefined;
+  #chunk: (TextEntry & { readonly at: number }) | undefined;
   #timer: NodeJS.Timeout | undefined;
   readonly #tail: Buffer[] = [];
   #tailBytes = 0;
@@ -51,7 +53,7 @@ export class TranscriptWriter {
     else this.#append({ at: Date.now(), ...entry });
   }
 
-  #collect(entry: UntimedEntry & { readonly text: string }): void {
+  #collect(entry: TextEntry): void {
     const { at = Date.now(), text: before = '' } = this.#chunk ?? {};
     let text = before + entry.text;
     while (text.length > MAX_TRANSCRIPT_ENTRY_CHARS) {

@@ -10,7 +10,7 @@ import type { Problem } from './problems.ts';
 
 /**
  * A task in the keys of the task file; `id` defaults to a random one. The fields of `TaskSpec` that a file lacks
- * (`timeoutMs`, `maxCostMicros`, `gate`, `worktree`) are accepted too.
+ * (`timeoutMs`, `maxCostMicros`, `gate`, `worktree`, `continues`) are accepted too.
  */
 export interface InlineTask extends Partial<TaskSpec>, TaskDefaults {
   /** Seconds, or a duration such as `5m`. */
@@ -52,14 +52,14 @@ function readInlineTask(
   if (typeof task !== 'object' || task === null || Array.isArray(task)) {
     return readTask(yamlOf(task, at), problems, defaults);
   }
-  const { gate, id = newId('task'), maxCostMicros, timeoutMs, worktree, ...keys } = task;
+  const { continues, gate, id = newId('task'), maxCostMicros, timeoutMs, worktree, ...keys } = task;
   for (const [one, other] of SYNONYMS) {
     if (task[one] === undefined || task[other] === undefined) continue;
     problems.push({ at, message: `\`${one}\` and \`${other}\` cannot be used together; remove one of them` });
   }
   const read = readTask(yamlOf({ id, ...keys }, at), problems, defaults);
   if (read === undefined) return undefined;
-  const spec = { ...read.spec, ...present({ gate, maxCostMicros, timeoutMs, worktree }) };
+  const spec = { ...read.spec, ...present({ continues, gate, maxCostMicros, timeoutMs, worktree }) };
   return worktree === undefined ? { ...read, spec } : { spec };
 }
 

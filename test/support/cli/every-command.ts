@@ -8,6 +8,8 @@ export const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'task import markdown': ['tasks.md'],
   'task import beads': ['issues.jsonl'],
   'task show': ['x'],
+  'task logs': ['x'],
+  'task follow-up': ['x', 'y'],
   'task renew': ['x', '--fence', '1'],
   'task note': ['x', 'y', '--fence', '1'],
   'task complete': ['x', '--fence', '1'],

@@ -1,0 +1,70 @@
+import { elapsed } from '../../protocol/duration.ts';
+import type { AttemptTranscript, TaskTranscript } from '../../runs/transcript.ts';
+import { plain, plainLines } from '../../shell/plain-text.ts';
+import { costText } from '../../tasks/usage.ts';
+
+type Entry = AttemptTranscript['entries'][number];
+
+const LABELS = {
+  prompt: 'prompt',
+  command: 'command',
+  feedback: 'feedback',
+  text: 'agent',
+  output: 'output',
+  check: 'check',
+  notice: 'notice',
+  omitted: 'omitted',
+} as const;
+
+/** The output of `task logs`. Untrusted text is indented, so that it cannot pass for a heading. */
+export function transcriptLines({ attempts, state, taskId }: TaskTranscript): readonly string[] {
+  if (attempts.length === 0) return [`${taskId} is ${state} and has no attempts`];
+  return attempts.flatMap((attempt, index) => [...(index === 0 ? [] : ['']), ...attemptLines(attempt)]);
+}
+
+function attemptLines(attempt: AttemptTranscript): readonly string[] {
+  const { agent, code, endedAt, entries, outcome, startedAt, usage } = attempt;
+  const facts = [
+    plain(agent),
+    outcome ?? 'running',
+    ...(code === null ? [] : [plain(code)]),
+    ...(startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)]),
+    ...(usage === null ? [] : [costText(usage)]),
+  ];
+  const tools = new Map<string, string>();
+  const lines = entries.flatMap((entry) => {
+    if (entry.type === 'tool-call') tools.set(entry.id, entry.name);
+    return ['', ...entryLines(entry, tools)];
+  });
+  return [`attempt ${attempt.attempt}: ${facts.join(', ')}`, ...missingLines(attempt), ...lines];
+}
+
+function missingLines({ entries, hasTranscript, startedAt }: AttemptTranscript): readonly string[] {
+  if (hasTranscript) return [];
+  if (startedAt === null) return ['not started'];
+  const cause = 'no transcript here: the attempt ran on another machine or was claimed, or its transcript has expired';
+  return entries.length === 0 ? [cause] : [`${cause}; showing the recorded output`];
+}
+
+/** `tools`: the names of the calls so far, by id. */
+function entryLines(entry: Entry, tools: ReadonlyMap<string, string>): readonly string[] {
+  if (entry.type === 'tool-call') return [`→ ${plain(entry.name)}`, ...indented(inputLines(entry.input))];
+  const body = indented(plainLines(entry.text));
+  if (entry.type !== 'tool-result') return [LABELS[entry.type], ...body];
+  return [`← ${plain(tools.get(entry.id) ?? 'tool')}${entry.isError ? ' (error)' : ''}`, ...body];
+}
+
+/** One line for each argument; text of several lines follows its name. */
+function inputLines(input: unknown): readonly string[] {
+  const linesOf = (value: unknown) => plainLines(typeof value === 'string' ? value : (JSON.stringify(value) ?? ''));
+  if (input === null) return [];
+  if (typeof input !== 'object' || Array.isArray(input)) return linesOf(input);
+  return Object.entries(input).flatMap(([name, value]) => {
+    const lines = linesOf(value);
+    return lines.length > 1 ? [`${plain(name)}:`, ...indented(lines)] : [`${plain(name)}: ${lines.join('')}`];
+  });
+}
+
+function indented(lines: readonly string[]): readonly string[] {
+  return lines.map((line) => (line === '' ? '' : `  ${line}`));
+}
