@@ -1,28 +1,27 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+/** Translates requests about tasks into calls of the services that the CLI uses. */
+import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { buildTask, execute } from '../swarm/client/task-requests.ts';
-import type { Swarm } from '../swarm/port.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { commandFor } from '../tasks/decision.ts';
-import type { TaskDetail } from '../tasks/task.ts';
+import type { RunContext } from '../runs/context.ts';
+import { RunService } from '../runs/service.ts';
+import { type Submission, submitTasks } from '../runs/submit.ts';
+import { execute } from '../swarm/client/task-requests.ts';
+import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
+import type { WorktreeSpec } from '../tasks/command.ts';
+import { commandFor, type Decision, waitsForPerson } from '../tasks/decision.ts';
+import { qualifiedId } from '../tasks/task-id.ts';
 import { choicesFor } from './cards.ts';
-
-/** Translates requests from the page into the commands that the CLI uses. The state machine accepts or rejects them. */
+import { notRunning, type ShownRun } from './run-view.ts';
+import type { Choice, TaskDefaults } from './wire.ts';
 
 const priority = z.enum(['critical', 'high', 'medium', 'low']);
 const text = z.string().trim().min(1, 'must not be empty');
 
 const SCHEMAS = {
-  task: z.strictObject({
-    title: text,
-    prompt: text.exactOptional(),
-    run: text.exactOptional(),
-    priority: priority.exactOptional(),
-    dependsOn: z.array(z.string()).exactOptional(),
-  }),
+  // The task file's parser validates the other keys.
+  task: z.looseObject({ title: text.exactOptional(), prompt: text.exactOptional(), run: text.exactOptional() }),
   decision: z.strictObject({
     choice: z.enum(['approve', 'answer', 'retry', 'cancel']),
     text: text.exactOptional(),
@@ -37,11 +36,13 @@ const SCHEMAS = {
   swarm: z.strictObject({ paused: z.boolean() }),
 } as const;
 
-/** The user who makes a request, and the swarm that executes it. */
+/** The user who makes a request, and their project. */
 export interface Actor {
-  readonly swarm: Pick<Swarm, 'execute' | 'query'>;
+  readonly context: RunContext;
   /** The user name that is recorded in the log. */
   readonly by: string;
+  /** Aborted when the board closes. */
+  readonly signal: AbortSignal;
 }
 
 /** Validates a request body. @throws SwarmError BAD_INPUT */
@@ -49,26 +50,42 @@ function parseBody<Name extends keyof typeof SCHEMAS>(name: Name, body: unknown)
   return checked(SCHEMAS[name] as z.ZodType, body, 'invalid request', 'BAD_INPUT') as never;
 }
 
-/** @throws SwarmError UNKNOWN_TASK */
-export async function detailOf({ swarm }: Pick<Actor, 'swarm'>, id: string): Promise<TaskDetail> {
-  const task = await swarm.query({ kind: 'task', id });
-  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist`);
-  return task;
+/** @throws SwarmError STOPPED if the run is finished or cancelled. */
+export function checkWritable({ board }: ShownRun): void {
+  if (board.cards.isOver) throw new SwarmError('STOPPED', 'the run has ended and cannot be changed; start a new run');
 }
 
-/** Submits a task and returns its id. It inherits the worktree settings of the task `latest`, if there is one. */
-export async function addTask(actor: Actor, body: unknown, latest: string | undefined): Promise<string> {
-  const { title, ...work } = parseBody('task', body);
-  const template = latest === undefined ? null : await actor.swarm.query({ kind: 'task', id: latest });
-  const spec = buildTask({
-    id: idFor(title),
-    title,
-    ...work,
-    ...present({ worktree: template?.worktree ?? undefined }),
-  });
-  // `execute` fills in the defaults that the task lacks.
-  await execute(actor.swarm, { kind: 'submit', key: randomUUID(), tasks: [spec as Partial<TaskSpec> as TaskSpec] });
-  return spec.id;
+/** Undefined if there is no task, or if the latest one works in the shared checkout. */
+async function latestWorktree(run: ShownRun): Promise<WorktreeSpec | undefined> {
+  // The response follows the notices of all earlier changes, so the cards then include a task that was just added.
+  if (run.board.foot.ended === null) await run.live?.query({ kind: 'reservations' });
+  const latest = run.board.cards.all().at(-1);
+  return latest && ((await run.detail(latest.id)).worktree ?? undefined);
+}
+
+export async function taskDefaults(run: ShownRun): Promise<TaskDefaults> {
+  const worktree = await latestWorktree(run);
+  const { setup = null, verify = null } = worktree ?? {};
+  return { workspace: worktree === undefined ? 'shared' : 'worktree', setup, verify };
+}
+
+/** Submits a task. Unless it sets `workspace`, it works where the latest task does. */
+export async function addTask({ context }: Actor, run: ShownRun, body: unknown): Promise<Submission> {
+  const given = parseBody('task', body) as InlineTask;
+  const { runId } = run;
+  // Nothing would take the task, or it would be added to the run that has started the swarm.
+  if (run.board.foot.runs.some(({ id, state }) => id === runId && state === 'stopped')) throw notRunning();
+  const latest = await latestWorktree(run);
+  const task = { ...present({ id: given.title && idFor(given.title) }), ...placed(given, latest) };
+  const remote = given.workspace === 'worktree' ? latest?.remote : undefined;
+  return submitTasks(context, { tasks: [task], ...present({ remote, run: runId ?? undefined }) });
+}
+
+function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask {
+  if ((task.workspace ?? task.worktree) !== undefined) return task;
+  if (latest === undefined) return { ...task, workspace: 'shared' };
+  const { setup, verify, ...rest } = task;
+  return { ...rest, worktree: { ...latest, ...present({ setup, verify }) } };
 }
 
 /** Derives a task id, which also names the task's branch: `fix-the-login-3f9a` for "Fix the login!". */
@@ -81,34 +98,44 @@ function idFor(title: string): string {
   return `${name}-${randomBytes(2).toString('hex')}`;
 }
 
-export async function decide(actor: Actor, id: string, body: unknown): Promise<void> {
+/** A decision on a task that needs review resumes a stopped run. Cancelling or retrying any other task does not. */
+export async function decide({ by, context }: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
   const { choice, text: answer } = parseBody('decision', body);
-  const choices = choicesFor(await detailOf(actor, id));
+  const task = await run.detail(id);
+  const choices = choicesFor(task);
   if (!choices.includes(choice)) {
     const others = choices.length === 0 ? 'no actions are available' : `available actions: ${choices.join(', ')}`;
     throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
-  if (choice === 'answer') {
-    if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer requires text');
-    await execute(actor.swarm, commandFor(id, { choice, text: answer }, actor.by));
-  } else await execute(actor.swarm, commandFor(id, { choice: choice === 'cancel' ? 'drop' : choice }, actor.by));
+  const decision = decisionOf(choice, answer);
+  const fullId = run.runId === null ? id : qualifiedId(run.runId, id);
+  if (waitsForPerson(task, 'run')) await new RunService(context).decide(fullId, decision, by);
+  else await execute(run, commandFor(id, decision, by));
+}
+
+function decisionOf(choice: Choice, answer: string | undefined): Decision {
+  if (choice !== 'answer') return { choice: choice === 'cancel' ? 'drop' : choice };
+  if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer requires text');
+  return { choice, text: answer };
 }
 
 const MAX_QUOTE_CHARS = 300;
 
-export async function comment(actor: Actor, id: string, body: unknown): Promise<void> {
+export async function comment(actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
   const { line, path, quote, text: message } = parseBody('comment', body);
   const location = path === undefined ? '' : `${path}${line === undefined ? '' : `:${line}`}`;
   const subject = quote === undefined ? location : `${location}\n> ${quote.trim().slice(0, MAX_QUOTE_CHARS)}`;
   const fullText = location === '' ? message : `About ${subject}\n${message}`;
-  await execute(actor.swarm, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
+  await execute(run, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
 }
 
-export async function revise(actor: Actor, id: string, body: unknown): Promise<void> {
-  await execute(actor.swarm, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
+export async function revise(_actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
+  await execute(run, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
 }
 
-export async function pauseOrResume(actor: Actor, body: unknown): Promise<void> {
+export async function pauseOrResume(actor: Actor, run: ShownRun, body: unknown): Promise<void> {
   const { paused } = parseBody('swarm', body);
-  await execute(actor.swarm, paused ? { kind: 'pause', reason: `paused by ${actor.by}` } : { kind: 'resume' });
+  if (run.board.foot.ended !== null)
+    throw new SwarmError('STOPPED', 'the run is not running, so it has no scheduling to pause or resume');
+  await execute(run, paused ? { kind: 'pause', reason: `paused by ${actor.by}` } : { kind: 'resume' });
 }

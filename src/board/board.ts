@@ -1,25 +1,34 @@
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../node/clock.ts';
 import type { Clock } from '../node/port.ts';
-import { hasCode, isSystemError, SwarmError } from '../protocol/errors.ts';
+import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import { isRetriable } from '../swarm/client/retry.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
+import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { countsText, type TaskJson } from '../tasks/task.ts';
-import { Cards, costOf, type SwarmKind } from './cards.ts';
+import { Cards, costOf } from './cards.ts';
+import { coalesce } from './coalesce.ts';
 import type { LineStream } from './line-stream.ts';
 import { linesIn, readLatest } from './output.ts';
-import type { BoardMessage, Card, Foot, OutputLine, OutputPage } from './wire.ts';
+import type { BoardMessage, Card, Foot, OutputLine, OutputPage, RunEntry } from './wire.ts';
+
+/** Where the tasks of one run are read from. All ids are bare. */
+export interface BoardSource {
+  /** Undefined while the swarm is down. */
+  readonly live: Pick<Swarm, 'query'> | undefined;
+  /** Queries the status of every node. Nodes that do not respond are reported as down. */
+  status(): Promise<Pick<ClusterStatus, 'coordinator' | 'nodes'>>;
+  /** Reads the tasks from the log, which needs no running swarm. */
+  storedTasks(): Promise<readonly TaskJson[]>;
+}
 
 export interface BoardOptions {
   /** The name of the swarm. */
   readonly name: string;
-  readonly kind: SwarmKind;
-  readonly swarm: Pick<Swarm, 'execute' | 'query'>;
-  /** Queries the status of every node. Nodes that do not respond are reported as down. */
-  status(): Promise<Pick<ClusterStatus, 'coordinator' | 'nodes'>>;
-  /** Returns the final tasks if the run has ended, and undefined otherwise. */
-  findEnd?(): Promise<readonly TaskJson[] | undefined>;
+  /** Null for the default run. */
+  readonly runId: string | null;
+  readonly source: BoardSource;
   onTrouble(error: Error): void;
   /** Defaults to the system clock. */
   readonly clock?: Clock;
@@ -31,8 +40,9 @@ const BATCH_MS = 100;
 const REFRESH_MS = 5_000;
 const RETRY_MS = 1_000;
 
-/** The footer before the first poll. It assumes a connection, because one node has already responded. */
-const INITIAL_FOOT: Omit<Foot, 'swarm'> = {
+/** The footer before the first poll. It assumes a connection, so that a page does not open with an error. */
+const INITIAL_FOOT: Omit<Foot, 'runId' | 'swarm'> = {
+  runs: [],
   coordinator: null,
   members: [],
   paused: null,
@@ -51,7 +61,7 @@ interface Subscriber {
   isFootStale: boolean;
 }
 
-/** The swarm state that all open pages share. It loads all tasks once and then applies notices. */
+/** The state of one run, shared by all pages that display it. It loads the tasks and then applies notices. */
 export class Board {
   readonly cards: Cards;
   readonly #options: BoardOptions;
@@ -61,22 +71,33 @@ export class Board {
   #foot: Foot;
   /** Notices received during a reload, to be applied again after it; undefined if no reload is running. */
   #buffered: Extract<Notice, { readonly type: 'applied' }>[] | undefined;
-  #needsReload = false;
+  #cancelRetry: (() => void) | undefined;
   #cancelFlush: (() => void) | undefined;
   #cancelRefresh: (() => void) | undefined;
-  #refreshing: Promise<void> | undefined;
-  #queuedRefresh: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(options: BoardOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.cards = new Cards(options.kind);
-    this.#foot = { ...INITIAL_FOOT, swarm: options.name };
+    this.cards = new Cards(options.runId === null ? 'service' : 'run');
+    this.#foot = { ...INITIAL_FOOT, swarm: options.name, runId: options.runId };
   }
 
   get foot(): Foot {
     return this.#foot;
+  }
+
+  /** True while a page displays the cards or the output of a task. */
+  get isInUse(): boolean {
+    return this.#subscribers.size + this.#outputs.size > 0;
+  }
+
+  /** Updates the run selector, and the state of the displayed run; `run` is undefined for the default run. */
+  showRuns(runs: readonly RunEntry[], run: RunJson | undefined): void {
+    if (run === undefined) return this.#setFoot({ runs });
+    if (hasEnded(run.state)) this.cards.end();
+    this.#setFoot({ runs, ended: outcomeOf(run), ...footFieldsOf(run) });
+    this.#scheduleFlush();
   }
 
   onNotice(notice: Notice): void {
@@ -90,22 +111,34 @@ export class Board {
     this.#scheduleFlush();
   }
 
-  /** Reloads all tasks, because notices may have been missed. Retries until it succeeds. */
-  onRelinked(): void {
-    if (this.#buffered !== undefined) this.#needsReload = true;
-    else void this.#reload();
-  }
+  /** Reloads all tasks, because notices may have been missed. After an error it resolves, and retries later. */
+  readonly reload = coalesce(async (): Promise<void> => {
+    if (this.#isClosed) return;
+    this.#cancelRetry?.();
+    this.#buffered = [];
+    try {
+      await this.#readTasks();
+      for (const notice of this.#buffered) this.cards.apply(notice);
+      this.#scheduleFlush();
+      if (this.#subscribers.size > 0) void this.refresh();
+    } catch (error) {
+      this.#report(error);
+      if (!this.#isClosed)
+        this.#cancelRetry = this.#clock.setTimer(this.#clock.now() + RETRY_MS, () => void this.reload());
+    }
+    this.#buffered = undefined;
+  });
 
-  /** Sends all cards to `stream`, followed by incremental updates. */
-  open(stream: LineStream): void {
+  /** Sends all cards to `stream`, followed by incremental updates. Returns a function that unsubscribes. */
+  open(stream: LineStream): () => void {
     // Flush first, so that the new subscriber does not receive pending changes twice.
     this.#flush();
     const subscriber: Subscriber = { stream, staleIds: new Set(), isFootStale: false };
     this.#send(subscriber, { type: 'board', cards: this.cards.all(), foot: this.#foot });
     this.#subscribers.add(subscriber);
     stream.onReady = () => this.#catchUp(subscriber);
-    stream.onClosed(() => this.#subscribers.delete(subscriber));
     void this.refresh();
+    return () => void this.#subscribers.delete(subscriber);
   }
 
   /** Calls `listener` with each batch of new output lines of a task. Returns a function that unsubscribes. */
@@ -119,108 +152,65 @@ export class Board {
   }
 
   /** Refreshes the footer. This repeats every `REFRESH_MS` while a page is open. */
-  refresh(): Promise<void> {
-    if (this.#refreshing === undefined) {
-      this.#refreshing = this.#refreshOnce().finally(() => {
-        this.#refreshing = undefined;
-      });
-      return this.#refreshing;
-    }
-    // The refresh in progress may return data from before this call, so queue another.
-    this.#queuedRefresh ??= this.#refreshing.then(() => {
-      this.#queuedRefresh = undefined;
-      return this.refresh();
-    });
-    return this.#queuedRefresh;
-  }
-
-  async #refreshOnce(): Promise<void> {
-    if (this.#isClosed || this.#foot.ended !== null) return;
+  readonly refresh = coalesce(async (): Promise<void> => {
+    if (this.#isClosed) return;
     this.#cancelRefresh?.();
-    try {
-      await this.#readFoot();
-    } catch (error) {
-      this.#report(error);
-    }
-    this.#scheduleRefresh();
-  }
-
-  /** Schedules the next refresh. With no page open, it queries no node and only checks if the run has ended. */
-  #scheduleRefresh(): void {
-    const { findEnd } = this.#options;
-    if (this.#isClosed || this.#foot.ended !== null || (findEnd === undefined && this.#subscribers.size === 0)) return;
-    this.#cancelRefresh?.();
-    this.#cancelRefresh = this.#clock.setTimer(this.#clock.now() + REFRESH_MS, () => {
-      if (this.#subscribers.size > 0) void this.refresh();
-      else
-        void this.#findEnd().then(
-          () => this.#scheduleRefresh(),
-          (error) => this.#report(error),
-        );
-    });
-  }
+    await this.#readFoot().catch((error: unknown) => this.#report(error));
+    if (this.#isClosed || this.#subscribers.size === 0) return;
+    this.#cancelRefresh = this.#clock.setTimer(this.#clock.now() + REFRESH_MS, () => void this.refresh());
+  });
 
   close(): void {
     this.#isClosed = true;
     this.#cancelFlush?.();
     this.#cancelRefresh?.();
+    this.#cancelRetry?.();
     for (const { stream } of this.#subscribers) stream.end();
   }
 
-  async #reload(): Promise<void> {
-    this.#buffered = [];
-    try {
-      const { swarm } = this.#options;
-      const { appliedIndex } = await swarm.query({ kind: 'overview' });
-      const reservations = await swarm.query({ kind: 'reservations' });
-      const tasks = await swarm.query({ kind: 'tasks' });
-      this.cards.replace(tasks, reservations, appliedIndex);
-      for (const { activity, id, state } of this.cards.all()) {
-        if (state === 'running' && activity === null) {
-          this.cards.recordOutput(id, await readLatest(swarm, id, appliedIndex));
-        }
-      }
-      for (const notice of this.#buffered) this.cards.apply(notice);
-      this.#scheduleFlush();
-      this.#scheduleRefresh();
-    } catch (error) {
-      this.#report(error);
-      this.#needsReload = true;
-      if (!this.#isClosed)
-        await new Promise<void>((resolve) => this.#clock.setTimer(this.#clock.now() + RETRY_MS, resolve));
+  async #readTasks(): Promise<void> {
+    const { source } = this.#options;
+    const { live } = source;
+    if (live === undefined) {
+      this.#setFoot(DISCONNECTED);
+      return this.cards.replace(await source.storedTasks(), [], 0);
     }
-    this.#buffered = undefined;
-    if (!this.#needsReload || this.#isClosed || this.#foot.ended !== null) return;
-    this.#needsReload = false;
-    await this.#reload();
+    try {
+      await this.#readLive(live);
+    } catch (error) {
+      if (source.live === live || this.#isClosed) throw error;
+      // The swarm has stopped during the read.
+      await this.#readTasks();
+    }
+  }
+
+  async #readLive(live: Pick<Swarm, 'query'>): Promise<void> {
+    const { appliedIndex } = await live.query({ kind: 'overview' });
+    const reservations = await live.query({ kind: 'reservations' });
+    const tasks = await live.query({ kind: 'tasks' });
+    this.cards.replace(tasks, reservations, appliedIndex);
+    this.#setFoot({ isConnected: true });
+    for (const { activity, id, state } of this.cards.all()) {
+      if (state === 'running' && activity === null)
+        this.cards.recordOutput(id, await readLatest(live, id, appliedIndex));
+    }
   }
 
   async #readFoot(): Promise<void> {
-    const { status, swarm } = this.#options;
-    if (await this.#findEnd()) return;
-    const { coordinator, nodes } = await status();
+    const { source } = this.#options;
+    const { live } = source;
+    if (live === undefined) return this.#setFoot(DISCONNECTED);
+    const { coordinator, nodes } = await source.status();
+    if (source.live !== live) return;
     const members = nodes
       .filter(({ member }) => member)
       .map(({ id, lag, role }) => ({ id, state: role === 'down' ? 'down' : 'up', lag }) as const);
     const isConnected = nodes.some(({ role }) => role !== 'down');
     this.#setFoot({ coordinator, members, isConnected });
-    if (isConnected) this.#setFoot(footFieldsOf(await swarm.query({ kind: 'overview' })));
-  }
-
-  /** Applies the final state and returns true if the run has ended. */
-  async #findEnd(): Promise<boolean> {
-    const tasks = await this.#options.findEnd?.();
-    if (tasks !== undefined) this.#end(tasks);
-    return tasks !== undefined;
-  }
-
-  #end(tasks: readonly TaskJson[]): void {
-    this.cards.end(tasks);
-    const counts = new Map<string, number>();
-    for (const { state } of this.cards.all()) counts.set(state, (counts.get(state) ?? 0) + 1);
-    const needsReview = this.cards.all().some(({ column }) => column === 'needs-you');
-    const ended = `the run has ended: ${countsText(Object.fromEntries(counts))}${needsReview ? NEXT_STEP : ''}`;
-    this.#setFoot({ ended, coordinator: null, members: [], isConnected: false });
+    if (!isConnected) return;
+    const overview = await live.query({ kind: 'overview' });
+    const holds = (overview.holds ?? []).map(({ account, reason, until }) => ({ account, until, reason }));
+    this.#setFoot({ ...footFieldsOf(overview), holds });
   }
 
   #setFoot(changes: Partial<Foot>): void {
@@ -274,22 +264,44 @@ export class Board {
   #report(error: unknown): void {
     if (!(error instanceof SwarmError || isSystemError(error))) throw error;
     // Connection errors are shown in the footer, and the request is retried.
-    if (!isRetriable(error) && !hasCode(error, 'STOPPED')) this.#options.onTrouble(error);
+    if (!isTransient(error)) this.#options.onTrouble(error);
   }
 }
 
-const NEXT_STEP = '; use "raft-manager review" to review pending tasks and resume it';
+/** Whether a read failed because a swarm is starting, stopping or electing a leader, or a run was just deleted. */
+export function isTransient(error: unknown): boolean {
+  return isRetriable(error) || hasCode(error, 'STOPPED', 'NOT_RUNNING', 'UNKNOWN_RUN') || isCode(error, 'ENOENT');
+}
+
+const DISCONNECTED: Partial<Foot> = { coordinator: null, members: [], holds: [], isConnected: false };
+
+const NEXT_STEPS: Readonly<Record<Exclude<RunJson['state'], 'running'>, string>> = {
+  'needs-review': '; a decision on a task resumes it',
+  interrupted: '; it was interrupted and can be resumed',
+  finished: '',
+  cancelled: '; it was cancelled',
+};
+
+/** Null while the run is running. */
+function outcomeOf({ counts, result, state }: RunJson): string | null {
+  if (state === 'running') return null;
+  const landing = [
+    result?.into == null ? '' : `; landed on ${result.into}`,
+    result?.pullRequest == null ? '' : `; pull request ${result.pullRequest}`,
+    result?.error == null ? '' : `; landing failed: ${result.error.split('\n', 1)[0]}`,
+  ];
+  return `the run has ended: ${countsText(counts) || 'no tasks'}${NEXT_STEPS[state]}${landing.join('')}`;
+}
 
 /** Events that affect the footer. */
 const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused', 'resumed']);
 
-function footFieldsOf({ budget, holds = [], paused, usage }: Overview): Partial<Foot> {
+function footFieldsOf({ budget, paused, usage }: Pick<Overview, 'budget' | 'paused' | 'usage'>): Partial<Foot> {
   const { costIsPartial, costUsd } = costOf(usage);
   return {
     costIsPartial,
     costUsd,
     paused: paused ?? (budget.exhausted === null ? null : `budget exhausted: ${budget.exhausted}`),
-    holds: holds.map(({ account, reason, until }) => ({ account, until, reason })),
   };
 }
 

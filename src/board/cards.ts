@@ -10,7 +10,7 @@ import { outputLines } from './output.ts';
 import type { Card, Choice, Column, OpenedTask } from './wire.ts';
 
 /** In a `run`, every task must complete, so a failed task needs review. */
-export type SwarmKind = 'run' | 'service';
+type SwarmKind = 'run' | 'service';
 
 /** The inputs of a card that are not part of the task record. */
 interface CardContext {
@@ -198,11 +198,15 @@ export class Cards {
     for (const task of tasks) this.#put(task, index);
   }
 
-  /** Sets the final state of a finished run, after which no actions are available. */
-  end(tasks: readonly TaskJson[]): void {
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Marks the run as finished or cancelled: no actions are available, and no task needs review. */
+  end(): void {
+    if (this.#isOver) return;
     this.#isOver = true;
-    this.#activity.clear();
-    this.replace(tasks, [], Number.MAX_SAFE_INTEGER);
+    for (const id of this.#tasks.keys()) this.#dirty.add(id);
   }
 
   apply({ events, index, tasks }: Extract<Notice, { readonly type: 'applied' }>): void {
@@ -239,7 +243,7 @@ export class Cards {
 
   #cardOf(task: CachedTask): Card {
     const card = cardOf(task, {
-      kind: this.#kind,
+      kind: this.#isOver ? 'service' : this.#kind,
       isMerging: [...this.#merging.values()].includes(task.id),
       activity: this.#activity.get(task.id) ?? null,
       waitsFor: isFinished(task.state) ? [] : task.dependsOn.filter((id) => this.#isOpen(id)),
@@ -256,7 +260,8 @@ export class Cards {
   #put({ output: _output, hooks: _hooks, notes: _notes, history: _history, ...task }: TaskJson, index: number): void {
     const wasOpen = this.#isOpen(task.id);
     this.#tasks.set(task.id, task);
-    this.#changes.set(task.id, index);
+    // Indexes start again in a swarm that was replaced, and are unknown for a stopped one.
+    this.#changes.set(task.id, Math.max(index, (this.#changes.get(task.id) ?? 0) + 1));
     this.#dirty.add(task.id);
     for (const id of task.dependsOn) {
       const others = this.#dependents.get(id) ?? new Set();

@@ -1,37 +1,27 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { type AddressInfo, isIP } from 'node:net';
 import { basename } from 'node:path';
-import { sessionIn } from '../executors/agent-cli/saved-session.ts';
-import { isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
-import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
-import { isUp } from '../swarm/data-dir/discovery.ts';
+import { ifCode, isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
+import type { RunContext } from '../runs/context.ts';
+import { expectRunning } from '../swarm/client/client.ts';
+import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster, loadToken } from '../swarm/data-dir/roster.ts';
-import { readRunOrder } from '../swarm/data-dir/run-folder.ts';
-import type { ExecuteOptions, Notice, Query, Swarm } from '../swarm/port.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { isFinished, type TaskDetail, type TaskJson, toDetail } from '../tasks/task.ts';
-import { Board } from './board.ts';
-import type { SwarmKind } from './cards.ts';
+import { findRepository } from '../workspace/check.ts';
 import { OneTimeCode } from './guard.ts';
-import { BoardMetrics } from './metrics.ts';
+import { BoardMetrics, type MeteredSwarm } from './metrics.ts';
 import { loadPage } from './page-files.ts';
+import { Project } from './project.ts';
+import { notRunning } from './run-view.ts';
 import { createWebServer } from './server.ts';
 
-export interface BoardTarget {
-  readonly folder: SwarmFolder;
-  readonly kind: SwarmKind;
-  /** The repository that contains the task worktrees, if there are any. */
-  readonly repository: string | undefined;
-}
-
-export interface ServeOptions extends BoardTarget {
+export interface ServeOptions {
+  readonly context: RunContext;
+  /** The run to show by default. Default: see `chooseRun`. */
+  readonly run?: string | undefined;
   /** The user name that is recorded in the log. */
   readonly by: string;
-  readonly version: string;
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
@@ -48,64 +38,41 @@ export interface RunningBoard {
   close(): Promise<void>;
 }
 
-const STATUS_TIMEOUT_MS = 1_500;
-
 /**
- * Serves the board until `close` is called.
+ * Serves the board until `close` is called. No swarm needs to be running, and none is started in order to read.
  *
  * @throws SwarmError BAD_INPUT if a required certificate is missing, invalid or for another host; PORT_IN_USE;
- *   NOT_RUNNING if no node is reachable.
+ *   UNKNOWN_RUN.
  */
 export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
-  const { by, folder, host, kind, onTrouble, port, repository, tls, version } = options;
+  const { by, host, onTrouble, port, tls } = options;
   const names = hostNamesOf(host, tls);
   const files = loadPage();
-  const client: ClusterClient = new ClusterClient({
-    folder,
-    version,
-    name: `board-${process.pid}`,
-    onNotice(notice) {
-      run?.onNotice(notice);
-      board.onNotice(notice);
-      metrics.onNotice(notice);
-    },
-    onRelinked: () => board.onRelinked(),
-  });
-  const run = kind === 'run' ? new RunSwarm(client, folder) : undefined;
-  const swarm = run ?? client;
-  const status = () => fetchClusterStatus(folder, version, STATUS_TIMEOUT_MS);
-  const { clusterId, workspace } = loadRoster(folder);
-  const metrics = new BoardMetrics({ clusterId, localToken: loadToken(folder), swarm, version, status });
-  const board = new Board({
-    kind,
+  const context = withoutRepeats(options.context);
+  const folder = orElse(() => findSwarmOrJoined(context.project), ifCode('NOT_RUNNING'));
+  const workspace = folder === undefined ? context.cwd : loadRoster(folder).workspace;
+  const repository = await findRepository(workspace).catch(ifCode('BAD_INPUT'));
+  const runs: Project = new Project({
+    context,
     onTrouble,
-    swarm,
     name: basename(repository ?? workspace),
-    status,
-    ...(run === undefined ? {} : { findEnd: () => run.findEnd() }),
+    unseen: folder !== undefined && (await isUnseen(folder, context)) ? folder : undefined,
+    onNotice: (notice) => metrics.onNotice(notice),
   });
+  const metrics = new BoardMetrics({ version: context.identity.version, find: () => meteredSwarm(runs) });
+  const closing = new AbortController();
   const code = new OneTimeCode();
   const hosts = new Set<string>();
   const scheme = tls === undefined ? 'http' : 'https';
   const access = { scheme, hosts, token: randomBytes(24).toString('base64url') } as const;
-  const server = createWebServer({
-    access,
-    code,
-    files,
-    board,
-    metrics,
-    repository,
-    tls,
-    onTrouble,
-    actor: { by, swarm },
-  });
+  const actor = { by, context, signal: closing.signal };
+  const server = createWebServer({ access, actor, code, files, metrics, onTrouble, repository, runs, tls });
   try {
-    await client.watch();
+    await runs.start(options.run);
     server.listen(port, host);
     await once(server, 'listening');
   } catch (error) {
-    board.close();
-    await client.close();
+    await runs.close();
     throw isCode(error, 'EADDRINUSE')
       ? new SwarmError('PORT_IN_USE', `port ${port} is already in use; specify another with --port`)
       : error;
@@ -117,12 +84,38 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
     link: `${origin}/#${access.token}`,
     openingLink: `${origin}/open#${code.text}`,
     async close() {
-      board.close();
+      closing.abort();
+      const closed = runs.close();
       server.close();
       server.closeAllConnections();
-      await client.close();
+      await closed;
     },
   };
+}
+
+/** The logs are read again and again, and would repeat their warnings. */
+function withoutRepeats(context: RunContext): RunContext {
+  const shown = new Set<string>();
+  const warn = (text: string): void => {
+    if (!shown.has(text)) context.warn(text);
+    shown.add(text);
+  };
+  return { ...context, warn };
+}
+
+/** Whether a swarm responds although none of its processes is visible. */
+async function isUnseen(folder: SwarmFolder, { identity }: RunContext): Promise<boolean> {
+  if (isUp(folder)) return false;
+  const responds = await expectRunning({ ...identity, folder }).then(() => true, ifCode('NOT_RUNNING'));
+  return responds === true && !isUp(folder);
+}
+
+async function meteredSwarm(runs: Project): Promise<MeteredSwarm> {
+  await runs.find(undefined);
+  const view = runs.metered;
+  const { folder, live: swarm = { query: () => Promise.reject(notRunning()) } } = view;
+  if (folder === undefined) throw notRunning();
+  return { swarm, clusterId: loadRoster(folder).clusterId, localToken: loadToken(folder), status: () => view.status() };
 }
 
 const LOOPBACK: Readonly<Record<string, readonly string[]>> = {
@@ -167,80 +160,4 @@ function certificateIn({ cert, key }: NonNullable<ServeOptions['tls']>): X509Cer
   return certificate.checkPrivateKey(privateKey)
     ? certificate
     : refuse('--tls-key: the key does not match the certificate');
-}
-
-/**
- * The swarm of a run. Its nodes stop when the run ends, and its directory is removed if all tasks completed. After
- * that, queries are served from the last known state of the tasks.
- */
-class RunSwarm implements Pick<Swarm, 'execute' | 'query'> {
-  readonly #client: ClusterClient;
-  readonly #folder: SwarmFolder;
-  readonly #specs: ReadonlyMap<string, TaskSpec>;
-  /** The last known state of each task. */
-  readonly #lastKnown = new Map<string, TaskJson>();
-  #finalTasks: ReadonlyMap<string, TaskDetail> | undefined;
-
-  constructor(client: ClusterClient, folder: SwarmFolder) {
-    this.#client = client;
-    this.#folder = folder;
-    this.#specs = new Map(readRunOrder(folder)?.tasks.map((spec) => [spec.id, spec]));
-  }
-
-  onNotice(notice: Notice): void {
-    if (notice.type === 'applied') for (const task of notice.tasks) this.#lastKnown.set(task.id, task);
-  }
-
-  execute: Swarm['execute'] = async (command, options) => {
-    if (this.#finalTasks === undefined) return this.#client.execute(command, options);
-    throw new SwarmError(
-      'STOPPED',
-      'the run has ended; use "raft-manager review" to review pending tasks and resume it',
-    );
-  };
-
-  query = (async (query: Query, options?: ExecuteOptions) => {
-    if (this.#finalTasks === undefined) {
-      const result = await this.#client.query(query, options);
-      if (query.kind === 'tasks') for (const task of result as readonly TaskJson[]) this.#lastKnown.set(task.id, task);
-      return result;
-    }
-    if (query.kind === 'task') return this.#finalTasks.get(query.id) ?? null;
-    if (query.kind === 'log') return { lines: [], commitIndex: 0, next: query.from + query.limit + 1 };
-    throw new SwarmError('STOPPED', 'the run has ended');
-  }) as Swarm['query'];
-
-  /** Returns the final tasks if the run has ended, and undefined otherwise. */
-  async findEnd(): Promise<readonly TaskJson[] | undefined> {
-    if (this.#finalTasks !== undefined) return [...this.#finalTasks.values()];
-    const hasRoster = existsSync(this.#folder.roster);
-    if (hasRoster && isUp(this.#folder)) return undefined;
-    // Otherwise the client would search for nodes in a directory that may have been removed.
-    await this.#client.close();
-    const tasks = hasRoster
-      ? await this.#readTasks()
-      : [...this.#lastKnown.values()].map((task) => this.#completed(task));
-    this.#finalTasks = new Map(tasks.map((task) => [task.id, task]));
-    return tasks;
-  }
-
-  async #readTasks(): Promise<readonly TaskDetail[]> {
-    const { readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
-    const records = (await readStoppedSwarm(this.#folder))?.tasks.values() ?? [];
-    return [...records].map((record) => ({ ...toDetail(record), session: sessionIn(record.saved) }));
-  }
-
-  /** Treats an unfinished task as completed, because the final notices may not have arrived. */
-  #completed(task: TaskJson): TaskDetail {
-    const {
-      maxTurns = null,
-      model = null,
-      prompt = null,
-      run = null,
-      timeoutMs = null,
-      worktree = null,
-    } = this.#specs.get(task.id) ?? {};
-    const state = isFinished(task.state) ? task.state : 'completed';
-    return { ...task, state, maxTurns, model, prompt, run, timeoutMs, worktree, maxTokens: null, maxCostUsd: null };
-  }
 }

@@ -6,14 +6,20 @@ import type { Notice, Swarm } from '../swarm/port.ts';
 import type { SwarmMetrics } from '../swarm/telemetry/swarm-metrics.ts';
 import { bearerToken, type HttpText } from '../transport/port.ts';
 
-export interface BoardMetricsOptions {
+/** The swarm that is measured. */
+export interface MeteredSwarm {
   readonly clusterId: string;
   /** The token from the swarm's data directory. It grants full access. */
   readonly localToken: string;
   readonly swarm: Pick<Swarm, 'query'>;
-  readonly version: string;
   /** Queries the status of every node. */
   status(): Promise<Pick<ClusterStatus, 'elections' | 'nodes' | 'term'>>;
+}
+
+export interface BoardMetricsOptions {
+  readonly version: string;
+  /** @throws SwarmError NOT_RUNNING if the project has no swarm. */
+  find(): Promise<MeteredSwarm>;
 }
 
 /** Swarm-wide metrics for Prometheus. Nothing is loaded or counted before the first scrape. */
@@ -40,8 +46,9 @@ export class BoardMetrics {
    * @throws SwarmError UNAUTHORIZED; NO_QUORUM or NOT_RUNNING if no node has responded yet.
    */
   async read(authorization: string | undefined): Promise<HttpText> {
-    await this.#authorize(bearerToken(authorization));
-    const { status, swarm } = this.#options;
+    const metered = await this.#options.find();
+    await this.#authorize(bearerToken(authorization), metered);
+    const { status, swarm } = metered;
     this.#opened ??= this.#open();
     const metrics = await this.#opened;
     const overview = await swarm.query({ kind: 'overview' }).catch(ifSwarmError);
@@ -52,8 +59,7 @@ export class BoardMetrics {
     return { contentType: metrics.contentType, text: await metrics.text(view) };
   }
 
-  async #authorize(token: string): Promise<void> {
-    const { clusterId, localToken, swarm } = this.#options;
+  async #authorize(token: string, { clusterId, localToken, swarm }: MeteredSwarm): Promise<void> {
     const records = await querySecurityRecords(swarm).catch((error: unknown) => {
       if (this.#records === undefined || !(error instanceof SwarmError)) throw error;
       return this.#records;

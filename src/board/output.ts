@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
+import { bareId } from '../tasks/task-id.ts';
 import type { OutputLine, OutputPage } from './wire.ts';
 
 /** The maximum number of lines in a response. */
@@ -105,6 +106,8 @@ async function readBlock(
   return { lines, isFirst };
 }
 
-function taskOf(command: unknown): unknown {
-  return typeof command === 'object' && command !== null && 'taskId' in command ? command.taskId : undefined;
+/** Commands in the log have the full id, also for a client that is scoped to a run. */
+function taskOf(command: unknown): string | undefined {
+  const { taskId } = (command ?? {}) as { readonly taskId?: unknown };
+  return typeof taskId === 'string' ? bareId(taskId) : undefined;
 }

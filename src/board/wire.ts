@@ -13,11 +13,24 @@
  * | GET  /api/tasks/ID/output  | stream of `OutputPage`: the latest lines, then new ones |
  * | GET  /api/tasks/ID/output?before=N | `OutputPage` with the lines before line `N` |
  * | GET  /api/tasks/ID/changes | `Changes` |
- * | POST /api/tasks            | `NewTask` → `Card` |
+ * | GET  /api/task-defaults    | `TaskDefaults` |
+ * | POST /api/tasks            | `NewTask` → `AddedTask` |
  * | POST /api/tasks/ID/decide  | `Decision` → `Card` |
  * | POST /api/tasks/ID/comment | `Comment` → `Card` |
  * | POST /api/tasks/ID/revise  | `Revision` → `Card` |
  * | POST /api/swarm            | `{paused: boolean}` → `Foot` |
+ *
+ * These routes refer to the run that the board shows by default, and use bare task ids. Each also exists below
+ * `/api/runs/RUN`, such as `/api/runs/RUN/tasks`, for a specific run. `default` names the tasks that belong to no run.
+ *
+ * | request | body → response |
+ * |---|---|
+ * | GET  /api/runs             | the records of all runs, newest first |
+ * | POST /api/runs             | a plan and options (`newRun` in `run-actions.ts`) → the record, with `warnings` |
+ * | GET  /api/runs/RUN         | `{run, tasks}` |
+ * | POST /api/runs/RUN/resume  | `{}`, or a new budget → the record, with `warnings` |
+ * | POST /api/runs/RUN/cancel  | `{}` → the record of the run |
+ * | POST /api/runs/RUN/land    | `LandRequest` → `Landed` |
  *
  * The page has no inline script or style: `default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';
  * font-src 'self'; connect-src 'self'`.
@@ -74,26 +87,47 @@ export interface Card {
   readonly changes: number;
 }
 
-/** The swarm status that the page footer displays. */
+export type RunAction = 'resume' | 'cancel' | 'land';
+
+/** An entry of the run selector. */
+export interface RunEntry {
+  /** Null for the default run. */
+  readonly id: string | null;
+  /** running, needs-review, interrupted, finished or cancelled. The default run is running or stopped, like its swarm. */
+  readonly state: string;
+  /** The number of its tasks that need review. */
+  readonly needsReview: number;
+  /** The branch that it lands on by default; null for the current branch. */
+  readonly into: string | null;
+  /** The actions that are currently available to the user. */
+  readonly actions: readonly RunAction[];
+}
+
+/** The status of the displayed run and its swarm. */
 export interface Foot {
   readonly swarm: string;
+  /** The run that the cards belong to; null for the default run. */
+  readonly runId: string | null;
+  /** The default run if it is in use, then all other runs, newest first. */
+  readonly runs: readonly RunEntry[];
   /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
   /** `lag` is the number of log entries by which a member trails the newest entry. */
   readonly members: readonly { readonly id: string; readonly state: 'up' | 'down'; readonly lag: number }[];
   /** Why scheduling is paused, for display; null if it is not. */
   readonly paused: string | null;
-  /** Like `Card.costUsd`, summed over all tasks that the swarm has ever run. */
+  /** Like `Card.costUsd`, summed over the run. For the default run: over all tasks that the swarm has ever run. */
   readonly costUsd: number | null;
   readonly costIsPartial: boolean;
   /** Paused accounts, for example after a usage limit. `until` is in epoch ms. */
   readonly holds: readonly { readonly account: string; readonly until: number; readonly reason: string }[];
   /** False while no node is reachable. The cards then show the last known state. */
   readonly isConnected: boolean;
-  /** The outcome of a finished run, for display; null until then. A finished run is read-only. */
+  /** The outcome of a run that has stopped or ended, for display; null while it is running. */
   readonly ended: string | null;
 }
 
+/** `board` replaces all cards. It is sent again when `/api/board` switches to another run. */
 export type BoardMessage =
   | { readonly type: 'board'; readonly cards: readonly Card[]; readonly foot: Foot }
   | { readonly type: 'cards'; readonly changed: readonly Card[]; readonly removed: readonly string[] }
@@ -166,13 +200,44 @@ export interface ChangedLine {
   readonly text: string;
 }
 
-/** Requires `prompt`, `run` or both. */
+export type Workspace = 'shared' | 'worktree';
+
+/** Where a new task runs unless it sets `workspace`: the settings of the latest task. */
+export interface TaskDefaults {
+  readonly workspace: Workspace;
+  readonly setup: string | null;
+  readonly verify: string | null;
+}
+
+/** Requires `prompt`, `run` or both. The other keys of a task in a task file are accepted too. */
 export interface NewTask {
   readonly title: string;
   readonly prompt?: string;
   readonly run?: string;
   readonly priority?: Priority;
   readonly dependsOn?: readonly string[];
+  readonly workspace?: Workspace;
+  readonly setup?: string;
+  readonly verify?: string;
+}
+
+export interface AddedTask extends Card {
+  /** For display: for example, that no worker can take the task. */
+  readonly warnings: readonly string[];
+}
+
+/** `into` defaults to the target of the run, and otherwise to the current branch. */
+export interface LandRequest {
+  readonly into?: string;
+  /** Open a pull request instead of merging. */
+  readonly pr?: boolean;
+}
+
+export interface Landed {
+  /** The branch that the result was merged into; null for a pull request. */
+  readonly into: string | null;
+  /** The outcome, for display. */
+  readonly lines: readonly string[];
 }
 
 /** `text` applies only to the choice `answer`. */

@@ -4,8 +4,8 @@ import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { Card, ChangedFile, ChangedLine, Changes } from '../wire.ts';
 import { initiallyExpanded } from './arrange.ts';
 import { visible } from './format.ts';
-import { taskPath, useFetch } from './requests.ts';
-import { comment, now } from './state.ts';
+import { useFetch } from './requests.ts';
+import { comment, now, taskPath } from './state.ts';
 
 /** The diff is polled, because the server does not report file edits by a running agent. */
 const POLL_MS = 10_000;

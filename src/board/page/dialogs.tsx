@@ -1,11 +1,13 @@
 import { useSignal } from '@preact/signals';
-import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { Card, Priority } from '../wire.ts';
-import { dependentsOf, PRIORITIES } from './arrange.ts';
+import type { JSX } from 'preact';
+import type { Card } from '../wire.ts';
+import { AddTask } from './add-task.tsx';
+import { dependentsOf } from './arrange.ts';
 import { visible } from './format.ts';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
-import { add, cards, decide, dialog } from './state.ts';
+import { closeDialog, Modal } from './modal.tsx';
+import { RunDialog } from './runs.tsx';
+import { cards, decide, dialog } from './state.ts';
 
 export function Dialogs(): JSX.Element | null {
   const current = dialog.value;
@@ -16,31 +18,11 @@ export function Dialogs(): JSX.Element | null {
       return <Keys />;
     case 'cancel':
       return <CancelTask card={current.card} />;
+    case 'run':
+      return <RunDialog action={current.action} run={current.run} />;
     default:
       return null;
   }
-}
-
-function Modal({ children, name }: { name: string; children: ComponentChildren }): JSX.Element {
-  const box = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => box.current?.showModal(), []);
-  return (
-    <dialog
-      ref={box}
-      aria-labelledby="dialog-name"
-      onClose={() => {
-        dialog.value = undefined;
-      }}
-    >
-      <h2 id="dialog-name">{name}</h2>
-      {children}
-    </dialog>
-  );
-}
-
-/** Closes the dialog natively, so that the browser restores the previous focus. */
-function closeDialog(): void {
-  document.querySelector('dialog')?.close();
 }
 
 function CancelTask({ card }: { card: Card }): JSX.Element {
@@ -123,121 +105,6 @@ function Keys(): JSX.Element {
           Close
         </button>
       </div>
-    </Modal>
-  );
-}
-
-interface Form {
-  readonly title: string;
-  readonly kind: 'prompt' | 'run';
-  readonly work: string;
-  readonly priority: Priority;
-  readonly after: string;
-}
-
-const EMPTY: Form = { title: '', kind: 'prompt', work: '', priority: 'medium', after: '' };
-/** The form content, which is preserved when the dialog closes. */
-let savedForm = EMPTY;
-
-function AddTask(): JSX.Element {
-  const form = useSignal(savedForm);
-  const error = useSignal<string | undefined>(undefined);
-  const set = (changed: Partial<Form>): void => {
-    savedForm = { ...form.value, ...changed };
-    form.value = savedForm;
-    error.value = undefined;
-  };
-  const send = async (): Promise<void> => {
-    const { after, kind, priority, title, work } = form.value;
-    const dependsOn = after.split(/[\s,]+/).filter(Boolean);
-    const unknown = dependsOn.filter((id) => !cards.value.has(id));
-    if (unknown.length > 0) error.value = `Unknown task: ${unknown.join(', ')}.`;
-    else if (kind === 'run' && work.trim() === '') error.value = 'Enter a command.';
-    if (error.value !== undefined) return;
-    // For an agent the title alone can be enough.
-    const text = work.trim() === '' ? title.trim() : work;
-    if (!(await add({ title: title.trim(), [kind]: text, priority, dependsOn }))) return;
-    savedForm = EMPTY;
-    closeDialog();
-  };
-  const { after, kind, priority, title, work } = form.value;
-  return (
-    <Modal name="Add a task">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void send();
-        }}
-        onKeyDown={(event) => {
-          if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
-        }}
-      >
-        <label for="new-title">Title</label>
-        <input
-          id="new-title"
-          required
-          autocomplete="off"
-          dir="auto"
-          value={title}
-          onInput={({ currentTarget }) => set({ title: currentTarget.value })}
-        />
-        <fieldset>
-          <legend>Task type</legend>
-          <label>
-            <input type="radio" name="kind" checked={kind === 'prompt'} onChange={() => set({ kind: 'prompt' })} />
-            Agent prompt
-          </label>
-          <label>
-            <input type="radio" name="kind" checked={kind === 'run'} onChange={() => set({ kind: 'run' })} />
-            Shell command
-          </label>
-        </fieldset>
-        <label for="new-work">{kind === 'prompt' ? 'Prompt (defaults to the title)' : 'Command'}</label>
-        <textarea
-          id="new-work"
-          rows={6}
-          dir="auto"
-          class={kind === 'run' ? 'code' : ''}
-          value={work}
-          onInput={({ currentTarget }) => set({ work: currentTarget.value })}
-        />
-        <div class="row">
-          <div>
-            <label for="new-priority">Priority</label>
-            <select
-              id="new-priority"
-              value={priority}
-              onChange={({ currentTarget }) => set({ priority: currentTarget.value as Priority })}
-            >
-              {PRIORITIES.map((one) => (
-                <option key={one}>{one}</option>
-              ))}
-            </select>
-          </div>
-          <div>
-            <label for="new-after">Depends on (task IDs)</label>
-            <input
-              id="new-after"
-              autocomplete="off"
-              value={after}
-              onInput={({ currentTarget }) => set({ after: currentTarget.value })}
-            />
-          </div>
-        </div>
-        {error.value !== undefined && (
-          <p class="error" role="alert">
-            {error.value}
-          </p>
-        )}
-        <div class="buttons">
-          <button type="submit" class="main" data-key="Ctrl ⏎">
-            Add
-          </button>
-          <button type="button" onClick={closeDialog}>
-            Close
-          </button>
-        </div>
-      </form>
     </Modal>
   );
 }

@@ -1,6 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
-import type { Card, Foot } from '../wire.ts';
+import type { Card, Foot, RunEntry } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */
 export function duration(ms: number): string {
@@ -55,6 +55,16 @@ export function cost({ costIsPartial, costUsd, tokens }: Pick<Card, 'costIsParti
 /** The part of a branch that differs between the tasks of a run. */
 export function shortBranch(branch: string): string {
   return branch.replace(/^raft\/[^/]+\//, '');
+}
+
+/** `plan-1226-0605 · running · 2 to review`. */
+export function runLabel({ id, needsReview, state }: RunEntry): string {
+  const parts = [
+    id ?? 'default run',
+    state.replace('-', ' '),
+    ...(needsReview > 0 ? [`${needsReview} to review`] : []),
+  ];
+  return parts.join(' · ');
 }
 
 /** `5 members`, `5 members, coder-3 is down`, `5 members, 3 are down`. */

@@ -16,6 +16,7 @@ import {
   select,
   selected,
   setPaused,
+  takesTasks,
 } from './state.ts';
 
 export const CHOICE_KEYS: Readonly<Record<Choice, string>> = { approve: 'a', answer: 'n', retry: 'r', cancel: 'c' };
@@ -59,7 +60,7 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   '+': () => withTask((card) => raise(card, 1)),
   '-': () => withTask((card) => raise(card, -1)),
   t: () => {
-    dialog.value = { kind: 'add' };
+    if (takesTasks.value) dialog.value = { kind: 'add' };
   },
   p: () => void setPaused(foot.value?.paused === null),
   '/': () => document.getElementById('filter')?.focus(),

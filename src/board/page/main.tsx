@@ -5,7 +5,21 @@ import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
 import { clock, cost, duration, membersText, visible } from './format.ts';
 import { onKey } from './keys.ts';
-import { connection, counts, dialog, filter, follow, foot, notice, now, readAddress, setPaused } from './state.ts';
+import { OtherRuns, otherRuns, RunBar } from './runs.tsx';
+import {
+  connection,
+  counts,
+  currentRun,
+  dialog,
+  filter,
+  follow,
+  foot,
+  notice,
+  now,
+  readAddress,
+  setPaused,
+  takesTasks,
+} from './state.ts';
 import { TaskPanel } from './task-panel.tsx';
 // Style sheets, in the order in which their rules apply.
 import './frame.css';
@@ -18,7 +32,9 @@ function App(): JSX.Element {
   return (
     <>
       <Header />
+      <RunBar />
       <Banner />
+      <OtherRuns />
       <main>
         <Board />
         <TaskPanel />
@@ -61,7 +77,13 @@ function Header(): JSX.Element {
           filter.value = currentTarget.value;
         }}
       />
-      <button type="button" aria-disabled={isOver} aria-keyshortcuts="t" data-key="t" onClick={() => openDialog('add')}>
+      <button
+        type="button"
+        aria-disabled={!takesTasks.value}
+        aria-keyshortcuts="t"
+        data-key="t"
+        onClick={() => openDialog('add')}
+      >
         Add task
       </button>
       <button
@@ -87,7 +109,7 @@ function Header(): JSX.Element {
 }
 
 function openDialog(kind: 'add' | 'keys'): void {
-  if (kind === 'keys' || foot.value?.ended === null) dialog.value = { kind };
+  if (kind === 'keys' || takesTasks.value) dialog.value = { kind };
 }
 
 /** A banner for the end of the run or a scheduling pause. */
@@ -100,7 +122,12 @@ function Banner(): JSX.Element | null {
 function Notice(): JSX.Element {
   const message = notice.value;
   return (
-    <div class="notice" role={message?.isError === true ? 'alert' : 'status'} hidden={message === undefined}>
+    <div
+      class="notice"
+      data-kind={message?.kind}
+      role={message === undefined || message.kind === 'success' ? 'status' : 'alert'}
+      hidden={message === undefined}
+    >
       {message !== undefined && (
         <>
           <span dir="auto">{visible(message.text)}</span>
@@ -146,7 +173,8 @@ function Disconnected({ since }: { since: number }): JSX.Element {
 
 function SwarmState({ line }: { line: Foot }): JSX.Element {
   const { coordinator, ended, holds, isConnected, members } = line;
-  if (ended !== null) return <span>The board is read-only.</span>;
+  if (ended !== null) return <span>The run is not running.</span>;
+  if (currentRun.value?.state === 'stopped') return <span>No swarm is running.</span>;
   if (!isConnected) return <span class="lost">All nodes are unreachable. Showing the last known state.</span>;
   const lag = Math.max(0, ...members.filter(({ state }) => state === 'up').map((member) => member.lag));
   const areAllUp = members.every(({ state }) => state === 'up');
@@ -172,9 +200,9 @@ const announcement = signal('');
 let previousCount = 0;
 let announceTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** Shows the number of tasks that need review in the tab, where it is visible from other tabs. */
+/** Shows the number of tasks of all runs that need review in the tab, where it is visible from other tabs. */
 effect(() => {
-  const waiting = counts.value['needs-you'];
+  const waiting = counts.value['needs-you'] + otherRuns.value.reduce((sum, { needsReview }) => sum + needsReview, 0);
   const name = visible(foot.value?.swarm ?? 'raft-manager');
   document.title = waiting === 0 ? name : `(${waiting}) ${name}`;
   document.querySelector('link[rel=icon]')?.setAttribute('href', waiting === 0 ? '/icon.svg' : '/icon-needs-you.svg');

@@ -4,8 +4,8 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Card, OutputLine, OutputPage } from '../wire.ts';
 import { appendOutput, NO_OUTPUT, type Output, prependOutput } from './arrange.ts';
 import { visible } from './format.ts';
-import { messageOf, request, stream, taskPath } from './requests.ts';
-import { connection } from './state.ts';
+import { messageOf, request, stream } from './requests.ts';
+import { connection, taskPath } from './state.ts';
 
 /** The number of lines retained while the user follows the output, and while the user has scrolled up. */
 const MAX_LINES = { following: 2000, reading: 20_000 };

@@ -32,10 +32,6 @@ export function storeToken(token: string): void {
   sessionStorage.setItem(TOKEN, token);
 }
 
-export function taskPath(id: string, part = ''): string {
-  return `/api/tasks/${encodeURIComponent(id)}${part}`;
-}
-
 /** Sends a POST request if `body` is given, and a GET request otherwise. */
 export async function request<T>(
   path: string,

@@ -1,8 +1,23 @@
 /** The state of the page and the user actions on it. Components read the signals and call the functions. */
 import { batch, computed, effect, signal } from '@preact/signals';
-import type { BoardMessage, Card, Choice, Column, Comment, Foot, NewTask, Priority, Revision } from '../wire.ts';
+import type {
+  AddedTask,
+  BoardMessage,
+  Card,
+  Choice,
+  Column,
+  Comment,
+  Foot,
+  Landed,
+  LandRequest,
+  NewTask,
+  Priority,
+  Revision,
+  RunAction,
+  RunEntry,
+} from '../wire.ts';
 import { arrange, COLUMNS, type Columns, PRIORITIES } from './arrange.ts';
-import { hasToken, RequestError, request, storeToken, stream, taskPath } from './requests.ts';
+import { hasToken, RequestError, request, storeToken, stream } from './requests.ts';
 
 export type View = 'about' | 'output' | 'changes';
 
@@ -14,12 +29,29 @@ export type Connection =
   | { readonly state: 'refused' };
 
 /** A modal dialog. */
-export type Dialog = { readonly kind: 'add' | 'keys' } | { readonly kind: 'cancel'; readonly card: Card };
+export type Dialog =
+  | { readonly kind: 'add' | 'keys' }
+  | { readonly kind: 'cancel'; readonly card: Card }
+  | { readonly kind: 'run'; readonly action: RunAction; readonly run: RunEntry };
+
+interface Notice {
+  readonly text: string;
+  readonly kind: 'success' | 'warning' | 'error';
+}
 
 export const connection = signal<Connection>({ state: 'connecting' });
 export const cards = signal<ReadonlyMap<string, Card>>(new Map());
 /** Undefined until the first response. */
 export const foot = signal<Foot | undefined>(undefined);
+export const isLoaded = computed(() => foot.value !== undefined);
+/** The name of the displayed run in URLs. */
+export const runName = computed(() => nameOf(foot.value?.runId ?? null));
+/** The displayed run. */
+export const currentRun = computed(() => foot.value?.runs.find(({ id }) => id === foot.value?.runId));
+/** False before the first response, and for a run that is finished or cancelled. */
+export const takesTasks = computed(
+  () => isLoaded.value && !['finished', 'cancelled'].includes(currentRun.value?.state ?? ''),
+);
 export const filter = signal('');
 let arranged: Columns | undefined;
 export const columns = computed(() => {
@@ -40,7 +72,7 @@ export const currentColumn = signal<Column>('needs-you');
 export const opened = signal<{ readonly id: string; readonly view: View } | undefined>(undefined);
 export const dialog = signal<Dialog | undefined>(undefined);
 /** The result of the user's latest action. */
-export const notice = signal<{ readonly text: string; readonly isError: boolean } | undefined>(undefined);
+export const notice = signal<Notice | undefined>(undefined);
 /** The ids of the tasks with a request in flight. */
 export const pending = signal<ReadonlySet<string>>(new Set());
 /** The current time in epoch ms, for relative times such as `4m`. */
@@ -48,6 +80,45 @@ export const now = signal(Date.now());
 setInterval(() => {
   now.value = Date.now();
 }, 1000);
+
+// ---- runs
+
+export function nameOf(runId: string | null): string {
+  return runId ?? 'default';
+}
+
+/** Requests name the displayed run, because the default run of the server can change at any time. */
+export function runPath(part: string, name = runName.value): string {
+  return `/api/runs/${encodeURIComponent(name)}${part}`;
+}
+
+export function taskPath(id: string, part = ''): string {
+  return runPath(`/tasks/${encodeURIComponent(id)}${part}`);
+}
+
+/** The run that the user selected; undefined to follow the default of the server. */
+let chosenRun = new URLSearchParams(location.search).get('run') ?? undefined;
+/** Aborted to connect again for another run. */
+let listening = new AbortController();
+
+/** Displays another run, and stays with it. */
+export function showRun(name: string | undefined): void {
+  clearTimeout(addressTimer);
+  opened.value = undefined;
+  selected.value = undefined;
+  connectTo(name, '');
+}
+
+function connectTo(name: string | undefined, hash: string): void {
+  chosenRun = name;
+  queued.length = 0;
+  history.replaceState(null, '', `${pageAddress()}${hash}`);
+  listening.abort();
+}
+
+function pageAddress(): string {
+  return chosenRun === undefined ? location.pathname : `${location.pathname}?run=${encodeURIComponent(chosenRun)}`;
+}
 
 // ---- server updates
 
@@ -69,6 +140,11 @@ function flush(): void {
   flushTimer = undefined;
   const messages = queued.splice(0);
   const isFirst = foot.value === undefined;
+  const switches = messages.some((message) => message.type === 'board' && message.foot.runId !== foot.value?.runId);
+  // The run must not change under a user who is reading a task or filling in a dialog.
+  if (switches && !isFirst && chosenRun === undefined && (opened.value ?? dialog.value) !== undefined) {
+    return connectTo(runName.value, location.hash);
+  }
   batch(() => {
     for (const message of messages) if (message.type !== 'cards') foot.value = message.foot;
     if (messages.some(({ type }) => type !== 'foot')) cards.value = cardsAfter(messages);
@@ -93,6 +169,11 @@ export async function follow(): Promise<void> {
   for (let failures = 0; hasToken(); failures += 1) {
     const error = await listen();
     if (error?.code === 'UNAUTHORIZED') break;
+    if (error?.code === 'UNKNOWN_RUN' && chosenRun !== undefined) {
+      notice.value = { text: error.message, kind: 'error' };
+      showRun(undefined);
+    }
+    if (listening.signal.aborted) continue;
     if (connection.value.state === 'open') failures = 0;
     if (connection.value.state !== 'lost') connection.value = { state: 'lost', since: Date.now() };
     await pause(Math.min(MAX_BACKOFF_MS, 250 * 2 ** failures));
@@ -102,13 +183,18 @@ export async function follow(): Promise<void> {
 
 /** Applies server messages until the connection closes. Returns the error, if there was one. */
 async function listen(): Promise<RequestError | undefined> {
+  listening = new AbortController();
+  const { signal: aborted } = listening;
+  const path = chosenRun === undefined ? '/api/board' : runPath('/board', chosenRun);
   try {
-    for await (const messages of stream<BoardMessage>('/api/board', new AbortController().signal)) {
+    for await (const messages of stream<BoardMessage>(path, aborted)) {
+      if (aborted.aborted) break;
       if (connection.value.state !== 'open') connection.value = { state: 'open' };
       receive(messages);
     }
     return undefined;
   } catch (error) {
+    if (aborted.aborted) return undefined;
     if (error instanceof RequestError) return error;
     throw error;
   }
@@ -136,7 +222,7 @@ export function readAddress(): void {
   if (token !== '') {
     // Keep the token out of the address bar and the history.
     storeToken(token);
-    history.replaceState(null, '', id === '' ? location.pathname : `#/${id}/${view}`);
+    history.replaceState(null, '', id === '' ? pageAddress() : `#/${id}/${view}`);
     if (connection.value.state !== 'connecting') location.reload();
   }
   opened.value = id === '' ? undefined : { id: decoded(id), view: isView(view) ? view : 'about' };
@@ -166,7 +252,7 @@ function scheduleAddressUpdate(): void {
 }
 
 function addressOf({ id, view }: { readonly id: string; readonly view: View }): string {
-  return `#/${encodeURIComponent(id)}/${view}`;
+  return `${pageAddress()}#/${encodeURIComponent(id)}/${view}`;
 }
 
 // ---- navigation
@@ -198,7 +284,7 @@ export function close(): void {
   clearTimeout(addressTimer);
   opened.value = undefined;
   if ((history.state as { isOpened?: boolean } | null)?.isOpened === true) history.back();
-  else history.replaceState(null, '', location.pathname);
+  else history.replaceState(null, '', pageAddress());
 }
 
 // ---- actions
@@ -238,12 +324,24 @@ async function change(card: Card, part: string, body: object, done: string): Pro
   return changed !== undefined;
 }
 
-/** Resolves to false if the request fails. */
-export async function add(task: NewTask): Promise<boolean> {
-  const card = await attempt(request<Card>('/api/tasks', { body: task }), `Added: ${task.title}`);
-  if (card === undefined) return false;
-  if (!cards.value.has(card.id)) put(card);
-  return true;
+/** @throws RequestError */
+export async function add(task: NewTask): Promise<void> {
+  const name = runName.value;
+  const { warnings, ...card } = await request<AddedTask>(runPath('/tasks'), { body: task });
+  flush();
+  if (name === runName.value && !cards.value.has(card.id)) put(card);
+  const done = `Added: ${task.title}`;
+  if (warnings.length === 0) showSuccess(done);
+  else notice.value = { text: [done, ...warnings].join('\n'), kind: 'warning' };
+}
+
+/** @throws RequestError */
+export async function changeRun({ id }: RunEntry, action: RunAction, body: LandRequest): Promise<void> {
+  const name = nameOf(id);
+  const result = await request<Landed>(runPath(`/${action}`, name), { body });
+  // The outcome of a landing stays, because it may contain the URL of a pull request.
+  if (action === 'land') notice.value = { text: result.lines.join('\n'), kind: 'success' };
+  else showSuccess(`${action === 'resume' ? 'Resumed' : 'Cancelled'}: ${name}`);
 }
 
 function put(card: Card): void {
@@ -253,7 +351,7 @@ function put(card: Card): void {
 export async function setPaused(paused: boolean): Promise<void> {
   const message = paused ? 'Paused: running tasks will finish, and no new tasks will start' : 'Resumed';
   const before = foot.value;
-  const changed = await attempt(request<Foot>('/api/swarm', { body: { paused } }), message);
+  const changed = await attempt(request<Foot>(runPath('/swarm'), { body: { paused } }), message);
   if (changed !== undefined && foot.value === before) foot.value = changed;
 }
 
@@ -271,16 +369,16 @@ async function attempt<T>(answer: Promise<T>, done: string): Promise<T | undefin
     return value;
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    notice.value = { text: `Request failed: ${error.message}`, isError: true };
+    notice.value = { text: `Request failed: ${error.message}`, kind: 'error' };
     return undefined;
   }
 }
 
 const NOTICE_MS = 5000;
 
-/** Shows a success message for `NOTICE_MS`. Errors, in contrast, stay until they are dismissed. */
+/** Shows a success message for `NOTICE_MS`. Errors and warnings, in contrast, stay until they are dismissed. */
 function showSuccess(text: string): void {
-  const message = { text, isError: false };
+  const message = { text, kind: 'success' } as const;
   notice.value = message;
   setTimeout(() => {
     if (notice.value === message) notice.value = undefined;
@@ -291,13 +389,18 @@ function showSuccess(text: string): void {
 
 const DRAFTS = 'drafts';
 
-export const drafts = signal<ReadonlyMap<string, string>>(
+const drafts = signal<ReadonlyMap<string, string>>(
   new Map(JSON.parse(sessionStorage.getItem(DRAFTS) ?? '[]') as [string, string][]),
 );
 
 effect(() => sessionStorage.setItem(DRAFTS, JSON.stringify([...drafts.value])));
 
+export function draftOf(id: string): string {
+  return drafts.value.get(`${runName.value}/${id}`) ?? '';
+}
+
 export function draft(id: string, text: string): void {
-  const others = [...drafts.value].filter(([other]) => other !== id);
-  drafts.value = new Map(text === '' ? others : [...others, [id, text]]);
+  const key = `${runName.value}/${id}`;
+  const others = [...drafts.value].filter(([other]) => other !== key);
+  drafts.value = new Map(text === '' ? others : [...others, [key, text]]);
 }

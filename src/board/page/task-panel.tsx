@@ -8,19 +8,22 @@ import { ChangesView } from './changes.tsx';
 import { clock, cost, statusText, visible } from './format.ts';
 import { focusPanel, focusSelected } from './keys.ts';
 import { OutputView } from './output.tsx';
-import { type FetchState, taskPath, useFetch } from './requests.ts';
+import { type FetchState, useFetch } from './requests.ts';
 import {
   cards,
   close,
   comment,
   decide,
   draft,
-  drafts,
+  draftOf,
+  isLoaded,
   now,
   open,
   opened,
   pending,
   revise,
+  runName,
+  taskPath,
   type View,
 } from './state.ts';
 
@@ -32,7 +35,8 @@ const VIEWS: readonly { readonly id: View; readonly name: string }[] = [
 
 export function TaskPanel(): JSX.Element | null {
   const at = opened.value;
-  return at === undefined ? null : <Panel id={at.id} view={at.view} />;
+  // The run of the task is unknown until the first response.
+  return at === undefined || !isLoaded.value ? null : <Panel key={runName.value} id={at.id} view={at.view} />;
 }
 
 function Panel({ id, view }: { id: string; view: View }): JSX.Element {
@@ -113,7 +117,7 @@ function Summary({ card, takesComments }: { card: Card; takesComments: boolean }
 
 /** The field for both answers and messages to a running agent. The draft is kept until it is sent. */
 function Reply({ card, takesComments }: { card: Card; takesComments: boolean }): JSX.Element | null {
-  const text = drafts.value.get(card.id) ?? '';
+  const text = draftOf(card.id);
   const isAnswer = card.choices.includes('answer');
   const isPossible = isAnswer || takesComments;
   if (!isPossible && text === '') return null;

@@ -1,18 +1,16 @@
 import type { Command } from 'commander';
-import { type BoardTarget, serveBoard } from '../../board/main.ts';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { serveBoard } from '../../board/main.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import { loadSpawn } from '../../shell/spawn.ts';
-import { listRuns } from '../../swarm/data-dir/discovery.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { findRepository } from '../../workspace/check.ts';
 import { EXIT, Interrupts, reportError } from '../exit.ts';
 import { type PlaceOptions, parseInteger, readGiven, withPlace } from '../options.ts';
-import { packageVersion } from '../own-package.ts';
-import { printLine, printResult, reachableFolder } from '../reach.ts';
+import { printLine, printResult } from '../reach.ts';
+import { contextOf } from '../run-context.ts';
 import { claimantName } from '../task-requests.ts';
 
 interface BoardOptions extends PlaceOptions {
+  readonly run?: string;
   readonly host: string;
   readonly port: number;
   readonly open: boolean;
@@ -20,10 +18,11 @@ interface BoardOptions extends PlaceOptions {
   readonly tlsKey?: string;
 }
 
-/** Serves a page that shows the swarm at work. */
+/** Serves a page that shows the tasks and runs of the project. */
 export function defineBoard(command: Command): void {
   withPlace(
     command
+      .option('--run <run>', 'run to show by default: its id, or the start of it')
       .option('--port <port>', 'port to listen on; 0 selects a free port', parseInteger(0, 65_535), 0)
       .option('--no-open', 'print the link without opening a browser')
       .option('--host <host>', 'address to listen on; serving other machines requires a certificate', '127.0.0.1')
@@ -31,7 +30,7 @@ export function defineBoard(command: Command): void {
       .option('--tls-key <file>', 'TLS private key file (PEM)')
       .addHelpText(
         'after',
-        '\nRuns until Ctrl-C, which does not stop the swarm. Anyone with the link can\nmodify the swarm.',
+        '\nRuns until Ctrl-C, which stops neither the swarm nor any run. Anyone with the\nlink can modify the swarm and start runs.',
       ),
     'raft-manager board',
     'raft-manager board --port 4000 --no-open',
@@ -40,9 +39,9 @@ export function defineBoard(command: Command): void {
 
 async function executeBoard(options: BoardOptions): Promise<void> {
   const board = await serveBoard({
-    ...(await placeOf(options)),
+    context: contextOf(openProject({ dir: options.dir }), options),
+    run: options.run,
     by: claimantName(undefined),
-    version: packageVersion(),
     host: options.host,
     port: options.port,
     tls: tlsOf(options),
@@ -62,17 +61,6 @@ async function executeBoard(options: BoardOptions): Promise<void> {
     interrupts.close();
     await board.close();
   }
-}
-
-/** The swarm that is up: of `up`, or of a run in another terminal. */
-async function placeOf(options: PlaceOptions): Promise<BoardTarget> {
-  const folder = await reachableFolder(options);
-  const isRun = listRuns(openProject({ dir: options.dir })).some(({ root }) => root === folder.root);
-  const repository = await findRepository(loadRoster(folder).workspace).catch((error: unknown) => {
-    if (!hasCode(error, 'BAD_INPUT')) throw error;
-    return undefined;
-  });
-  return { folder, repository, kind: isRun ? 'run' : 'service' };
 }
 
 function tlsOf({ tlsCert, tlsKey }: BoardOptions) {

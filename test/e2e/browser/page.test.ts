@@ -138,8 +138,8 @@ describe('the keyboard', () => {
     await page.keyboard.press('Enter');
     await page.locator('[data-column="done"] [data-task="docs"]').waitFor();
     expect(server.asked).toEqual([
-      { path: '/api/tasks/login/decide', body: { choice: 'answer', text: 'all of them, c a r' } },
-      { path: '/api/tasks/docs/decide', body: { choice: 'cancel' } },
+      { path: '/api/runs/default/tasks/login/decide', body: { choice: 'answer', text: 'all of them, c a r' } },
+      { path: '/api/runs/default/tasks/docs/decide', body: { choice: 'cancel' } },
     ]);
   });
 
@@ -158,7 +158,9 @@ describe('the keyboard', () => {
     await page.getByRole('dialog').waitFor();
     await page.keyboard.type('ancel ');
     await page.getByRole('dialog').waitFor({ state: 'detached' });
-    expect(server.asked).toEqual([{ path: '/api/tasks/login/comment', body: { text: 'Use the new one.' } }]);
+    expect(server.asked).toEqual([
+      { path: '/api/runs/default/tasks/login/comment', body: { text: 'Use the new one.' } },
+    ]);
   });
 
   test('decides nothing while the person types, nor when the task changes meanwhile', async () => {
@@ -219,7 +221,7 @@ test('a late response does not replace a newer state', async () => {
   const server = await serve([question]);
   const page = await open(server.url);
   const ended = page.getByText('The run has ended: 1 failed.');
-  await page.route('**/api/swarm', async (route) => {
+  await page.route('**/api/runs/default/swarm', async (route) => {
     const response = await route.fetch();
     server.tell({ type: 'foot', foot: { ...FOOT, ended: 'The run has ended: 1 failed.' } });
     await ended.waitFor();

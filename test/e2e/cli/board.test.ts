@@ -1,34 +1,12 @@
-import { expect, onTestFinished, test } from 'vitest';
-import type { BoardMessage, Card, Foot, OpenedTask } from '../../../src/board/wire.ts';
-import { jsonLines } from '../../support/board/json-lines.ts';
-import { eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
+import { expect, test } from 'vitest';
+import type { AddedTask, OpenedTask } from '../../../src/board/wire.ts';
+import type { RunJson } from '../../../src/tasks/run.ts';
+import { type Displayed, startBoard } from '../../support/board/client.ts';
+import { eventually, kill, ok, openProject } from '../../support/process/harness.ts';
 import { coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';
 
-/** A page that follows the board, and connects again when it has to. */
-async function openPage(project: Project) {
-  const command = project.start(['board', '--json']);
-  await eventually('the link', () => command.stdout().endsWith('\n'));
-  const { link } = JSON.parse(command.stdout()) as { link: string };
-  const [origin = '', token = ''] = link.split('/#');
-  const init = { headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' } };
-  const cards = new Map<string, Card>();
-  const seen: { foot?: Foot } = {};
-  const gone = new AbortController();
-  onTestFinished(() => gone.abort());
-  const { body } = await fetch(`${origin}/api/board`, { ...init, signal: gone.signal });
-  const follow = async (): Promise<void> => {
-    for await (const message of jsonLines<BoardMessage>(body)) {
-      if ('foot' in message) seen.foot = message.foot;
-      const changed = 'cards' in message ? message.cards : 'changed' in message ? message.changed : [];
-      for (const card of changed) cards.set(card.id, card);
-    }
-  };
-  follow().catch(() => undefined);
-  const ask = async <T>(path: string, sent?: object): Promise<T> => {
-    const more = sent === undefined ? {} : { method: 'POST', body: JSON.stringify(sent) };
-    return (await (await fetch(`${origin}${path}`, { ...init, ...more })).json()) as T;
-  };
-  return { ask, cards, command, seen };
+function statesOf({ cards }: Displayed): Record<string, string> {
+  return Object.fromEntries([...cards.values()].map(({ id, state }) => [id, state]));
 }
 
 test('the board follows a run through the loss of its coordinator to its end', async () => {
@@ -41,7 +19,9 @@ test('the board follows a run through the loss of its coordinator to its end', a
   const run = project.start(['run', project.write('plan.yaml', `tasks:\n  - ${tasks.join('\n  - ')}\n`), '--json']);
   const folder = await runFolder(project);
   const before = await coordinatorOf(folder);
-  const { ask, cards, command, seen } = await openPage(project);
+  const { ask, command, follow } = await startBoard(project);
+  const seen = await follow();
+  const { cards } = seen;
   await eventually('the task at work', () => cards.get('a')?.activity === 'begun');
   await eventually('the other task to fail', () => cards.get('b')?.column === 'needs-you');
 
@@ -69,4 +49,63 @@ test('the board follows a run through the loss of its coordinator to its end', a
   expect(await ask('/api/tasks', { title: 'more', run: 'true' })).toMatchObject({ code: 'STOPPED' });
   command.signal('SIGINT');
   expect(await command.ended).toMatchObject({ exitCode: 0, stderr: '' });
+});
+
+test('a board that opens before any swarm follows a run, its stopped log, and the swarm of up', async () => {
+  const project = openProject();
+  const { ask, command, follow } = await startBoard(project);
+  const page = await follow();
+  const tasks = [
+    { id: 'build', run: `until [ -e ${project.folder}/never ]; do sleep 0.05; done` },
+    { id: 'deploy', run: 'true', dependsOn: ['build'] },
+    { id: 'lint', run: 'false', retries: 0, priority: 'high' },
+  ];
+  const run = project.start(['run', project.write('plan.json', JSON.stringify({ tasks })), '--agents', '1']);
+  await eventually('the run on the board', () => page.cards.get('build')?.state === 'running');
+  const id = page.foot?.runId ?? '';
+  expect(id).toMatch(/^plan-/);
+
+  await ask('/api/tasks/build/decide', { choice: 'cancel' });
+  expect(await run.ended).toMatchObject({ exitCode: 1 });
+  await eventually('the swarm to stop', () => page.foot?.ended !== null && page.foot?.isConnected === false);
+  expect(project.processes()).toEqual([command.pid]);
+  const stopped = { build: 'cancelled', deploy: 'blocked', lint: 'failed' };
+  expect(statesOf(page)).toEqual(stopped);
+  expect(page.foot?.runs).toEqual([
+    { id, state: 'needs-review', needsReview: 1, into: null, actions: ['resume', 'cancel'] },
+  ]);
+  expect(await ask('/api/tasks/deploy/revise', { priority: 'low' })).toMatchObject({ priority: 'low' });
+  await eventually('the change in the stopped run', () => page.cards.get('deploy')?.priority === 'low');
+
+  await ok(project, ['up', '--agents', '1']);
+  await eventually('the default run', () => page.foot?.runId === null && page.foot.isConnected);
+  expect(page.foot?.runs).toMatchObject([
+    { id: null, state: 'running' },
+    { id, needsReview: 1 },
+  ]);
+  expect(await ask('/api/tasks/lint')).toMatchObject({ code: 'UNKNOWN_TASK' });
+  await ask<AddedTask>('/api/tasks', { id: 'lint', run: 'true' });
+  await eventually('the task of the default run', () => page.cards.get('lint')?.state === 'completed');
+  expect(statesOf(page)).toEqual({ lint: 'completed' });
+
+  const pinned = await startBoard(project, ['--run', 'plan']);
+  const other = await pinned.follow();
+  expect(statesOf(other)).toEqual(stopped);
+  expect(await pinned.ask<RunJson>(`/api/runs/${id}/cancel`, {})).toMatchObject({ state: 'cancelled' });
+  await eventually('both boards to see that', () =>
+    [page, other].every(({ foot }) => foot?.runs[1]?.needsReview === 0),
+  );
+  expect(other.cards.get('lint')).toMatchObject({ state: 'failed', column: 'done', choices: [] });
+  expect(await project.run(['board', '--run', 'other'])).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining(id),
+  });
+
+  await ok(project, ['down']);
+  await eventually('the stopped default run', () => page.foot?.runs[0]?.state === 'stopped');
+  expect(statesOf(page)).toEqual({ lint: 'completed' });
+  for (const one of [command, pinned.command]) {
+    one.signal('SIGINT');
+    expect(await one.ended).toMatchObject({ exitCode: 0, stderr: '' });
+  }
 });

@@ -23,6 +23,8 @@ const POLICY =
 
 export const FOOT: Foot = {
   swarm: 'webshop',
+  runId: null,
+  runs: [{ id: null, state: 'running', needsReview: 0, into: null, actions: [] }],
   coordinator: 'coder-1',
   members: ['coder-1', 'coder-2', 'coder-3'].map((id) => ({ id, state: 'up', lag: 0 })),
   paused: null,
@@ -94,7 +96,10 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     }
     if (path === '/api/tasks') {
       const { title, priority } = body as NewTask;
-      return put(card(`new-${all.size}`, { title, priority: priority ?? 'medium', since: Date.now() }));
+      return {
+        ...put(card(`new-${all.size}`, { title, priority: priority ?? 'medium', since: Date.now() })),
+        warnings: [],
+      };
     }
     const [, , , id = '', part] = path.split('/').map(decodeURIComponent);
     const known = all.get(id);
@@ -105,12 +110,18 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
   };
 
   const get = (url: URL, response: ServerResponse): object | undefined => {
-    const [, , kind, id = '', part] = url.pathname.split('/').map(decodeURIComponent);
+    const [, , kind] = url.pathname.split('/');
+    if (kind === 'task-defaults') return { workspace: 'shared', setup: null, verify: null };
     if (kind === 'board') {
       response.write(`${JSON.stringify({ type: 'board', cards: [...all.values()], foot })}\n`);
       boards.add(response.on('close', () => boards.delete(response)));
       return undefined;
     }
+    return getTask(url, response);
+  };
+
+  const getTask = (url: URL, response: ServerResponse): object | undefined => {
+    const [, , , id = '', part] = url.pathname.split('/').map(decodeURIComponent);
     const known = all.get(id);
     const { changed, output = [], ...rest } = rests[id] ?? {};
     if (known === undefined) return { error: `task ${id} does not exist`, code: 'UNKNOWN_TASK' };
@@ -136,6 +147,8 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     }
     const body = request.method === 'POST' ? (JSON.parse(await text(request)) as object) : undefined;
     if (body !== undefined) asked.push({ path: url.pathname, body });
+    // The script has the same tasks in every run.
+    url.pathname = url.pathname.replace(/^\/api\/runs\/[^/]+/, '/api');
     const result = body === undefined ? get(url, response) : post(url.pathname, body);
     if (result === undefined) return;
     response.writeHead('error' in result ? 409 : 200).end(JSON.stringify(result));

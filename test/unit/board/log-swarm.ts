@@ -3,11 +3,12 @@ import { request as httpRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { Board } from '../../../src/board/board.ts';
-import type { SwarmKind } from '../../../src/board/cards.ts';
 import { OneTimeCode } from '../../../src/board/guard.ts';
 import { BoardMetrics } from '../../../src/board/metrics.ts';
+import type { ShownRun } from '../../../src/board/run-view.ts';
 import { createWebServer } from '../../../src/board/server.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
+import { recordOf } from '../../../src/swarm/client/task-requests.ts';
 import { unpackNotice } from '../../../src/swarm/client/wire.ts';
 import type { Swarm } from '../../../src/swarm/port.ts';
 import { answerOf } from '../../../src/swarm/server/queries.ts';
@@ -17,6 +18,7 @@ import type { TaskCommand } from '../../../src/tasks/command.ts';
 import { toJson } from '../../../src/tasks/task.ts';
 import { jsonLines } from '../../support/board/json-lines.ts';
 import { Log } from '../../support/tasks/log.ts';
+import { testContext } from './context.ts';
 
 const TOKEN = 'secret';
 
@@ -33,21 +35,26 @@ export class LogSwarm {
   /** Tells the board of everything that is applied, in the form in which it goes over a link. */
   readonly #watchers = new Watchers(this.log.machine);
 
-  constructor(kind: SwarmKind = 'service') {
+  constructor() {
     this.log.ok({ kind: 'raise-level', level: 5 });
     this.board = new Board({
-      kind,
       name: 's',
-      swarm: this.#swarm,
+      runId: null,
       onTrouble: (error) => this.troubles.push(error),
-      status: async () => ({ coordinator: this.up[0] ?? null, nodes: this.#nodes }) as never,
+      source: {
+        live: this.#swarm,
+        status: async () => ({ coordinator: this.up[0] ?? null, nodes: this.#nodes }) as never,
+        storedTasks: () => Promise.reject(new Error('the swarm is up')),
+      },
     });
     this.metrics = new BoardMetrics({
-      clusterId: 'c',
-      localToken: 'of-the-folder',
-      swarm: this.#swarm,
       version: '1',
-      status: async () => ({ elections: 1, nodes: this.#nodes, term: 2 }) as never,
+      find: async () => ({
+        clusterId: 'c',
+        localToken: 'of-the-folder',
+        swarm: this.#swarm,
+        status: async () => ({ elections: 1, nodes: this.#nodes, term: 2 }) as never,
+      }),
     });
     const push = (bytes: Uint8Array): void => {
       const notice = unpackNotice(bytes);
@@ -88,13 +95,22 @@ export class LogSwarm {
   /** Lets the board listen, and read what there is. */
   async serve(): Promise<this> {
     const hosts = new Set<string>();
+    const { board } = this;
+    const swarm = this.#swarm;
+    const run: ShownRun = {
+      board,
+      runId: null,
+      live: swarm,
+      execute: swarm.execute,
+      detail: (id) => recordOf(swarm, id),
+    };
     const server = createWebServer({
       access: { scheme: 'http', hosts, token: TOKEN },
       code: this.code,
-      board: this.board,
+      runs: { find: async () => run, open: (stream) => stream.onClosed(board.open(stream)), refresh: board.reload },
       repository: undefined,
       files: new Map([['/', { type: 'text/html', content: Buffer.from('<p>board</p>'), etag: '"1"' }]]),
-      actor: { by: 'ann', swarm: this.#swarm },
+      actor: { by: 'ann', context: testContext(), signal: new AbortController().signal },
       metrics: this.metrics,
       onTrouble: (error) => this.troubles.push(error),
     });
@@ -102,7 +118,7 @@ export class LogSwarm {
     await once(server, 'listening');
     this.port = (server.address() as AddressInfo).port;
     hosts.add(`127.0.0.1:${this.port}`);
-    this.board.onRelinked();
+    await board.reload();
     onTestFinished(() => {
       this.board.close();
       server.closeAllConnections();

@@ -5,8 +5,7 @@ import { text } from 'node:stream/consumers';
 import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { expect, test } from 'vitest';
 import { type ServeOptions, serveBoard } from '../../../src/board/main.ts';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { idle, stand } from '../../support/swarm/instances.ts';
+import { testContext } from './context.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
@@ -22,16 +21,16 @@ async function certificateFor(name: string) {
   };
 }
 
-const OPTIONS: ServeOptions = {
-  folder: swarmFolder('/nowhere'),
-  kind: 'service',
-  repository: undefined,
-  by: 'ann',
-  version: 'test',
-  host: '127.0.0.1',
-  port: 0,
-  onTrouble: () => undefined,
-};
+function serve(options: Partial<ServeOptions>) {
+  return serveBoard({
+    context: testContext(),
+    by: 'ann',
+    host: '127.0.0.1',
+    port: 0,
+    onTrouble: () => undefined,
+    ...options,
+  });
+}
 
 test.each([
   {
@@ -48,7 +47,7 @@ test.each([
   },
 ])('the board is not served to other machines $why', async ({ host, name, told }) => {
   const tls = name === undefined ? undefined : await certificateFor(name);
-  await expect(serveBoard({ ...OPTIONS, host, tls })).rejects.toMatchObject({ code: 'BAD_INPUT', message: told });
+  await expect(serve({ host, tls })).rejects.toMatchObject({ code: 'BAD_INPUT', message: told });
 });
 
 test('a key of another certificate is refused, and something else than a certificate', async () => {
@@ -59,14 +58,13 @@ test('a key of another certificate is refused, and something else than a certifi
     { ...one, cert: Buffer.from('x') },
   ]) {
     const refused = { code: 'BAD_INPUT', message: expect.stringMatching(/^--tls-(cert|key): /) };
-    await expect(serveBoard({ ...OPTIONS, host: 'localhost', tls })).rejects.toMatchObject(refused);
+    await expect(serve({ host: 'localhost', tls })).rejects.toMatchObject(refused);
   }
 });
 
 test('with a certificate the board speaks TLS, and answers to the name in it', async () => {
-  const { folder } = await stand({ instances: 1, executor: idle });
   const tls = await certificateFor('localhost');
-  const board = await serveBoard({ ...OPTIONS, folder, tls, host: 'localhost' });
+  const board = await serve({ tls, host: 'localhost' });
   const url = new URL(board.link);
   expect(url.href).toMatch(/^https:\/\/localhost:\d+\/#[\w-]{32}$/);
   const page = await new Promise<string>((resolve, reject) => {
@@ -75,7 +73,7 @@ test('with a certificate the board speaks TLS, and answers to the name in it', a
       .end();
   });
   expect(page).toContain('<html');
-  const second = serveBoard({ ...OPTIONS, folder, port: Number(url.port) });
+  const second = serve({ port: Number(url.port) });
   await expect(second).rejects.toMatchObject({ code: 'PORT_IN_USE' });
   await board.close();
 });

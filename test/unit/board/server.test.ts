@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { BoardMessage, Card, Foot, OpenedTask, OutputPage } from '../../../src/board/wire.ts';
+import type { BoardMessage, Card, Foot, OutputPage } from '../../../src/board/wire.ts';
 import { LogSwarm, nextOf } from './log-swarm.ts';
 
 const JSON_BODY = { 'content-type': 'application/json', authorization: 'Bearer secret' };
@@ -11,6 +11,21 @@ describe('a request is refused', () => {
     { why: 'the page of another server on this machine', headers: { origin: 'http://127.0.0.1:1' }, status: 403 },
     { why: 'a file for another page', path: '/', headers: { 'sec-fetch-site': 'same-site' }, status: 403 },
     { why: 'no token', headers: { authorization: '' }, status: 401 },
+    {
+      why: 'a run that is started without a token',
+      path: '/api/runs',
+      method: 'POST',
+      headers: { authorization: '' },
+      status: 401,
+    },
+    {
+      why: 'a landing from another origin',
+      path: '/api/runs/a/land',
+      method: 'POST',
+      headers: { origin: 'http://127.0.0.1:1' },
+      status: 403,
+    },
+    { why: 'a run that climbs', path: '/api/runs/..%2f..%2fx/board', status: 404 },
     { why: 'a wrong token', headers: { authorization: 'Bearer secrex' }, status: 401 },
     { why: 'a token in a cookie', headers: { authorization: '', cookie: 'token=secret' }, status: 401 },
     { why: 'a path that climbs', path: '/../package.json', status: 404 },
@@ -67,7 +82,7 @@ test('the link for a browser works once', async () => {
 test('a page gets all cards, and then those that change', async () => {
   const swarm = await new LogSwarm().serve();
   swarm.log.submit({ id: 'a', prompt: 'write' }, { id: 'b', run: 'x', dependsOn: ['a'] }, { id: 'c', run: 'y' });
-  swarm.board.onRelinked();
+  await swarm.board.reload();
   const messages = swarm.stream<BoardMessage>('/api/board');
   const cardsIn = (message: BoardMessage): readonly Card[] =>
     message.type === 'board' ? message.cards : message.type === 'cards' ? message.changed : [];
@@ -134,60 +149,4 @@ test('who pauses the swarm is told that it is paused, also without an open page'
   const [one, other] = await Promise.all([pause(true), pause(true)]);
   expect([one.paused, other.paused]).toEqual(['paused by ann', 'paused by ann']);
   expect((await pause(false)).paused).toBe(null);
-});
-
-describe('people', () => {
-  test('add a task, change its priority, tell its agent something, and see that', async () => {
-    const swarm = await new LogSwarm().serve();
-    const work = { title: 'Fix the Login!', prompt: '<b>do</b> it', priority: 'high' };
-    const card = await swarm.ask<Card>('/api/tasks', work);
-    expect(card).toMatchObject({
-      id: expect.stringMatching(/^fix-the-login-\w{4}$/),
-      column: 'ready',
-      priority: 'high',
-    });
-    const path = `/api/tasks/${card.id}`;
-    expect(await swarm.ask(`${path}/revise`, { priority: 'low' })).toMatchObject({ priority: 'low' });
-    await swarm.ask(`${path}/comment`, { path: 'a.ts', line: 7, quote: ' let a;', text: 'use const' });
-    expect(await swarm.ask<OpenedTask>(path)).toMatchObject({
-      prompt: '<b>do</b> it',
-      takesComments: true,
-      continueCommand: null,
-      notes: [{ by: 'ann', text: 'About a.ts:7\n> let a;\nuse const', isAnswer: true }],
-      history: [{ text: 'submitted' }],
-    });
-  });
-
-  test.each([
-    { why: 'approve a gate', task: { gate: 'ann' }, choice: 'approve', state: 'queued' },
-    { why: 'cancel what waits', task: {}, choice: 'cancel', state: 'cancelled' },
-  ])('$why', async ({ choice, state, task }) => {
-    const swarm = await new LogSwarm().serve();
-    swarm.log.submit({ id: 'a', run: 'x', ...task });
-    expect(await swarm.ask('/api/tasks/a/decide', { choice })).toMatchObject({ id: 'a', state });
-  });
-
-  test('answer an agent, and learn why something cannot be done', async () => {
-    const swarm = await new LogSwarm().serve();
-    swarm.log.submit({ id: 'a', prompt: 'x' });
-    const decide = (choice: string, text?: string) => swarm.ask<Card>('/api/tasks/a/decide', { choice, text });
-    expect(await decide('answer', 'yes')).toEqual({
-      code: 'WRONG_STATE',
-      error: 'cannot answer a in its current state; available actions: cancel',
-    });
-    swarm.apply({
-      kind: 'fail',
-      taskId: 'a',
-      fence: swarm.log.claim('a'),
-      output: '',
-      hooks: [],
-      reason: 'which?',
-      next: 'park',
-    });
-    expect(swarm.board.cards.get('a')).toMatchObject({ column: 'needs-you', reason: 'which?' });
-    expect(await decide('answer')).toMatchObject({ code: 'BAD_INPUT' });
-    expect(await decide('answer', 'the first')).toMatchObject({ state: 'queued', column: 'ready' });
-    expect(swarm.log.task('a').notes).toMatchObject([{ agent: 'ann', text: 'the first', isAnswer: true }]);
-    expect(await swarm.ask('/api/tasks/b')).toMatchObject({ code: 'UNKNOWN_TASK' });
-  });
 });

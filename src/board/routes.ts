@@ -1,0 +1,153 @@
+/** The routes below `/api/`. `wire.ts` lists them. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isId } from '../protocol/ids.ts';
+import { RunService } from '../runs/service.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { type Actor, addTask, checkWritable, comment, decide, pauseOrResume, revise, taskDefaults } from './actions.ts';
+import { streamOutput } from './board.ts';
+import { openedTask } from './cards.ts';
+import { readTaskChanges } from './changes.ts';
+import { decoded, httpError, notAllowed, readBody, streamTo } from './http.ts';
+import { readOutput } from './output.ts';
+import type { ShownRuns } from './project.ts';
+import { cancelRun, landRun, resumeRun, startRun } from './run-actions.ts';
+import type { ShownRun } from './run-view.ts';
+import type { AddedTask, Card, OutputPage } from './wire.ts';
+
+export interface Services {
+  readonly runs: ShownRuns;
+  readonly actor: Actor;
+  /** The repository that contains the task worktrees, if there are any. */
+  readonly repository: string | undefined;
+}
+
+interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly query: URLSearchParams;
+}
+
+interface Call extends Exchange {
+  /** The run in the path; undefined if there is none. */
+  readonly name: string | undefined;
+  /** The task id in the path; empty if there is none. */
+  readonly id: string;
+}
+
+/** Resolves to the JSON body of the response; undefined if the handler has started a stream. */
+type Handler = (call: Call, services: Services) => Promise<object | undefined>;
+type Routes = Readonly<Record<string, Readonly<Record<string, Handler>>>>;
+
+/** @throws SwarmError with an HTTP status for an unknown route or method, and the errors of the handler. */
+export function dispatch(exchange: Exchange, path: string, services: Services): ReturnType<Handler> {
+  const segments = path.replace(/\/$/, '').split('/').slice(2).map(decoded);
+  const name = segments[0] === 'runs' ? segments[1] : undefined;
+  const [resource = '', id = '', part = '', ...more] = name === undefined ? segments : segments.slice(2);
+  const key = [resource, ...(id === '' ? [] : ['ID']), part].join('/');
+  const routes = { ...TASK_ROUTES, ...(name === undefined ? PROJECT_ROUTES : RUN_ROUTES) };
+  const route = more.length === 0 ? routes[key] : undefined;
+  if (route === undefined || (id !== '' && !isId(id)) || (name !== undefined && !isId(name))) {
+    throw httpError(404, 'not found');
+  }
+  const method = exchange.request.method ?? '';
+  const handle = Object.hasOwn(route, method) ? route[method] : undefined;
+  if (handle === undefined) throw notAllowed(Object.keys(route).join(', '));
+  return handle({ ...exchange, id, name }, services);
+}
+
+const PROJECT_ROUTES: Routes = {
+  'runs/': {
+    GET: (_call, { actor }) => new RunService(actor.context).list(),
+    POST: runHandler((actor, _name, body) => startRun(actor, body)),
+  },
+};
+
+const RUN_ROUTES: Routes = {
+  '/': { GET: ({ name = '' }, { actor }) => new RunService(actor.context).get(name) },
+  'resume/': { POST: runHandler(resumeRun) },
+  'cancel/': { POST: runHandler(cancelRun) },
+  'land/': { POST: runHandler(landRun) },
+};
+
+const TASK_ROUTES: Routes = {
+  'board/': {
+    async GET({ name, response }, { runs }) {
+      const run = await runs.find(name);
+      runs.open(streamTo(response), run, name);
+      return undefined;
+    },
+  },
+  'task-defaults/': { GET: async ({ name }, { runs }) => taskDefaults(await runs.find(name)) },
+  'tasks/': {
+    async POST(call, services): Promise<AddedTask> {
+      const { body, run } = await readChange(call, services);
+      const { runId, taskIds, warnings } = await addTask(services.actor, run, body);
+      const target = runId === null ? run : await services.runs.find(runId);
+      return { ...(await cardFor(target, bareId(taskIds[0] ?? ''))), warnings };
+    },
+  },
+  'tasks/ID/': {
+    async GET({ id, name }, { repository, runs }) {
+      const run = await runs.find(name);
+      const task = await run.detail(id);
+      const opened = await openedTask(task, run.board.cards.preview(task), repository);
+      return run.board.cards.isOver ? { ...opened, takesComments: false } : opened;
+    },
+  },
+  'tasks/ID/output': { GET: sendOutput },
+  'tasks/ID/changes': {
+    async GET({ id, name, response }, { repository, runs }) {
+      const aborter = new AbortController();
+      response.once('close', () => aborter.abort());
+      return readTaskChanges(await (await runs.find(name)).detail(id), repository, aborter.signal);
+    },
+  },
+  'tasks/ID/decide': { POST: taskHandler(decide) },
+  'tasks/ID/comment': { POST: taskHandler(comment) },
+  'tasks/ID/revise': { POST: taskHandler(revise) },
+  'swarm/': {
+    async POST(call, services) {
+      const { body, run } = await readChange(call, services);
+      await pauseOrResume(services.actor, run, body);
+      await run.board.refresh();
+      return run.board.foot;
+    },
+  },
+};
+
+async function sendOutput({ id, name, query, response }: Call, { runs }: Services): Promise<OutputPage | undefined> {
+  const run = await runs.find(name);
+  const { finishedIndex, submittedIndex } = await run.detail(id);
+  const part = { id, from: submittedIndex, to: finishedIndex ?? undefined };
+  const read = async (before?: number): Promise<OutputPage> =>
+    run.live === undefined ? { lines: [], hasOlder: false } : readOutput(run.live, { ...part, before });
+  if (query.has('before')) return read(Number(query.get('before')) || 0);
+  await streamOutput(run.board, { id, stream: streamTo(response), readStored: read });
+  return undefined;
+}
+
+/** Creates a handler that changes a whole run. Pages are updated before the response, and also after a failure. */
+function runHandler(change: (actor: Actor, name: string, body: unknown) => Promise<object>): Handler {
+  return async ({ name = '', request }, { actor, runs }) =>
+    change(actor, name, await readBody(request)).finally(() => runs.refresh());
+}
+
+/** Creates a handler that modifies the task in the path and responds with its card. */
+function taskHandler(change: (actor: Actor, run: ShownRun, id: string, body: unknown) => Promise<void>): Handler {
+  return async (call, services) => {
+    const { body, run } = await readChange(call, services);
+    await change(services.actor, run, call.id, body);
+    return cardFor(run, call.id);
+  };
+}
+
+async function readChange({ name, request }: Call, { runs }: Services): Promise<{ body: unknown; run: ShownRun }> {
+  const body = await readBody(request);
+  const run = await runs.find(name);
+  checkWritable(run);
+  return { body, run };
+}
+
+async function cardFor(run: ShownRun, id: string): Promise<Card> {
+  return run.board.cards.preview(await run.detail(id));
+}

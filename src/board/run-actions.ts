@@ -1,0 +1,105 @@
+/** Translates requests about whole runs into calls of the run service. */
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import * as z from 'zod';
+import { EXECUTOR_NAMES } from '../executors/port.ts';
+import { isNotifyTarget } from '../integrations/notifications/senders.ts';
+import { checked } from '../protocol/checked.ts';
+import { SwarmError } from '../protocol/errors.ts';
+import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
+import type { RunOptions } from '../runs/lifecycle.ts';
+import type { PlannedRun, PlanSource } from '../runs/plan.ts';
+import { RunService } from '../runs/service.ts';
+import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
+import type { RunJson } from '../tasks/run.ts';
+import { microsOf } from '../tasks/usage.ts';
+import type { Actor } from './actions.ts';
+import type { Landed } from './wire.ts';
+
+const text = z.string().trim().min(1, 'must not be empty');
+
+/** The options of a start that also apply to a resumed run. */
+const hosting = {
+  budgetTokens: z.int().positive().exactOptional(),
+  budgetUsd: z.number().positive().exactOptional(),
+  notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL').exactOptional(),
+};
+
+/** Each option has the name of its flag of `raft-manager run`, in camel case. */
+const newRun = z.strictObject({
+  ...hosting,
+  file: text.exactOptional(),
+  /** In the keys of the task file, whose parser validates them. */
+  tasks: z.array(z.unknown()).exactOptional(),
+  /** The start of the id of a run with inline tasks. */
+  name: text.exactOptional(),
+  executor: z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral(['exec:', z.string()])]).exactOptional(),
+  agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).exactOptional(),
+  agentFile: z.array(text).min(1).exactOptional(),
+  model: text.exactOptional(),
+  retries: z.int().min(0).exactOptional(),
+  workspace: z.enum(['shared', 'worktree']).exactOptional(),
+  setup: text.exactOptional(),
+  verify: text.exactOptional(),
+  into: text.exactOptional(),
+  pr: z.boolean().exactOptional(),
+});
+
+const landing = z.strictObject({ into: text.exactOptional(), pr: z.boolean().exactOptional() });
+
+type StartedRun = RunJson & { readonly warnings: readonly string[] };
+
+function parse<T>(schema: z.ZodType<T>, body: unknown): T {
+  return checked(schema, body, 'invalid request', 'BAD_INPUT');
+}
+
+/** Starts a run in a process that outlives the board. */
+export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
+  const { budgetTokens, budgetUsd, file, name, notify, pr, tasks, ...options } = parse(newRun, body);
+  const source = sourceOf(present({ file, name, tasks }), actor.context.cwd);
+  return detach(actor, present({ budgetTokens, budgetUsd, notify }), (service) =>
+    service.plan(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...(pr === true && { pr }) }),
+  );
+}
+
+export function resumeRun(actor: Actor, run: string, body: unknown): Promise<StartedRun> {
+  return detach(actor, parse(z.strictObject(hosting), body), (service) => service.planResume({ run }, {}));
+}
+
+export function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<RunJson> {
+  parse(z.strictObject({}), body);
+  return new RunService(context).cancel(run, by);
+}
+
+export function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
+  const { into, pr } = parse(landing, body);
+  return new RunService(context).land(run, { into, pr: pr || undefined, signal });
+}
+
+function sourceOf(
+  { file, name, tasks }: Pick<z.output<typeof newRun>, 'file' | 'name' | 'tasks'>,
+  cwd: string,
+): PlanSource {
+  if (tasks !== undefined && file === undefined)
+    return { name: name ?? 'run', text: JSON.stringify({ tasks }, null, 1) };
+  if (file === undefined || (tasks ?? name) !== undefined) {
+    throw new SwarmError('BAD_INPUT', 'specify either file, or tasks with an optional name');
+  }
+  // Reading standard input or a pipe would block the request.
+  const path = resolve(cwd, file);
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) return { path };
+  throw new SwarmError('BAD_INPUT', `file: ${path} does not exist or is not a regular file`);
+}
+
+async function detach(
+  { context }: Actor,
+  { budgetTokens, budgetUsd, notify }: z.output<z.ZodObject<typeof hosting>>,
+  plan: (service: RunService) => Promise<PlannedRun>,
+): Promise<StartedRun> {
+  const warnings: string[] = [];
+  const service = new RunService({ ...context, warn: (warning) => void warnings.push(warning) });
+  const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd) });
+  const options: RunOptions = { budget, keep: false, withPatches: false, isAttended: false, ...present({ notify }) };
+  return { ...(await service.detach(await plan(service), options)), warnings };
+}
