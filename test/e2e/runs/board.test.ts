@@ -1,0 +1,33 @@
+import type { Refused } from '../../../src/board/wire.ts';
+import type { RunJson } from '../../../src/tasks/run.ts';
+import type { TaskJson } from '../../../src/tasks/task.ts';
+import { startBoard } from '../../support/board/client.ts';
+import { runContract } from '../../support/runs/contract.ts';
+
+runContract('the HTTP routes of the board', async ({ project, repository }) => {
+  const board = await startBoard(project, [], { cwd: repository.top });
+  const call = async <T>(path: string, body?: object): Promise<T> => {
+    const response = await board.send(`/api/runs${path}`, body);
+    if (!response.ok) throw new Error(((await response.json()) as Refused).error);
+    return (await response.json()) as T;
+  };
+  // An open page must not disturb any of this.
+  await board.follow();
+  let starts = 0;
+  return {
+    async start({ agents, executor, path, tasks }) {
+      const plan = starts++ === 0 ? { file: path } : { name: 'plan', tasks };
+      return (await call<RunJson>('', { ...plan, agents, executor })).id;
+    },
+    list: () => call<RunJson[]>(''),
+    async get(name) {
+      const { run, tasks } = await call<{ run: RunJson; tasks: TaskJson[] }>(`/${name}`);
+      return { state: run.state, tasks };
+    },
+    add: (run, task) => call(`/${run}/tasks`, task),
+    answer: (run, task, text) => call(`/${run}/tasks/${task}/decide`, { choice: 'answer', text }),
+    cancel: (run) => call(`/${run}/cancel`, {}),
+    resume: (run) => call(`/${run}/resume`, {}),
+    land: (run, into) => call(`/${run}/land`, { into }),
+  };
+});
