@@ -37,9 +37,17 @@ async function addRun(
   const name = `past-${key.split('-')[1]}`;
   const { fence, runId } = await client.execute({ kind: 'start-run', key, name, taken: [], plan: { settings } });
   const tasks = TASKS.map((id): TaskSpec => {
-    return { id, title: id, prompt: PROMPT, requires: [], priority: 'medium', dependsOn: [], env: {} };
+    return {
+      id: `${runId}/${id}`,
+      title: id,
+      prompt: PROMPT,
+      requires: [],
+      priority: 'medium',
+      dependsOn: [],
+      env: {},
+    };
   });
-  await client.execute({ kind: 'submit', key, runId, tasks });
+  await client.execute({ kind: 'submit', key, tasks });
   for (const _ of TASKS) {
     const claimant = { id: name, capabilities: [] };
     const { fence: lease, taskId } = await client.execute({ kind: 'claim', requestId: randomUUID(), claimant, runId });

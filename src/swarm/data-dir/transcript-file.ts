@@ -64,7 +64,7 @@ const entrySchema = z.union([
 export function readTranscriptFile(path: string): readonly TranscriptEntry[] | undefined {
   const lines = readIfThere(path)
     ?.replace(/^\uFEFF/, '')
-    .split('\n');
+    .split(/\r\n?|\n/);
   if (lines === undefined) return undefined;
   const entries: TranscriptEntry[] = [];
   for (const [index, line] of lines.entries()) {
