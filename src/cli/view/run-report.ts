@@ -41,7 +41,7 @@ const COLUMNS: readonly Column<TaskJson>[] = [
  * run, completed and queued tasks are counted but not listed.
  */
 export function reportLines(report: RunReport, options: ReportOptions): string[] {
-  const { tasks, coordinator, term } = report;
+  const { coordinator, run, tasks, term } = report;
   const { paint = noColours } = options;
   const isDone = allCompleted(tasks);
   const coordinatorText = coordinator === null ? 'no coordinator' : `coordinator ${plain(coordinator)}, term ${term}`;
@@ -53,7 +53,7 @@ export function reportLines(report: RunReport, options: ReportOptions): string[]
     ...usageLines(report, options),
     ...(report.landing?.lines ?? []),
     ...failureLines(tasks, options),
-    ...nextLines(tasks, options),
+    ...(run.state === 'cancelled' ? ['', `run ${run.id} was cancelled`] : nextLines(tasks, options)),
   ];
 }
 

@@ -1,4 +1,6 @@
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { RunJson } from '../../../src/tasks/run.ts';
+import { noTasks, type TaskJson } from '../../../src/tasks/task.ts';
+import { NO_USAGE } from '../../../src/tasks/usage.ts';
 
 export const TASK: TaskJson = {
   id: 'pack',
@@ -33,3 +35,25 @@ export const TASK: TaskJson = {
 };
 
 export const HOOK = { exitCode: 0, durationMs: 5, stdout: '', stderr: '' } as const;
+
+/** A finished run of `TASK`, without worktrees. */
+export const RUN: RunJson = {
+  id: 'release',
+  key: '19700101T000010Z-1',
+  file: '/plans/release.yaml',
+  state: 'finished',
+  counts: { ...noTasks(), completed: 1 },
+  usage: NO_USAGE,
+  budget: { maxTokens: null, maxCostUsd: null, exhausted: null },
+  paused: null,
+  base: null,
+  branch: null,
+  into: null,
+  result: null,
+  createdAt: 10_000,
+  endedAt: 22_400,
+  fence: 2,
+  changedIndex: 10,
+  settledIndex: 9,
+  settings: '{}',
+};

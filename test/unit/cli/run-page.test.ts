@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runPage } from '../../../src/cli/view/run-page.ts';
 import type { AttemptJson, TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../support/tasks/ended-task.ts';
 
 const EVIL = '</pre><script>alert(1)</script>\u202E';
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 1_000, costMicros: 1_500_000, model: `large${EVIL}` };
@@ -52,6 +52,7 @@ const TASKS = [
 
 const page = runPage({
   name: `plan.yaml${EVIL}`,
+  run: RUN,
   swarm: 'run-1',
   coordinator: 'n1',
   term: 1,
@@ -95,6 +96,7 @@ test('a run without any attempt has no timeline', () => {
   const idle = { ...TASK, state: 'queued' as const, usage: null };
   const empty = {
     name: 'a',
+    run: RUN,
     swarm: 's',
     coordinator: null,
     term: 0,

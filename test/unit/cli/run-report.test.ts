@@ -4,13 +4,14 @@ import { recordLines } from '../../../src/cli/view/task-record.ts';
 import { reportJson } from '../../../src/runs/report.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { HOOK, TASK } from '../../support/tasks/ended-task.ts';
+import { HOOK, RUN, TASK } from '../../support/tasks/ended-task.ts';
 
 const SHOWN = { resume: 'again', outputFile: (taskId: string): string => `/run/${taskId}.txt` };
 
 test('the report says what was used up, and what to do when there is no budget left', () => {
   const usage = { ...NO_USAGE, turns: 2, inputTokens: 100, costMicros: 500_000 };
   const report = {
+    run: RUN,
     swarm: 'release',
     coordinator: 'n2',
     term: 3,
@@ -59,6 +60,7 @@ test('the record of a task that was tried again has every attempt', () => {
 
 describe('the report', () => {
   const run = {
+    run: RUN,
     swarm: 'release',
     coordinator: 'n2',
     term: 3,
@@ -67,6 +69,13 @@ describe('the report', () => {
     exhausted: null,
   };
   const resume = 'raft-manager run release.yaml --resume';
+
+  test('of a cancelled run does not suggest resuming it', () => {
+    const cancelled = { ...run, run: { ...RUN, state: 'cancelled' } } as const;
+    const lines = reportLines({ ...cancelled, tasks: [{ ...TASK, state: 'failed' }] }, SHOWN);
+    expect(lines.at(-1)).toBe('run release was cancelled');
+    expect(lines.join('\n')).not.toContain('resume');
+  });
 
   test('of a run in which all went well', () => {
     expect(
@@ -175,6 +184,8 @@ describe('the report', () => {
     const { exhausted, ...facts } = run;
     expect(reportJson({ ...run, tasks: [TASK, { ...TASK, state: 'failed' }] })).toEqual({
       ...facts,
+      run: 'release',
+      state: 'finished',
       budgetExhausted: exhausted,
       usage: NO_USAGE,
       tasks: [
