@@ -13,11 +13,11 @@ import { ARGUMENTS, commandsOf } from '../../support/cli/every-command.ts';
 import { connectClient } from '../../support/mcp/client.ts';
 import { clone, homeIn, OTHER_CONTENTS, type Stranger, strangerIn, WAYS } from './state-repository.ts';
 
-/** What opens no state folder; `mcp` is asked for its tools instead, and `node` is started by a supervisor alone. */
-const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|worktrees)( |$)/;
+/** What opens no state folder; `mcp` is asked for its tools instead, and `node` and `run-host` are started only by other commands. */
+const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|run-host|worktrees)( |$)/;
 
 /** Commands that start a swarm. */
-const STARTERS = /^(run|up|agent|mcp|node)$/;
+const STARTERS = /^(run|run-host|up|agent|mcp|node)$/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
 const REFUSAL = /^2 \S+\.raft-manager was not created by you on this machine, so nothing in it was read or executed: /;

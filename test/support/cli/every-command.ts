@@ -3,6 +3,9 @@ import type { Command } from 'commander';
 /** The arguments without which a command refuses to run. */
 export const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   run: ['tasks.yaml'],
+  'runs cancel': ['x'],
+  'runs land': ['x'],
+  'runs delete': ['x'],
   agent: ['agent.md'],
   'task add': ['x', '--run', 'true'],
   'task import markdown': ['tasks.md'],

@@ -53,7 +53,6 @@ export const RUN: RunJson = {
   createdAt: 10_000,
   endedAt: 22_400,
   fence: 2,
-  changedIndex: 10,
   settledIndex: 9,
   settings: '{}',
 };

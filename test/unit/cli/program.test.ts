@@ -75,7 +75,7 @@ function helpPages(command: Command): readonly HelpPage[] {
 }
 
 test('every page of the help has an example, which needs no clone of this repository', async () => {
-  const pages = helpPages(await createProgram()).filter(({ name }) => name !== 'node');
+  const pages = helpPages(await createProgram()).filter(({ name }) => name !== 'node' && name !== 'run-host');
   expect(pages.length).toBeGreaterThan(60);
   expect(pages.filter(({ page }) => !/^Examples?\b.*:\n {2}\S/m.test(page)).map(({ name }) => name)).toEqual([]);
   expect(pages.filter(({ page }) => /(?<!\.claude\/)\b(examples|agents)\//.test(page)).map(({ name }) => name)).toEqual(
@@ -86,7 +86,7 @@ test('every page of the help has an example, which needs no clone of this reposi
 test('every command prints JSON if asked, except those whose output is read by a program anyway', async () => {
   const commands = helpPages(await createProgram()).filter(({ hasCommands }) => !hasCommands);
   const without = commands.filter(({ flags }) => !flags.includes('--json')).map(({ name }) => name);
-  expect(without).toEqual(['mcp', 'node', 'completion']);
+  expect(without).toEqual(['mcp', 'run-host', 'node', 'completion']);
 });
 
 test.each([

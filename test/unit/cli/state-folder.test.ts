@@ -11,8 +11,8 @@ import { createSwarmFolder, updateToken } from '../../../src/swarm/data-dir/rost
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { ARGUMENTS, commandsOf } from '../../support/cli/every-command.ts';
 
-/** They use no state folder, or take it from their supervisor. */
-const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|worktrees)( |$)/;
+/** They use no state folder, or take it from the process that starts them. */
+const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|run-host|worktrees)( |$)/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
 
@@ -63,7 +63,7 @@ function leaveSwarmBehind(): void {
 }
 
 /** They start a swarm, show one that is down, or need none. */
-const WITHOUT_A_SWARM = /^(run|up|agent|restore|recover|status|cost|doctor|guard|review \w+|security init)$/;
+const WITHOUT_A_SWARM = /^(run|runs \w+|up|agent|restore|recover|status|cost|doctor|guard|review \w+|security init)$/;
 
 test('every command that needs a running swarm says at once that none is up, and how to start it', async () => {
   enterFolder();

@@ -4,6 +4,7 @@ import type { NodeMeasurement } from '../../../../src/siblings/performance-bench
 import { type WhySlow, whySlow } from '../../../../src/siblings/performance-benchmarker/why-slow.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { Log } from '../../../support/tasks/log.ts';
+import { RunLog } from '../../../support/tasks/run-log.ts';
 
 const MINUTE = 60_000;
 
@@ -71,6 +72,25 @@ describe('a task waits for', () => {
     ]);
     expect(why(log).waiting[0]?.what).toBe('an instance with gpu');
     expect(why(log, [], ['a']).waiting.map(({ cause }) => cause)).toEqual(['capability', 'capability']);
+  });
+
+  test('the workers, the pause or the resumption of its own run, and for nothing once the run has ended', () => {
+    const log = new RunLog();
+    log.register('a', { capacity: 1, runKey: 'key-busy' });
+    for (const name of ['busy', 'bare', 'paused']) log.enter(name, 'running');
+    log.enter('stopped', 'stopped');
+    log.ok({ kind: 'pause', reason: 'freeze', runId: 'paused' });
+    const held = log.start('ended');
+    log.submit('ended/a', { id: 'ended/b', dependsOn: ['ended/a'] });
+    log.ok({ kind: 'cancel', taskId: 'ended/a', reason: 'dropped' });
+    log.ok({ kind: 'close-run', ...held });
+    log.ok({ kind: 'finish-run', ...held });
+    expect(why(log).waiting).toMatchObject([
+      { cause: 'instance', examples: ['busy/a'] },
+      { cause: 'capability', examples: ['bare/a'] },
+      { cause: 'pause', examples: ['paused/a'], advice: 'raft-manager swarm resume --run paused' },
+      { cause: 'pause', examples: ['stopped/a'], advice: 'raft-manager runs resume stopped' },
+    ]);
   });
 
   test('a majority of the voters', () => {
