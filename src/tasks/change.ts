@@ -3,7 +3,7 @@ import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { AccountHold, Refusal, TaskFence } from './command.ts';
 import type { RunningHash } from './hash.ts';
-import type { RunPhase, RunRecord } from './run.ts';
+import type { RunPhase, RunRecord } from './run-record.ts';
 import type { Instance, MachineState, Reservation } from './state.ts';
 import { type Lease, leaseOf, type TaskRecord, type TaskState } from './task.ts';
 

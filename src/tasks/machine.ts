@@ -25,8 +25,9 @@ import {
 import { announce, enrol, register, retire, unregister } from './member.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
-import { type RunJson, type RunRecord, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
+import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
 import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
+import type { RunRecord } from './run-record.ts';
 import { assign, claim, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';

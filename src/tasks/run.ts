@@ -1,43 +1,16 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
+
 import { present } from '../protocol/present.ts';
-import type { RunPlan, RunResult } from './command.ts';
+import type { RunResult } from './command.ts';
 import { canProgress } from './completion.ts';
 import { waitsForPerson } from './decision.ts';
+import type { RunPhase, RunRecord } from './run-record.ts';
 import type { MachineState } from './state.ts';
 import { isSettled, type StateCounts, type TaskRecord, toJson } from './task.ts';
 import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from './usage.ts';
 
 /** First level with runs. */
 export const RUN_LEVEL = 6;
-
-/**
- * - `running`: a host runs its workers. Tasks are granted only in this phase.
- * - `stopped`: it has unfinished tasks and no host.
- * - `landing`: no task is left, none can be added, and its host delivers the result.
- */
-export type RunPhase = 'running' | 'stopped' | 'landing' | 'finished' | 'cancelled';
-
-/** Records are replaced, never changed in place. */
-export interface RunRecord {
-  readonly id: string;
-  /** Chosen by the client that started it. Its workers register with it. */
-  readonly key: string;
-  readonly plan: RunPlan;
-  readonly phase: RunPhase;
-  /** Log index of the latest `start-run`. Commands of an earlier host are rejected. */
-  readonly fence: number;
-  /** Log index of the latest change of `phase`. */
-  readonly changedIndex: number;
-  /** Wall clock in ms, as is `changedAt`. */
-  readonly createdAt: number;
-  readonly changedAt: number;
-  /** A limit of 0 was removed. */
-  readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number };
-  readonly usage: Usage;
-  /** The reason for the pause. */
-  readonly paused?: string;
-  readonly result?: RunResult;
-}
 
 /** `needs-review` and `interrupted` runs have no workers until they are resumed. */
 export type RunState = (typeof RUN_STATES)[number];

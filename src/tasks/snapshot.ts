@@ -8,7 +8,7 @@ import type { AccountHold, ResultValues, TaskResult } from './command.ts';
 import { RunningHash } from './hash.ts';
 import { checkLevel } from './level.ts';
 import { storeRecord } from './records.ts';
-import type { RunRecord } from './run.ts';
+import type { RunRecord } from './run-record.ts';
 import {
   emptyState,
   type Instance,

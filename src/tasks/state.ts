@@ -1,6 +1,6 @@
 import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '../protocol/limits.ts';
 import type { AccountHold, ResultValues, TaskResult } from './command.ts';
-import type { RunRecord } from './run.ts';
+import type { RunRecord } from './run-record.ts';
 import type { TaskRecord } from './task.ts';
 import { TaskIndex } from './task-index.ts';
 import type { Usage } from './usage.ts';

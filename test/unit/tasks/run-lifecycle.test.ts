@@ -8,7 +8,8 @@ import {
   MAX_UNFINISHED_RUNS,
 } from '../../../src/protocol/limits.ts';
 import type { RunFence } from '../../../src/tasks/command.ts';
-import { RUN_LEVEL, type RunPhase, type RunState } from '../../../src/tasks/run.ts';
+import { RUN_LEVEL, type RunState } from '../../../src/tasks/run.ts';
+import type { RunPhase } from '../../../src/tasks/run-record.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { bytesOf, iterated, Log, restored } from '../../support/tasks/log.ts';
 import { PLAN, RunLog } from '../../support/tasks/run-log.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { RunPhase } from '../../../src/tasks/run.ts';
+import type { RunPhase } from '../../../src/tasks/run-record.ts';
 import { RunLog } from '../../support/tasks/run-log.ts';
 
 describe('the bare id a', () => {

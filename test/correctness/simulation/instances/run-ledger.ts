@@ -1,7 +1,7 @@
 import type { TaskEvent } from '../../../../src/tasks/change.ts';
 import type { CommandOf, RunFence, TaskCommand } from '../../../../src/tasks/command.ts';
 import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
-import type { RunPhase } from '../../../../src/tasks/run.ts';
+import type { RunPhase } from '../../../../src/tasks/run-record.ts';
 import type { TaskRecord } from '../../../../src/tasks/task.ts';
 import { Violation } from '../violation.ts';
 
