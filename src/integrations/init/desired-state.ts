@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { PACKAGE_AGENTS, RELEASED_AGENTS } from '../../agents/places.ts';
 import { type Entry, matcherOf } from './entries.ts';
 import { isObject, type Json, JsonDocument } from './json-document.ts';
-import { fingerprintOf, MANIFEST_PATH } from './manifest.ts';
+import { MANIFEST_PATH } from './manifest.ts';
 import type { DesiredState, OwnFile } from './plan.ts';
 
 /** The commands with which Claude Code starts this program: `hook` through a shell, `server` directly. */
@@ -112,7 +112,7 @@ function skillFiles(): (readonly [string, OwnFile])[] {
     .sort()
     .map((name) => {
       const text = readFileSync(join(PACKAGE_SKILLS, name), 'utf8');
-      return [`${SKILLS}/${name}`, { text, released: [...(RELEASED_SKILLS[name] ?? []), fingerprintOf(text)] }];
+      return [`${SKILLS}/${name}`, { text, released: RELEASED_SKILLS[name] ?? [] }];
     });
 }
 

@@ -154,7 +154,7 @@ describe('init', () => {
     expect(undo({ ...files, [AGENT]: before[AGENT] ?? '' }).files).toMatchObject({ [SETTINGS]: THEIRS });
   });
 
-  test('knows every text that it writes: add the fingerprint of a changed agent file to places.ts', () => {
+  test('knows every text that it writes: add the fingerprint of a changed agent to places.ts, of a skill to desired-state.ts', () => {
     for (const { text, released } of DESIRED.files.values()) {
       expect(released).toContain(fingerprintOf(text));
     }
