@@ -9,6 +9,7 @@ import { executorOf, loadRoster, type Roster } from '../swarm/data-dir/roster.ts
 import { placeOf } from '../swarm/data-dir/state-folder.ts';
 import type { Overview } from '../swarm/port.ts';
 import type { TaskSpec } from '../tasks/command.ts';
+import type { RunJson } from '../tasks/run.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '../tasks/task.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
@@ -40,11 +41,17 @@ export async function warningsAbout(
   const stopped =
     run === undefined || run.state === 'running'
       ? []
-      : `run ${run.id} is not running. To resume it, run: ${commandLine(context, ['runs', 'resume', run.id])}`;
+      : `run ${run.id} is not running. To resume it, ${howToResume(run, context)}`;
   // The tasks are in the log, so a swarm that has become unreachable must not fail the submission.
   const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
   const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
   return [secretWarning(tasks) ?? [], stopped, reasons].flat();
+}
+
+function howToResume(run: RunJson, context: SubmitContext): string {
+  if (settingsOf(context.project, run).isEmbedded)
+    return 'call resume() in the program whose function executes its tasks';
+  return `run: ${commandLine(context, ['runs', 'resume', run.id])}`;
 }
 
 /** Workers that are still starting count, and so do those that a stopped run will get. */
@@ -67,7 +74,11 @@ async function expectedWorkers(
   instances: Overview['instances'],
   { project }: SubmitContext,
 ): Promise<readonly Worker[]> {
-  if (run !== undefined) return workersOf(settingsOf(project, run).roster);
+  if (run !== undefined) {
+    const { isEmbedded, roster: own } = settingsOf(project, run);
+    // A function takes prompts, whichever executor the roster names.
+    return (await workersOf(own)).map((worker) => (isEmbedded ? [...worker, PROMPT_WORK] : worker));
+  }
   if (loneRunOf(folder) !== undefined) return [];
   const roster = loadRoster(folder);
   const isAbsent = (name: string): boolean => !instances.some(({ id }) => id === name || id.startsWith(`${name}.`));

@@ -67,8 +67,8 @@ test('a function works in worktrees, a decision inside the event loop resumes th
   await allGone(project);
 });
 
-test('runs share the swarm: a client and an instance join one, a budget stops it, and a signal interrupts the other', async () => {
-  const { project, where } = openSetting();
+test('runs share the swarm: a client and an instance join one, a signal interrupts it, and a budget the other', async () => {
+  const { project, warnings, where } = openSetting();
   const interrupt = new AbortController();
   const worker = new EventEmitter();
   const holding = once(worker, 'holding');
@@ -103,10 +103,12 @@ test('runs share the swarm: a client and an instance join one, a budget stops it
   const states = async (client: SwarmClient) => (await client.tasks()).map(({ id, state }) => `${id} ${state}`);
   expect(await states(lone)).toEqual(['a running', 'b completed', 'c queued']);
   expect(await states(named)).toEqual(['a completed', 'b queued']);
+  expect(await second.add([{ id: 'added', prompt: 'more' }])).toEqual(['added']);
+  expect(warnings).toEqual([expect.stringContaining('is not running. To resume it, call resume()')]);
   const settled = named.settled(['b']);
   await second.resume({ budget: { maxTokens: 100 } });
   expect(await settled).toMatchObject([{ id: 'b', state: 'completed' }]);
-  expect(await second.result()).toMatchObject({ succeeded: true, usage: { inputTokens: 20 } });
+  expect(await second.result()).toMatchObject({ succeeded: true, usage: { inputTokens: 30 } });
 
   interrupt.abort();
   expect(await first.result()).toMatchObject({ state: 'interrupted', succeeded: false });
