@@ -7,13 +7,13 @@ import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
 import { RunService } from '../runs/service.ts';
 import { type Submission, submitTasks } from '../runs/submit.ts';
+import { changeTask } from '../runs/task-access.ts';
 import { execute } from '../swarm/client/task-requests.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
+import type { TaskCommand, WorktreeSpec } from '../tasks/command.ts';
 import { commandFor, type Decision, waitsForPerson } from '../tasks/decision.ts';
-import { qualifiedId } from '../tasks/task-id.ts';
 import { choicesFor } from './cards.ts';
-import { notRunning, type ShownRun } from './run-view.ts';
+import { fullIdOf, notRunning, type ShownRun } from './run-view.ts';
 import type { Choice, TaskDefaults } from './wire.ts';
 
 const priority = z.enum(['critical', 'high', 'medium', 'low']);
@@ -98,8 +98,9 @@ function idFor(title: string): string {
   return `${name}-${randomBytes(2).toString('hex')}`;
 }
 
-/** A decision on a task that needs review resumes a stopped run. Cancelling or retrying any other task does not. */
-export async function decide({ by, context }: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
+/** A decision on a task that needs review resumes a stopped run. */
+export async function decide(actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
+  const { by, context } = actor;
   const { choice, text: answer } = parseBody('decision', body);
   const task = await run.detail(id);
   const choices = choicesFor(task);
@@ -108,9 +109,21 @@ export async function decide({ by, context }: Actor, run: ShownRun, id: string, 
     throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
   const decision = decisionOf(choice, answer);
-  const fullId = run.runId === null ? id : qualifiedId(run.runId, id);
-  if (waitsForPerson(task, 'run')) await new RunService(context).decide(fullId, decision, by);
-  else await execute(run, commandFor(id, decision, by));
+  if (waitsForPerson(task, 'run')) await new RunService(context).decide(fullIdOf(run, id), decision, by);
+  else await change(actor, run, commandFor(id, decision, by));
+}
+
+/** `command` has a bare id. The swarm of a stopped run is started for it. */
+async function change(
+  { context }: Actor,
+  run: ShownRun,
+  command: TaskCommand & { readonly taskId: string },
+): Promise<void> {
+  const { kind, taskId } = command;
+  // In the default run, the id must not resolve to the task of another run.
+  if (run.runId === null) await run.detail(taskId);
+  const request = { kind, name: taskId, run: run.runId ?? undefined };
+  await changeTask(context, request, (client) => execute(client, command));
 }
 
 function decisionOf(choice: Choice, answer: string | undefined): Decision {
@@ -126,11 +139,11 @@ export async function comment(actor: Actor, run: ShownRun, id: string, body: unk
   const location = path === undefined ? '' : `${path}${line === undefined ? '' : `:${line}`}`;
   const subject = quote === undefined ? location : `${location}\n> ${quote.trim().slice(0, MAX_QUOTE_CHARS)}`;
   const fullText = location === '' ? message : `About ${subject}\n${message}`;
-  await execute(run, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
+  await change(actor, run, { kind: 'comment', taskId: id, by: actor.by, text: fullText });
 }
 
-export async function revise(_actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
-  await execute(run, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
+export async function revise(actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
+  await change(actor, run, { kind: 'prioritize', taskId: id, ...parseBody('revision', body) });
 }
 
 export async function pauseOrResume(actor: Actor, run: ShownRun, body: unknown): Promise<void> {

@@ -1,4 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
+import { callLine } from '../executors/call-line.ts';
+import type { TaskTranscript } from '../runs/transcript.ts';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
 import { bareId } from '../tasks/task-id.ts';
 import type { OutputLine, OutputPage } from './wire.ts';
@@ -72,6 +74,21 @@ export async function readOutput(
     end = start - 1;
   }
   return { lines: lines.slice(-MAX_LINES), hasOlder: lines.length > MAX_LINES };
+}
+
+/** The entries of a transcript that the log also has as output. */
+const OUTPUT_TYPES: ReadonlySet<string> = new Set(['text', 'output', 'check', 'notice', 'omitted']);
+
+/** The output of a task from its transcript. Lines are numbered from 0. */
+export function transcriptPage({ attempts }: Pick<TaskTranscript, 'attempts'>, before?: number): OutputPage {
+  const texts = attempts
+    .flatMap(({ entries }) => entries)
+    .flatMap((entry) =>
+      entry.type === 'tool-call' ? callLine(entry) : OUTPUT_TYPES.has(entry.type) ? entry.text : [],
+    );
+  const lines = texts.flatMap((text) => linesAt(0, text)).slice(0, before);
+  const first = Math.max(0, lines.length - MAX_LINES);
+  return { lines: lines.slice(first).map((line, at) => ({ ...line, n: first + at })), hasOlder: first > 0 };
 }
 
 /** Returns the latest output of a running task within `BLOCK` entries of the index `last`, or an empty string. */

@@ -2,16 +2,17 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '../protocol/ids.ts';
 import { RunService } from '../runs/service.ts';
+import { readTranscript } from '../runs/transcript.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { type Actor, addTask, checkWritable, comment, decide, pauseOrResume, revise, taskDefaults } from './actions.ts';
 import { streamOutput } from './board.ts';
 import { openedTask } from './cards.ts';
 import { readTaskChanges } from './changes.ts';
 import { decoded, httpError, notAllowed, readBody, streamTo } from './http.ts';
-import { readOutput } from './output.ts';
+import { readOutput, transcriptPage } from './output.ts';
 import type { ShownRuns } from './project.ts';
 import { cancelRun, landRun, resumeRun, startRun } from './run-actions.ts';
-import type { ShownRun } from './run-view.ts';
+import { fullIdOf, type ShownRun } from './run-view.ts';
 import type { AddedTask, Card, OutputPage } from './wire.ts';
 
 export interface Services {
@@ -115,12 +116,20 @@ const TASK_ROUTES: Routes = {
   },
 };
 
-async function sendOutput({ id, name, query, response }: Call, { runs }: Services): Promise<OutputPage | undefined> {
-  const run = await runs.find(name);
+async function sendOutput({ id, name, query, response }: Call, services: Services): Promise<OutputPage | undefined> {
+  const run = await services.runs.find(name);
   const { finishedIndex, submittedIndex } = await run.detail(id);
   const part = { id, from: submittedIndex, to: finishedIndex ?? undefined };
-  const read = async (before?: number): Promise<OutputPage> =>
-    run.live === undefined ? { lines: [], hasOlder: false } : readOutput(run.live, { ...part, before });
+  const read = async (before?: number): Promise<OutputPage> => {
+    const { live } = run;
+    if (live !== undefined) {
+      const latest = await readOutput(live, part);
+      // The log has dropped the output of a task that finished long ago.
+      const isInLog = finishedIndex === null || latest.lines.length > 0;
+      if (isInLog) return before === undefined ? latest : readOutput(live, { ...part, before });
+    }
+    return transcriptPage(await readTranscript(services.actor.context, fullIdOf(run, id)), before);
+  };
   if (query.has('before')) return read(Number(query.get('before')) || 0);
   await streamOutput(run.board, { id, stream: streamTo(response), readStored: read });
   return undefined;

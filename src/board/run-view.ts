@@ -21,7 +21,7 @@ export interface ShownRun extends Pick<BoardSource, 'live'> {
   readonly board: Board;
   /** @throws SwarmError UNKNOWN_TASK */
   detail(id: string): Promise<TaskDetail>;
-  /** Starts the swarm of a stopped run for the call. @throws SwarmError NOT_RUNNING for the default run. */
+  /** @throws SwarmError NOT_RUNNING if the swarm is down. */
   readonly execute: Swarm['execute'];
 }
 
@@ -117,7 +117,7 @@ export class RunView implements ShownRun, BoardSource {
 
   async detail(id: string): Promise<TaskDetail> {
     const { runId } = this;
-    const task = await this.#service.task(runId === null ? id : qualifiedId(runId, id)).catch((error: unknown) => {
+    const task = await this.#service.task(fullIdOf(this, id)).catch((error: unknown) => {
       if (!hasCode(error, 'UNKNOWN_TASK')) throw error;
       return undefined;
     });
@@ -129,11 +129,7 @@ export class RunView implements ShownRun, BoardSource {
   }
 
   readonly execute: Swarm['execute'] = async (command) => {
-    const { runId } = this;
     const client = this.#link?.client;
-    if (runId !== null && (client === undefined || this.#place?.run?.state !== 'running')) {
-      return this.#service.withSwarm(runId, (scoped) => scoped.execute(command));
-    }
     if (client === undefined) throw notRunning();
     return client.execute(command);
   };
@@ -164,8 +160,13 @@ export class RunView implements ShownRun, BoardSource {
   }
 }
 
+/** The id of a task in the log. */
+export function fullIdOf({ runId }: Pick<ShownRun, 'runId'>, id: string): string {
+  return runId === null ? id : qualifiedId(runId, id);
+}
+
 export function notRunning(): SwarmError {
-  return new SwarmError('NOT_RUNNING', 'no swarm is running for tasks without a run; start it with "raft-manager up"');
+  return new SwarmError('NOT_RUNNING', 'the background swarm is not running; start it with "raft-manager up"');
 }
 
 function hasNoRun({ id }: Pick<TaskJson, 'id'>): boolean {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AddedTask, OpenedTask } from '../../../src/board/wire.ts';
+import type { AddedTask, OpenedTask, OutputPage } from '../../../src/board/wire.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { type Displayed, startBoard } from '../../support/board/client.ts';
 import { eventually, kill, ok, openProject } from '../../support/process/harness.ts';
@@ -58,7 +58,7 @@ test('a board that opens before any swarm follows a run, its stopped log, and th
   const tasks = [
     { id: 'build', run: `until [ -e ${project.folder}/never ]; do sleep 0.05; done` },
     { id: 'deploy', run: 'true', dependsOn: ['build'] },
-    { id: 'lint', run: 'false', retries: 0, priority: 'high' },
+    { id: 'lint', run: 'echo unused variable; false', retries: 0, priority: 'high' },
   ];
   const run = project.start(['run', project.write('plan.json', JSON.stringify({ tasks })), '--agents', '1']);
   await eventually('the run on the board', () => page.cards.get('build')?.state === 'running');
@@ -74,6 +74,8 @@ test('a board that opens before any swarm follows a run, its stopped log, and th
   expect(page.foot?.runs).toEqual([
     { id, state: 'needs-review', needsReview: 1, into: null, actions: ['resume', 'cancel'] },
   ]);
+  const { lines } = await ask<OutputPage>('/api/tasks/lint/output?before=1000');
+  expect(lines.map(({ text }) => text)).toEqual(['unused variable', 'exit code 1']);
   expect(await ask('/api/tasks/deploy/revise', { priority: 'low' })).toMatchObject({ priority: 'low' });
   await eventually('the change in the stopped run', () => page.cards.get('deploy')?.priority === 'low');
 
