@@ -19,7 +19,7 @@ import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
 import { detachRun } from './detach.ts';
 import type { RunOptions } from './lifecycle.ts';
-import { checkOutsideRun } from './own-work.ts';
+import { checkApproval } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
 import { planResume } from './resume.ts';
 import type { Review } from './start.ts';
@@ -52,7 +52,7 @@ export async function decideTask(
   const find = (id: string): Promise<TaskEntry> => withCatalog(context, (catalog) => catalog.task(id));
   const entry = await find(name);
   const { folder, run, task } = entry;
-  if (decision.choice === 'approve') checkOutsideRun('approve', run?.id ?? null, context.environment);
+  if (decision.choice === 'approve') checkApproval(task, context.environment);
   if (run !== undefined && hasEnded(run.state)) {
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.state}`);
   }

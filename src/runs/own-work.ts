@@ -44,6 +44,14 @@ export function checkOutsideRun(action: Acceptance, runId: string | null, enviro
   throw new SwarmError('OWN_WORK', `a task of ${scope} cannot ${action} its work; leave that to the user`);
 }
 
+/** As `checkOutsideRun`, but a script may open the gate of a task that has no work yet. @throws SwarmError OWN_WORK */
+export function checkApproval(
+  { attempts, runId = null }: Pick<TaskJson, 'attempts' | 'runId'>,
+  environment: Environment,
+): void {
+  if (attempts > 0 || environment[WORK_VARIABLE] !== undefined) checkOutsideRun('approve', runId, environment);
+}
+
 /**
  * Checks that none of `names` has worked on these tasks. A name also matches its member ids, `NAME.INDEX`.
  *

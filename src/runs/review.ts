@@ -15,7 +15,7 @@ import { findWork, type ShownWork } from '../workspace/task-work.ts';
 import { type Catalog, type LogSource, type RunEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { checkChoice, decideTask } from './decide.ts';
-import { checkOutsideRun } from './own-work.ts';
+import { checkApproval } from './own-work.ts';
 import { settingsOf } from './settings.ts';
 import { defaultRun, type TaskFilter } from './task-access.ts';
 

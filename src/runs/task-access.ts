@@ -11,7 +11,7 @@ import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { type Catalog, type TaskEntry, unknownTaskAmong, withCatalog } from './catalog.ts';
 import type { ReadContext, RunContext } from './context.ts';
-import { checkOutsideRun } from './own-work.ts';
+import { checkApproval } from './own-work.ts';
 
 export interface TaskFilter {
   /** The id, key or unique prefix of a run. Only its tasks count, and they have bare ids. */
@@ -91,8 +91,8 @@ export function changeTask<T>(
   request: TaskFilter & { readonly name: string; readonly kind: TaskCommand['kind'] },
   use: (client: ClusterClient) => Promise<T>,
 ): Promise<TaskChange<T>> {
-  const check = ({ runId = null }: TaskDetail): void => {
-    if (request.kind === 'approve') checkOutsideRun('approve', runId, context.environment);
+  const check = (task: TaskDetail): void => {
+    if (request.kind === 'approve') checkApproval(task, context.environment);
   };
   return locate<TaskChange<T>>(
     context,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkOutsideRun } from '../../../src/runs/own-work.ts';
+import { checkApproval, checkOutsideRun } from '../../../src/runs/own-work.ts';
 
 const SCRIPT = { TASK_ID: 'a', FENCE: '7', RAFT_MANAGER_DIR: '/swarm' };
 const AGENT = { ...SCRIPT, RAFT_MANAGER_WORK: 'mark' };
@@ -19,4 +19,12 @@ test.each([
   { why: 'a script that opens a gate in a background swarm', runId: null, environment: SCRIPT },
 ])('accepts $why', ({ environment, runId }) => {
   expect(() => checkOutsideRun('approve', runId, environment)).not.toThrow();
+});
+
+test('a script of a run may open a gate, but an agent may not, and neither may approve work', () => {
+  const approve = (attempts: number, environment: object) => () =>
+    checkApproval({ attempts, runId: 'plan' }, { ...environment, RAFT_MANAGER_RUN: 'plan' });
+  expect(approve(0, SCRIPT)).not.toThrow();
+  expect(approve(0, AGENT)).toThrow('cannot approve');
+  expect(approve(1, SCRIPT)).toThrow('cannot approve');
 });
