@@ -120,7 +120,7 @@ export class ReviewQueue {
   }
 
   #checkReviewer({ source }: Pick<ReviewItem, 'source'>, choice: Choice): void {
-    if (choice === 'approve') checkOutsideRun(choice, source.run?.id ?? null, this.#environment);
+    if (choice === 'approve') checkApproval(task, this.#environment);
   }
 
   async #pending(): Promise<readonly Pending[]> {
