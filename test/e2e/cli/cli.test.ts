@@ -213,6 +213,6 @@ describe('the command line of a standing swarm', () => {
     // The first election may have taken more than one term.
     expect(entries[0]).toEqual({ index: 1, term: expect.any(Number), kind: 'noop', at: null, command: null });
     expect(entries.some(({ command }) => command?.kind === 'pause')).toBe(true);
-    expect(await json('down')).toEqual({ down: true, folder: expect.stringMatching(/swarm$/) });
+    expect(await json('down')).toEqual({ down: true, folder: expect.stringMatching(/swarm$/), runs: [] });
   });
 });

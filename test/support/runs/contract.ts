@@ -12,7 +12,7 @@ export interface RunSetting {
 }
 
 /** A task in the keys of the task file. It sets `workspace` and `verify` as the plan does. */
-export interface ContractTask {
+interface ContractTask {
   readonly id: string;
   readonly prompt: string;
   readonly workspace: 'worktree';
@@ -30,7 +30,7 @@ export interface ContractPlan {
   readonly agents: number;
 }
 
-export interface ObservedRun {
+interface ObservedRun {
   readonly state: string;
   /** With bare ids, in any order. */
   readonly tasks: readonly { readonly id: string; readonly state: string }[];
