@@ -19,7 +19,7 @@ export interface HostOptions {
   readonly chance: Chance;
   readonly crews: Crews;
   readonly attempts: Attempts;
-  /** Ids of deleted runs, shared by all hosts. A late command for such a run must not reach a new one. */
+  /** Ids of deleted runs, shared by all hosts. Like their branches, they keep new runs from taking these ids. */
   readonly deleted: string[];
   readonly count: Count;
   readonly note: (who: string, what: string) => void;

@@ -82,6 +82,8 @@ export class Ledger {
 
   #onEvent(event: TaskEvent, applied: Applied): void {
     if (event.type === 'task') this.#onTask(event, applied);
+    // The id of a deleted run may be given to another one.
+    else if (event.type === 'task-forgotten') this.#completed.delete(event.taskId);
     else if (event.type === 'note') this.#notes.set(event.text, this.timesNoted(event.text) + 1);
     else if (event.type === 'reservation' && event.change === 'granted') checkReservation(event, applied.machine);
   }
