@@ -119,7 +119,7 @@ export class ReviewQueue {
     return dependents;
   }
 
-  #checkReviewer({ source }: Pick<ReviewItem, 'source'>, choice: Choice): void {
+  #checkReviewer({ task }: Pick<ReviewItem, 'task'>, choice: Choice): void {
     if (choice === 'approve') checkApproval(task, this.#environment);
   }
 
