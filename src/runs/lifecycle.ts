@@ -117,10 +117,12 @@ class HostedRun {
   readonly #startedAt = Date.now();
   /** The parts of the session that exist so far. */
   #parts: Partial<Session> = {};
+  #mayBeInLog: boolean;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
     this.#execution = execution;
+    this.#mayBeInLog = run.resumedIn !== undefined;
   }
 
   async execute(): Promise<RunReport> {
@@ -135,7 +137,7 @@ class HostedRun {
       onEvent({ type: 'stopping' });
       await this.#parts.client?.close();
       await this.#parts.host?.stop();
-      if (this.#parts.held === undefined && this.#run.resumedIn === undefined) removeRun(this.#folder);
+      if (!this.#mayBeInLog) removeRun(this.#folder);
       onEvent({ type: 'stopped' });
     }
   }
@@ -144,8 +146,14 @@ class HostedRun {
     return runFolderOf(this.#execution.context.project, this.#run.key);
   }
 
+  #saveOrder(tasks: RunOrder['tasks']): void {
+    const { keep, notify } = this.#execution;
+    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }) });
+    this.#mayBeInLog = true;
+  }
+
   async #start(): Promise<Session> {
-    const { budget, context, haltSignal, keep, notify, onEvent } = this.#execution;
+    const { budget, context, haltSignal, onEvent } = this.#execution;
     const run = this.#run;
     const { folder: swarm, isCreated } = await placeRun(run, context);
     const taken = await takenNames(run, swarm.root, context);
@@ -174,25 +182,28 @@ class HostedRun {
       .then(() => host.halt())
       .then(() => onEvent({ type: 'halted' }));
     onEvent({ type: 'launched' });
-    const opening = client.watch(PATIENT.timeoutMs).then(() => openRun(client, run, { budget, context, taken }));
+    const open = async (): Promise<RunFence> => {
+      await client.watch(PATIENT.timeoutMs);
+      // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
+      this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
+      return openRun(client, run, { budget, context, taken });
+    };
+    const opening = open();
     const held = await Promise.race([opening, follower.settled.then(() => opening)]);
     this.#parts = { client, host, held };
-    // Until the log has the edits, the next resume must find them again.
-    const tasks =
-      (run.resumedIn === undefined ? undefined : readRunOrder(this.#folder)?.tasks) ?? tasksInRun(run, held.runId);
-    saveRunOrder(this.#folder, { tasks, keep, ...present({ notify }) });
     return { client, follower, held, host, swarm };
   }
 
   /** Resolves when the run's tasks are settled, or have had their grace period after an interrupt. */
   async #work({ client, follower, held, swarm }: Session): Promise<void> {
-    const { context, keep, notify, onEvent, review, signal } = this.#execution;
+    const { context, onEvent, review, signal } = this.#execution;
     const { runId } = held;
     const start = async (): Promise<void> => {
       await follower.begin(held);
       await queueTasks(client, this.#run, { review, runId, warn: context.warn });
-      if (this.#run.changed.length > 0)
-        saveRunOrder(this.#folder, { tasks: this.#run.tasks, keep, ...present({ notify }) });
+      const { changed, name, resumedIn } = this.#run;
+      if (changed.length > 0 || (resumedIn === undefined && runId !== name))
+        this.#saveOrder(tasksInRun(this.#run, runId));
       onEvent({ type: 'started', runId, folder: swarm });
       await follower.follow();
     };

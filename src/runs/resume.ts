@@ -55,6 +55,12 @@ export async function planResume(
     changed: [],
     ...present({ base: run.base ?? undefined, file: run.file ?? undefined, into: run.into ?? undefined, retentionMs }),
   };
+  if (planned.tasks.length === 0 && Object.values(run.counts).every((count) => count === 0)) {
+    throw new SwarmError(
+      'WRONG_STATE',
+      `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
+    );
+  }
   return withEdits(planned, workforce, context);
 }
 

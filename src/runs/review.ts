@@ -111,7 +111,7 @@ export class ReviewQueue {
    * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ source, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
-    this.#checkReviewer({ source }, decision.choice);
+    this.#checkReviewer({ task }, decision.choice);
     parseCommand(commandFor(task.id, decision, by));
     const dependents = dependentsOf(task.id, await source.tasks());
     if (source.run === undefined || source.isRunning) await source.decide(task.id, decision, by);

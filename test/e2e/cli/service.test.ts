@@ -148,6 +148,7 @@ test('a run whose only instance keeps crashing ends with exit code 3, and --resu
   const run = project.start(['run', file, '--agents', '1', '--json']);
   const folder = await runFolder(project);
   const { id } = await coordinatorOf(folder);
+  await eventually('the task to start', async () => (await countsOf(folder)).running === 1);
   await crashUntilGivenUp(folder, id);
   const { exitCode, stdout, stderr } = await run.ended;
   expect({ exitCode, stdout, stderr }).toEqual({
