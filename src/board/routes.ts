@@ -1,8 +1,10 @@
 /** The routes below `/api/`. `wire.ts` lists them. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '../protocol/ids.ts';
 import { RunService } from '../runs/service.ts';
 import { readTranscript } from '../runs/transcript.ts';
+import { publicRun } from '../tasks/run.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { type Actor, addTask, checkWritable, comment, decide, pauseOrResume, revise, taskDefaults } from './actions.ts';
 import { streamOutput } from './board.ts';
@@ -58,13 +60,18 @@ export function dispatch(exchange: Exchange, path: string, services: Services): 
 
 const PROJECT_ROUTES: Routes = {
   'runs/': {
-    GET: (_call, { actor }) => new RunService(actor.context).list(),
+    GET: async (_call, { actor }) => (await new RunService(actor.context).list()).map(publicRun),
     POST: runHandler((actor, _name, body) => startRun(actor, body)),
   },
 };
 
 const RUN_ROUTES: Routes = {
-  '/': { GET: ({ name = '' }, { actor }) => new RunService(actor.context).get(name) },
+  '/': {
+    async GET({ name = '' }, { actor }) {
+      const { run, tasks } = await new RunService(actor.context).get(name);
+      return { run: publicRun(run), tasks };
+    },
+  },
   'resume/': { POST: runHandler(resumeRun) },
   'cancel/': { POST: runHandler(cancelRun) },
   'land/': { POST: runHandler(landRun) },

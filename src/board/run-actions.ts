@@ -12,7 +12,7 @@ import type { RunOptions } from '../runs/lifecycle.ts';
 import type { PlannedRun, PlanSource } from '../runs/plan.ts';
 import { RunService } from '../runs/service.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
-import type { RunJson } from '../tasks/run.ts';
+import { type PublicRun, publicRun } from '../tasks/run.ts';
 import { microsOf } from '../tasks/usage.ts';
 import type { Actor } from './actions.ts';
 import type { Landed } from './wire.ts';
@@ -48,7 +48,7 @@ const newRun = z.strictObject({
 
 const landing = z.strictObject({ into: text.exactOptional(), pr: z.boolean().exactOptional() });
 
-type StartedRun = RunJson & { readonly warnings: readonly string[] };
+type StartedRun = PublicRun & { readonly warnings: readonly string[] };
 
 function parse<T>(schema: z.ZodType<T>, body: unknown): T {
   return checked(schema, body, 'invalid request', 'BAD_INPUT');
@@ -67,9 +67,9 @@ export function resumeRun(actor: Actor, run: string, body: unknown): Promise<Sta
   return detach(actor, parse(z.strictObject(hosting), body), (service) => service.planResume({ run }, {}));
 }
 
-export function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<RunJson> {
+export function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<PublicRun> {
   parse(z.strictObject({}), body);
-  return new RunService(context).cancel(run, by);
+  return new RunService(context).cancel(run, by).then(publicRun);
 }
 
 export function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
@@ -101,5 +101,5 @@ async function detach(
   const service = new RunService({ ...context, warn: (warning) => void warnings.push(warning) });
   const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd) });
   const options: RunOptions = { budget, keep: false, withPatches: false, isAttended: false, ...present({ notify }) };
-  return { ...(await service.detach(await plan(service), options)), warnings };
+  return { ...publicRun(await service.detach(await plan(service), options)), warnings };
 }

@@ -1,4 +1,5 @@
 /** Connects a run to this process: its signals, terminal and exit code. */
+
 import { basename, resolve } from 'node:path';
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
@@ -8,11 +9,12 @@ import type { PlannedRun } from '../runs/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/report.ts';
 import { RunService } from '../runs/service.ts';
 import type { Review } from '../runs/start.ts';
-import { listRuns } from '../swarm/data-dir/discovery.ts';
+import { runFolders } from '../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { isUnfinished, keyOfRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { RunJson } from '../tasks/run.ts';
+import { publicRun } from '../tasks/run.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
@@ -53,12 +55,12 @@ export async function startRun(run: PlannedRun, invocation: Invocation, review?:
   if (!flags.detach) return hostInTerminal(run, invocation, (host) => service.execute(run, options, host));
   const started = await service.detach(run, options);
   const verb = run.resumedIn === undefined ? 'started' : 'resumed';
-  printResult(flags, started, () => detachedLines(started, { command: ownCommand(), verb }));
+  printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
 }
 
 /** `run --resume` picks the latest stopped run, so the run is named if the project has another unfinished one. */
 function resumeCommand({ id, key }: Pick<RunJson, 'id' | 'key'>, { project }: RunContext): string {
-  const isAlone = !listRuns(project).some((folder) => keyOfRun(folder) !== key && isUnfinished(folder));
+  const isAlone = !runFolders(project).some((folder) => keyOfRun(folder) !== key && isUnfinished(folder));
   return `${ownCommand()} ${isAlone ? 'run --resume' : `runs resume ${id}`}`;
 }
 

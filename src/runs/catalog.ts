@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
-import { hasLiveNode, isUp, listRuns, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
+import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { hasUnfinishedSwarm, hostOf, keyOfRun, readArchive } from '../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
@@ -179,12 +179,12 @@ function foldersOf(project: ProjectFolder): readonly SwarmFolder[] {
   const standing = standingSwarm(project);
   const joined = swarmFolders(project).filter(({ root }) => dirname(root) === project.joined);
   const main = [standing, ...joined].find(hasLiveNode) ?? standing;
-  return [...(existsSync(main.roster) ? [main] : []), ...listRuns(project)];
+  return [...(existsSync(main.roster) ? [main] : []), ...runFolders(project)];
 }
 
 /** By key, for the runs that have a directory on this machine. */
 function hostsOf(project: ProjectFolder): ReadonlyMap<string, 'alive' | 'gone'> {
   return new Map(
-    listRuns(project).map((folder) => [keyOfRun(folder), hostOf(folder) === undefined ? 'gone' : 'alive']),
+    runFolders(project).map((folder) => [keyOfRun(folder), hostOf(folder) === undefined ? 'gone' : 'alive']),
   );
 }

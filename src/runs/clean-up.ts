@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { messageOf } from '../protocol/errors.ts';
 import { MAX_ENDED_RUNS } from '../protocol/limits.ts';
 import type { ClusterClient } from '../swarm/client/client.ts';
-import { listRuns } from '../swarm/data-dir/discovery.ts';
+import { runFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import {
@@ -44,7 +44,7 @@ export async function releaseRun(
   if (keep) return closeRun(folder);
   await removePrivateLog(folder, context);
   clearRun(folder);
-  for (const old of listRuns(context.project).filter(isArchiveOnly).slice(MAX_ENDED_RUNS)) removeRun(old);
+  for (const old of runFolders(context.project).filter(isArchiveOnly).slice(MAX_ENDED_RUNS)) removeRun(old);
 }
 
 /** Deletes the part of a private log that is outside the run's directory. */

@@ -31,7 +31,7 @@ export class RunFollower {
   /** Resolves when the run is closed, stopped or cancelled, or cannot continue without a login. */
   readonly settled: Promise<void>;
   readonly #options: FollowerOptions;
-  readonly #tasks = new Map<string, Pick<TaskJson, 'dependsOn' | 'id' | 'state'>>();
+  readonly #tasks = new Map<string, Pick<TaskJson, 'dependsOn' | 'id' | 'reason' | 'state'>>();
   /** Workers that were reported as registered. */
   readonly #workers = new Set<string>();
   /** Task updates received while the latest query of the task list is pending. */
@@ -159,7 +159,7 @@ export class RunFollower {
 
   #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
-    for (const { dependsOn, id, state } of tasks) this.#tasks.set(id, { dependsOn, id, state });
+    for (const { dependsOn, id, reason, state } of tasks) this.#tasks.set(id, { dependsOn, id, reason, state });
     if (!this.#isIdle()) return;
     this.#onIdle?.();
     if (this.#phase !== 'following' || this.#received !== undefined) return;

@@ -25,7 +25,7 @@ import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
 import { worktreesOf } from './settings.ts';
-import { openRun, PATIENT, queueTasks, type Review, takenNames, tasksInRun } from './start.ts';
+import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -186,7 +186,7 @@ class HostedRun {
       await client.watch(PATIENT.timeoutMs);
       // From here on the log may have the run, so its tasks must be on disk. Edits are saved once the log has them.
       this.#saveOrder(readRunOrder(this.#folder)?.tasks ?? run.tasks);
-      return openRun(client, run, { budget, context, taken });
+      return recordStart(client, run, { budget, context, taken });
     };
     const opening = open();
     const held = await Promise.race([opening, follower.settled.then(() => opening)]);

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { checkExecutor, createWorkforce, type Workforce } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { listRuns } from '../swarm/client/run-scope.ts';
+import { runListText } from '../swarm/client/run-scope.ts';
 import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
@@ -103,7 +103,7 @@ async function findLatest(catalog: Catalog, file: string | undefined, { cwd, pro
   const wanted = unfinished.filter(isWanted);
   const entry = wanted.find(({ run }) => run.state !== 'running') ?? wanted[0];
   if (entry !== undefined) return entry;
-  const others = unfinished.length === 0 ? '' : `; unfinished runs: ${listRuns(unfinished.map(({ run }) => run))}`;
+  const others = unfinished.length === 0 ? '' : `; unfinished runs: ${runListText(unfinished.map(({ run }) => run))}`;
   const where = file === undefined ? `in ${project.state}` : `of ${file}`;
   const message = `no unfinished run ${where}; start one with "raft-manager run ${file ?? 'FILE'}"${others}`;
   throw new SwarmError('BAD_INPUT', message);

@@ -26,7 +26,7 @@ type RunClient = Pick<ClusterClient, 'execute' | 'query'>;
 export const PATIENT = { timeoutMs: 60_000 } as const;
 
 /** Creates or resumes the run's record, and scopes `client` to it. An absent limit of `budget` keeps its value. */
-export async function openRun(
+export async function recordStart(
   client: ClusterClient,
   run: PlannedRun,
   {

@@ -1,4 +1,5 @@
 /** When the work of a run is over. */
+import { waitsForSubmission } from './submission-gate.ts';
 import { isSettled, type TaskJson, type TaskState } from './task.ts';
 
 type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'state'>;
@@ -8,8 +9,12 @@ export function isActive(state: TaskState): boolean {
   return state === 'assigned' || state === 'running';
 }
 
-/** Whether a task is running or ready to start. If none is, the run cannot continue without a decision. */
-export function canProgress(tasks: readonly Progress[]): boolean {
+/**
+ * Whether a task is running, ready to start, or waiting for the rest of its submission. If none is, the run cannot continue
+ * without a decision.
+ */
+export function canProgress(tasks: readonly (Progress & { readonly reason?: string })[]): boolean {
+  if (tasks.some(({ reason = '', state }) => state === 'parked' && waitsForSubmission(reason))) return true;
   const incomplete = new Set(tasks.filter(({ state }) => state !== 'completed').map(({ id }) => id));
   return tasks.some(({ dependsOn, state }) => !isSettled(state) && !dependsOn.some((id) => incomplete.has(id)));
 }

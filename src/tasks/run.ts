@@ -16,7 +16,7 @@ export const RUN_LEVEL = 6;
 export type RunState = (typeof RUN_STATES)[number];
 export const RUN_STATES = ['running', 'needs-review', 'interrupted', 'finished', 'cancelled'] as const;
 
-/** A run as printed by `--json`. */
+/** A run as the log reports it. */
 export interface RunJson {
   readonly id: string;
   /** Names its directory, and is `SWARM_ID` for its tasks. */
@@ -56,6 +56,14 @@ export interface RunJson {
   readonly settledIndex: number;
   /** How its workers are started, as JSON. */
   readonly settings: string;
+}
+
+/** A run as printed by `--json`. */
+export type PublicRun = Omit<RunJson, 'fence' | 'settings' | 'settledIndex'>;
+
+/** Leaves out what only the run service uses. */
+export function publicRun({ fence: _fence, settings: _settings, settledIndex: _settled, ...run }: RunJson): PublicRun {
+  return run;
 }
 
 /** Whether a run can never have another task or attempt. */

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
 import { stopBackgroundSwarm } from '../../swarm/cluster/background-swarm.ts';
-import { listRuns, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';
@@ -30,7 +30,7 @@ async function executeDown(options: PlaceOptions): Promise<void> {
 
 /** Their ids, or their keys if the log cannot be read. */
 async function runsInProgress(project: ProjectFolder): Promise<readonly string[]> {
-  const keys = listRuns(project).flatMap((run) => (hostOf(run) === undefined ? [] : keyOfRun(run)));
+  const keys = runFolders(project).flatMap((run) => (hostOf(run) === undefined ? [] : keyOfRun(run)));
   if (keys.length === 0) return [];
   const { RunService } = await import('../../runs/service.ts');
   const { contextOf } = await import('../run-context.ts');

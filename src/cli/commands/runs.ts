@@ -5,7 +5,7 @@ import { describeRun } from '../../runs/history.ts';
 import type { ResumeOptions } from '../../runs/resume.ts';
 import { RunService } from '../../runs/service.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
+import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts } from '../exit.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
@@ -78,7 +78,7 @@ async function listRuns(options: ListOptions): Promise<void> {
   const all = await new RunService(readContext(options)).list();
   const runs = all.filter(({ state }) => options.state?.includes(state) ?? true).slice(0, options.limit);
   const none = all.length === 0 ? `no runs; start one with "${ownCommand()} run FILE"` : 'no runs in this state';
-  printResult(options, runs, () =>
+  printResult(options, runs.map(publicRun), () =>
     runs.length === 0 ? [none] : runTable(runs, { now: Date.now(), ...tableOptions() }),
   );
 }
@@ -91,7 +91,7 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
   }
   const history = describeRun(await service.get(wanted));
   const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
-  printResult(options, history, () => historyLines(history, view));
+  printResult(options, { ...history, run: publicRun(history.run) }, () => historyLines(history, view));
 }
 
 async function resumeRun(run: string | undefined, flags: RunFlags & ResumeOptions): Promise<void> {
@@ -104,7 +104,7 @@ async function cancelRun(name: string, options: ReachOptions): Promise<void> {
   const run = await new RunService(await runContext(options)).cancel(name, claimantName(undefined));
   const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
   const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} runs land ${run.id}`] : [];
-  printResult(options, run, () => [`run ${run.id} is cancelled`, ...land]);
+  printResult(options, publicRun(run), () => [`run ${run.id} is cancelled`, ...land]);
 }
 
 async function landRun(name: string, options: ReachOptions & Pick<LandOptions, 'into' | 'pr'>): Promise<void> {
@@ -128,7 +128,7 @@ async function landRun(name: string, options: ReachOptions & Pick<LandOptions, '
 
 async function deleteRun(name: string, options: ReachOptions): Promise<void> {
   const run = await new RunService(await runContext(options)).delete(name);
-  printResult(options, run, () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
+  printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }
 
 function remainsOf({ branch, id, result }: RunJson): readonly string[] {

@@ -10,7 +10,7 @@ import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { Overview } from '../../swarm/port.ts';
-import { hasEnded, type RunJson } from '../../tasks/run.ts';
+import { hasEnded, publicRun, type RunJson } from '../../tasks/run.ts';
 import { noTasks } from '../../tasks/task.ts';
 import { NO_USAGE } from '../../tasks/usage.ts';
 import { EXIT } from '../exit.ts';
@@ -55,7 +55,8 @@ async function executeStatus(options: StatusOptions): Promise<void> {
   const folder = await folderOfSwarm(options).catch(async (error: unknown) => {
     // Runs with a swarm of their own leave no swarm in the project.
     const runs = hasCode(error, 'NOT_RUNNING') && !options.brief ? await currentRuns(options) : undefined;
-    if (runs !== undefined && runs.length > 0) printResult(options, { runs }, () => runLines(runs).slice(1));
+    if (runs !== undefined && runs.length > 0)
+      printResult(options, { runs: runs.map(publicRun) }, () => runLines(runs).slice(1));
     throw error;
   });
   const show = options.watch ? watching(options) : showOnce;
@@ -171,5 +172,5 @@ function showOnce(look: Look, options: ShowOptions): void {
   const { runId = null, runs = null } = look;
   // The key is the name that the run's tasks and its report have for the swarm.
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
-  printResult(options, { ...result, swarm, run: runId, runs }, () => linesOf(look, options));
+  printResult(options, { ...result, swarm, run: runId, runs: runs?.map(publicRun) }, () => linesOf(look, options));
 }

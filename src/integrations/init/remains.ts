@@ -4,7 +4,7 @@ import { trustFolder } from '../../hooks/user-folder.ts';
 import { ifSwarmError, orElse } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { keeperOf } from '../../swarm/cluster/background-swarm.ts';
-import { hasLiveProcess, listRuns, standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { hasLiveProcess, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';
 
@@ -39,7 +39,7 @@ function processesOf(top: string, environment: NodeJS.ProcessEnv): readonly Rema
   // Nothing runs in a state directory that is refused.
   const project = orElse(() => openProject({ cwd: top, environment }), ifSwarmError);
   if (project === undefined) return [];
-  const runs = listRuns(project).filter((run) => hostOf(run) !== undefined || hasLiveProcess(run)).length;
+  const runs = runFolders(project).filter((run) => hostOf(run) !== undefined || hasLiveProcess(run)).length;
   const remains: Remainder[] = [];
   if (runs > 0) {
     const what = `${counted(runs, 'run', 'runs')} in progress; "raft-manager runs list" shows the names`;

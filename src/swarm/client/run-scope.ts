@@ -22,14 +22,14 @@ export function findRun<Run extends Pick<RunJson, 'id' | 'key' | 'state'>>(runs:
   const candidates = first === undefined ? runs : found;
   const details = { candidates: candidates.map(({ id }) => id) };
   if (first !== undefined) {
-    throw new SwarmError('UNKNOWN_RUN', `run ${name} is ambiguous; specify one of ${listRuns(found)}`, details);
+    throw new SwarmError('UNKNOWN_RUN', `run ${name} is ambiguous; specify one of ${runListText(found)}`, details);
   }
-  const known = runs.length === 0 ? 'this project has no runs' : `runs: ${listRuns(runs)}`;
+  const known = runs.length === 0 ? 'this project has no runs' : `runs: ${runListText(runs)}`;
   throw new SwarmError('UNKNOWN_RUN', `run ${name} does not exist; ${known}`, details);
 }
 
 /** `a (running), b (finished)`; at most ten. */
-export function listRuns(runs: readonly Pick<RunJson, 'id' | 'state'>[]): string {
+export function runListText(runs: readonly Pick<RunJson, 'id' | 'state'>[]): string {
   const listed = runs.slice(0, MAX_LISTED).map(({ id, state }) => `${id} (${state})`);
   return listed.join(', ') + (runs.length > MAX_LISTED ? `, and ${runs.length - MAX_LISTED} more` : '');
 }

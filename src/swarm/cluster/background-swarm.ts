@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { mkdirSync, rmSync } from '../../shell/files.ts';
 import { type Hold, holderOf, holdOf, lockFolder } from '../../storage/folder-lock.ts';
-import { listRuns } from '../data-dir/discovery.ts';
+import { runFolders } from '../data-dir/discovery.ts';
 import { writeWhole } from '../data-dir/files.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { hostOf } from '../data-dir/run-folder.ts';
@@ -33,7 +33,7 @@ export function keeperOf(folder: SwarmFolder): number | undefined {
   if (keeper !== undefined || isHosted(folder)) return keeper;
   const pid = supervisorOf(folder);
   // A host that is just taking over has the lock, but has not said that it is one.
-  const runs = pid === undefined ? [] : listRuns({ runs: join(dirname(folder.root), 'runs') });
+  const runs = pid === undefined ? [] : runFolders({ runs: join(dirname(folder.root), 'runs') });
   return runs.some((run) => hostOf(run) === pid) ? undefined : pid;
 }
 

@@ -52,7 +52,7 @@ export function standingSwarm({ standing }: ProjectFolder): SwarmFolder {
 export function findSwarm(project: ProjectFolder): SwarmFolder {
   if (project.named !== undefined) return swarmFolder(project.named);
   const standing = standingSwarm(project);
-  const live = [standing, ...listRuns(project)].find(hasLiveNode);
+  const live = [standing, ...runFolders(project)].find(hasLiveNode);
   if (live !== undefined || existsSync(standing.roster)) return live ?? standing;
   const shared =
     project.shared === undefined ? '' : `, such as ${project.shared}, which the first release used for this repository`;
@@ -73,7 +73,7 @@ export function findSwarmOrJoined(project: ProjectFolder): SwarmFolder {
 }
 
 /** Folders of runs, the latest first: their names begin with the time of their start. */
-export function listRuns(project: Pick<ProjectPlace, 'runs'>): readonly SwarmFolder[] {
+export function runFolders(project: Pick<ProjectPlace, 'runs'>): readonly SwarmFolder[] {
   return foldersIn(project.runs).reverse();
 }
 
@@ -81,7 +81,7 @@ export function listRuns(project: Pick<ProjectPlace, 'runs'>): readonly SwarmFol
 export function swarmFolders(project: ProjectFolder): readonly SwarmFolder[] {
   if (project.named !== undefined) return [swarmFolder(project.named)];
   const standing = existsSync(project.standing) ? [standingSwarm(project)] : [];
-  return [...standing, ...listRuns(project), ...foldersIn(project.joined)];
+  return [...standing, ...runFolders(project), ...foldersIn(project.joined)];
 }
 
 export function findInstance(project: ProjectFolder, name: NodeId): SwarmFolder | undefined {

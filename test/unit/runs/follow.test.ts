@@ -7,6 +7,7 @@ import { noticeOfRun, withBareIds } from '../../../src/swarm/client/run-view.ts'
 import type { Notice } from '../../../src/swarm/port.ts';
 import { overviewOf } from '../../../src/swarm/server/queries.ts';
 import { RUN_LEVEL } from '../../../src/tasks/run.ts';
+import { gateOfSubmission } from '../../../src/tasks/submission-gate.ts';
 import { toJson } from '../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { Log } from '../../support/tasks/log.ts';
@@ -85,6 +86,15 @@ test('a task that is added before the follower has heard of it keeps the run ope
   await send(completion('r/added'));
   await follower.settled;
   expect(phase()).toBe('landing');
+});
+
+test('a large submission that is still arriving keeps the run open', async () => {
+  const { completion, follower, log, phase, send } = await followed([{ id: 'r/one' }]);
+  await follower.follow();
+  await send({ kind: 'submit', key: 'large', tasks: [{ id: 'r/added', gate: gateOfSubmission('large') }] });
+  await send(completion('r/one'));
+  await turn();
+  expect([phase(), log.code({ kind: 'close-run', runId: 'r', fence: 2 })]).toEqual(['running', 'WRONG_STATE']);
 });
 
 test('a notice that overtakes an older task list is not undone by it', async () => {
