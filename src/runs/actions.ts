@@ -1,7 +1,9 @@
 /** What a user can do to a run from outside its host: cancel, land and delete it. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { shellWord } from '../shell/processes.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
 import {
@@ -17,8 +19,9 @@ import {
 import { TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
 import type { RunResult } from '../tasks/command.ts';
 import { hasEnded, type RunJson, resultJson } from '../tasks/run.ts';
+import type { TaskJson } from '../tasks/task.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
-import { checkBranchName, currentBranch } from '../workspace/branches.ts';
+import { checkBranchName, currentBranch, hasCommits } from '../workspace/branches.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
 import { type RunEntry, withCatalog } from './catalog.ts';
 import { archiveRun, releaseRun, removePrivateLog } from './clean-up.ts';
@@ -146,24 +149,48 @@ function checkLandable({ branch, id, state }: RunJson): void {
 async function land(context: RunContext, run: RunJson, options: LandOptions): Promise<Landing> {
   const { onEvent = () => undefined, signal = new AbortController().signal } = options;
   const worktrees = worktreesOf(context.project, run);
-  const result = resultBranch(run.id);
-  if (worktrees === undefined || (await commitOf(worktrees, `refs/heads/${result}`)) === undefined) {
-    const into = run.result?.into ?? null;
-    const isSame = into !== null && options.pr === undefined && (options.into ?? into) === into;
-    if (isSame) return { result, into, lines: [`already merged into ${into}`] };
-    return {
-      result,
-      into: null,
-      lines: [into === null ? `${result} does not exist` : `it was already merged into ${into}`],
-    };
-  }
-  const target = await targetOf(worktrees, options);
+  if (worktrees === undefined) throw new SwarmError('DATA_DAMAGED', `the settings of run ${run.id} name no repository`);
   return withCatalog(context, async (catalog) => {
     const { log } = await catalog.run(run.key);
     const tasks = withBareIds(run.id, await log.tasks(run.id));
+    if (!(await hasBranch(worktrees, resultBranch(run.id)))) return landedEarlier(run, { options, tasks, worktrees });
+    const target = await targetOf(worktrees, options);
+    const isNew = target.into !== undefined && !(await hasBranch(worktrees, target.into));
     const specOf = (id: string) => log.spec(qualifiedId(run.id, id));
-    return landRun(target, { delivery: 'all', onEvent, signal, specOf, tasks });
+    const landing = await landRun(target, { delivery: 'all', onEvent, signal, specOf, tasks });
+    return isNew && landing.into !== null
+      ? { ...landing, lines: [`created branch ${landing.into}`, ...landing.lines] }
+      : landing;
   });
+}
+
+async function hasBranch(worktrees: RunWorktrees, name: string): Promise<boolean> {
+  return (await commitOf(worktrees, `refs/heads/${name.replace(/^refs\/heads\//, '')}`)) !== undefined;
+}
+
+/** The result branch is deleted once it has landed, whether through this program or by hand. */
+async function landedEarlier(
+  run: RunJson,
+  {
+    options,
+    tasks,
+    worktrees,
+  }: { readonly options: LandOptions; readonly tasks: readonly TaskJson[]; readonly worktrees: RunWorktrees },
+): Promise<Landing> {
+  const result = resultBranch(run.id);
+  const earlier = run.result?.into ?? undefined;
+  const into = options.pr ? undefined : (options.into ?? earlier ?? worktrees.into ?? (await currentBranch(worktrees)));
+  const commits = tasks.flatMap(({ commit, merged }) => (merged && commit !== null ? [commit] : []));
+  if (into !== undefined && into === earlier) return { result, into, lines: [`already merged into ${into}`] };
+  if (into !== undefined && commits.length > 0 && (await hasCommits(worktrees, into, commits))) {
+    return { result, into, lines: [`already merged into ${into}`], record: { into } };
+  }
+  const cause = commits.length === 0 ? 'nothing was merged' : `${result} no longer exists`;
+  const line =
+    earlier === undefined
+      ? cause
+      : `it has landed on ${earlier}; to merge that branch: git merge ${shellWord(earlier)}`;
+  return { result, into: null, lines: [line] };
 }
 
 async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: LandOptions): Promise<RunWorktrees> {

@@ -44,10 +44,11 @@ interface LandingRequest {
  */
 export async function landRun(worktrees: RunWorktrees, request: LandingRequest): Promise<Landing> {
   const { repository, run } = worktrees;
-  // The branches of an unfinished run stay, even if another branch already has its result.
+  // The branches stay until the result is delivered, even if another branch already has it.
+  const isNeeded = request.delivery !== 'all' || request.tasks.some(({ merged }) => merged);
   const { kept } = await cleanWorktrees(repository, {
     run,
-    unfinished: new Set(request.delivery === 'all' ? [] : [run]),
+    unfinished: new Set(isNeeded ? [run] : []),
   });
   const landing = await landResult(worktrees, request);
   // The worktrees of unfinished tasks are expected to stay.
@@ -74,7 +75,9 @@ async function landResult(worktrees: RunWorktrees, request: LandingRequest): Pro
     return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
   }
   if (into === undefined || pullRequest !== undefined || delivery !== 'all') {
-    return notLanded(`${merged} into ${result}`, `to merge the result: git merge ${result}`);
+    const land =
+      delivery === 'all' ? [`to land it on the current branch and clean up: raft-manager runs land ${run}`] : [];
+    return notLanded(`${merged} into ${result}`, ...land, `to merge the result: git merge ${result}`);
   }
   const outcome = await takeResult(place, { into, check: (commit) => verifyLanding(place, commit, request) });
   if (outcome.kind === 'rejected' || outcome.kind === 'by-hand') {

@@ -166,7 +166,7 @@ class HostedRun {
     const follower = new RunFollower({ ...this.#execution, client, key: run.key });
     const host = await openHost({
       folder: swarm,
-      assignment: { runKey: run.key, workers: run.settings.roster },
+      assignment: { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) },
       version: context.identity.version,
       environment: context.environment,
       embedWorkers: context.embedWorkers,
@@ -202,6 +202,7 @@ class HostedRun {
       await follower.begin(held);
       await queueTasks(client, this.#run, { review, runId, warn: context.warn });
       const { changed, name, resumedIn } = this.#run;
+      if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);
       if (changed.length > 0 || (resumedIn === undefined && runId !== name))
         this.#saveOrder(tasksInRun(this.#run, runId));
       onEvent({ type: 'started', runId, folder: swarm });

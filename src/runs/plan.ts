@@ -40,6 +40,8 @@ export interface PlannedRun {
   readonly name: string;
   /** For a resumed run: the data directory of the swarm whose log has it. */
   readonly resumedIn?: string;
+  /** For a resumed run whose host died, and which is therefore still running in the log: the fence of that host. */
+  readonly staleFence?: number;
   /** The absolute path of the task file. */
   readonly file?: string;
   /** For a run in worktrees: the commit at which its branches start, and the branch to merge the result into. */

@@ -50,6 +50,7 @@ export async function planResume(
     key: run.key,
     name: run.id,
     resumedIn: folder.root,
+    ...(run.endedAt === null && { staleFence: run.fence }),
     settings,
     tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],
     changed: [],

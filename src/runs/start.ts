@@ -44,7 +44,12 @@ export async function recordStart(
   };
   const adopt = readReleasedRun(folder) !== undefined;
   const limits = { ...(run.resumedIn === undefined ? limitsOf(settings.roster) : {}), ...limitsOf(budget) };
-  const held = await client.execute({ kind: 'start-run', key, name, taken, plan, adopt, ...limits }, PATIENT);
+  // Otherwise an interrupted task could start again in its old form.
+  const paused = run.changed.length === 0 ? {} : { paused: 'applying the edits to the task file' };
+  const held = await client.execute(
+    { kind: 'start-run', key, name, taken, plan, adopt, ...limits, ...paused },
+    PATIENT,
+  );
   upgradeReleasedRun(folder);
   client.scopeTo(held.runId);
   return held;

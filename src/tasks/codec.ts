@@ -220,7 +220,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'raise-level': [{ level: positive }],
   'start-run': [
     { key: text, name: text, taken: texts, plan: runPlan },
-    { adopt: truth, ...limits },
+    { adopt: truth, paused: text, ...limits },
   ],
   'close-run': [runFence],
   'stop-run': [runFence],

@@ -315,6 +315,8 @@ export interface CommandFields {
     readonly plan: RunPlan;
     /** A new run takes over the tasks without a run, and their usage and budget. */
     readonly adopt?: boolean;
+    /** The run starts paused, for this reason. Default: an earlier pause ends. */
+    readonly paused?: string;
   };
   /** No task can progress: the run stops, or starts to land if no task is left. */
   readonly 'close-run': RunFence;

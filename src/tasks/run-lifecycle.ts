@@ -1,5 +1,7 @@
 /** The commands that start, stop, cancel and delete runs. */
+
 import { MAX_ENDED_RUN_CHARS, MAX_ENDED_RUN_TASKS, MAX_ENDED_RUNS, MAX_UNFINISHED_RUNS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { accept, type Change, forgetTask, putRun, putTask, refuse, unknownRun } from './change.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from './command.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
@@ -21,7 +23,8 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   if ('ok' in created) return created;
   const { paused: _resumed, ...run } = created;
   const budget = limitsAfter(run.budget, command);
-  enter(change, { ...run, plan: command.plan, fence: change.index, budget }, 'running');
+  const { paused, plan } = command;
+  enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);
   endHolds(change);
   return accept({ runId: run.id, fence: change.index });

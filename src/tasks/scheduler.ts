@@ -4,6 +4,7 @@ import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult 
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { grantLease } from './lease.ts';
 import { compareSlots, type Slot } from './ordered-set.ts';
+import { RUN_LEVEL } from './run.ts';
 import type { Instance, MachineState } from './state.ts';
 import { isPrompt, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task.ts';
 
@@ -301,7 +302,13 @@ function choose({ state, at }: Change, { taskId, claimant, runId }: CommandOf<'c
   const notReady = whyNotReady(state, record, at);
   if (notReady !== undefined) return refuse('NOT_CLAIMABLE', notReady);
   if (isCapable(claimant.capabilities, record.spec.requires)) return record;
-  return refuse('NOT_CLAIMABLE', lacking(claimant.id, record));
+  // The wording is part of the state hash of earlier levels.
+  if (state.level < RUN_LEVEL) return refuse('NOT_CLAIMABLE', lacking(claimant.id, record));
+  const missing = record.spec.requires.filter((name) => !claimant.capabilities.includes(name));
+  return refuse(
+    'NOT_CLAIMABLE',
+    `${id} requires capabilities that ${claimant.id} does not offer: ${missing.join(', ')}`,
+  );
 }
 
 function isFull({ state }: Change): boolean {

@@ -301,6 +301,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     taken: z.array(id).default([]),
     plan: runPlan,
     adopt: z.boolean().exactOptional(),
+    paused: line.exactOptional(),
     ...budget,
   }),
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),

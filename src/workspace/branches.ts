@@ -120,3 +120,10 @@ export async function runsWithBranches(place: Repository): Promise<readonly stri
   const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname:lstrip=3)', 'refs/heads/raft/']);
   return [...new Set(stdout.split('\n').flatMap((name) => /^([^/]+)\//.exec(name)?.[1] ?? []))].map(idOf);
 }
+
+/** Whether a branch exists and contains all these commits. False if git no longer has one of them. */
+export async function hasCommits(place: Repository, branch: string, commits: readonly string[]): Promise<boolean> {
+  const args = ['rev-list', '--max-count=1', ...commits, `^refs/heads/${branch}`, '--'];
+  const { exitCode, stdout } = await gitAt(place, args, { exitCodes: [128] });
+  return exitCode === 0 && stdout === '';
+}

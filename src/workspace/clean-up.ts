@@ -142,8 +142,8 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
   if (force && only !== undefined && unfinished.has(only)) {
-    const remedy = `"raft-manager runs cancel ${only}", or cancel its tasks if they were added to a swarm`;
-    throw new SwarmError('WRONG_STATE', `run ${only} is unfinished and needs its branches; first run ${remedy}`);
+    const remedy = 'cancel them first with "raft-manager task cancel", or their run with "raft-manager runs cancel"';
+    throw new SwarmError('WRONG_STATE', `unfinished tasks still need the branches of ${only}; ${remedy}`);
   }
   const all: Cleaned[] = [];
   for (const [run, names] of await namesByRun(repository)) {

@@ -69,22 +69,31 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
 }
 
 function factsOf(run: RunJson, now: number): readonly (readonly [string, string | null])[] {
-  const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
+  const { base, branch, budget, counts, createdAt, file, id, into, paused, result, state, usage } = run;
   const limits = limitsText(budget);
-  const time = `${endedAt === null ? 'running for' : 'stopped after'} ${elapsed((endedAt ?? now) - createdAt)}`;
   const outcome = result?.error ?? resultText(run);
   return [
     ['run', id],
     ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],
     ['file', file],
-    ['started', `${new Date(createdAt).toISOString()}, ${time}`],
-    ['tasks', countsText(counts) || 'none'],
+    ['started', `${new Date(createdAt).toISOString()}${runningTime(run, now)}`],
+    ['tasks', countsText(state === 'running' ? counts : stoppedCounts(counts)) || 'none'],
     ['usage', isUsed(run) ? usageWords(usage) : null],
     ['budget', limits === '' ? null : `${limits}${budget.exhausted === null ? '' : ', exhausted'}`],
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
     ['into', result?.into == null ? into : null],
     ['result', outcome === '-' ? null : outcome],
   ];
+}
+
+/** Empty if its host died, at an unknown time. */
+function runningTime({ createdAt, endedAt, state }: RunJson, now: number): string {
+  if (endedAt !== null) return `, stopped after ${elapsed(endedAt - createdAt)}`;
+  return state === 'running' ? `, running for ${elapsed(now - createdAt)}` : '';
+}
+
+function stoppedCounts({ assigned, running, ...counts }: RunJson['counts']): Readonly<Record<string, number>> {
+  return { ...counts, interrupted: assigned + running };
 }
 
 function taskColumns({ branch, state: runState }: RunJson): readonly Column<TaskHistoryJson>[] {

@@ -9,6 +9,9 @@ import type { ClusterClient } from './client.ts';
 
 const MAX_LISTED = 10;
 
+/** Never a prefix: once `plan-1226-0715` is deleted, it must not name `plan-1226-0715-2`. */
+const WHOLE_ID = /-\d{4}-\d{4}(-\d+)?$/;
+
 /**
  * Finds a run by its id, its key, or the start of its id. `runs`: newest first.
  *
@@ -16,7 +19,8 @@ const MAX_LISTED = 10;
  */
 export function findRun<Run extends Pick<RunJson, 'id' | 'key' | 'state'>>(runs: readonly Run[], name: string): Run {
   const exact = runs.filter(({ id, key }) => id === name || key === name);
-  const found = exact.length > 0 || name === '' ? exact : runs.filter(({ id }) => id.startsWith(name));
+  const found =
+    exact.length > 0 || name === '' || WHOLE_ID.test(name) ? exact : runs.filter(({ id }) => id.startsWith(name));
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
   const candidates = first === undefined ? runs : found;

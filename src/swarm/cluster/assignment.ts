@@ -17,6 +17,8 @@ export type Workers = Pick<
 export interface Assignment {
   /** The key of the run whose tasks the workers take. Absent: the tasks without a run. */
   readonly runKey?: string;
+  /** The fence of the run's last host, if that died. The workers wait until the run has a new one. */
+  readonly staleFence?: number;
   /** The nth instance works as the nth of these. Further instances, or all if this is absent, only keep the log. */
   readonly workers?: Workers;
 }
@@ -36,9 +38,9 @@ export function loadAssignment({ assignment: path }: SwarmFolder): Assignment {
 /** The roster by which instance `id` runs, and the settings of its worker. Its identity and address do not change. */
 export function applyAssignment(
   roster: Roster,
-  { runKey, workers }: Assignment,
+  { runKey, staleFence, workers }: Assignment,
   id: string,
-): { readonly roster: Roster; readonly worker: { readonly capacity?: 0; readonly runKey?: string } } {
+): { readonly roster: Roster; readonly worker: { readonly capacity?: 0 } & Omit<Assignment, 'workers'> } {
   const at = roster.nodes.findIndex((node) => node.id === id);
   const assigned = workers?.nodes[at];
   const { maxTurns: _turns, model: _model, verifyJobs: _jobs, worktrees: _worktrees, ...cluster } = roster;
@@ -67,6 +69,6 @@ export function applyAssignment(
       workspace,
       ...present({ maxTurns, model, verifyJobs, worktrees }),
     },
-    worker: present({ runKey }),
+    worker: present({ runKey, staleFence }),
   };
 }

@@ -39,6 +39,8 @@ export interface InstanceOptions extends ClientSurroundings {
   readonly account?: string | undefined;
   /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
   readonly runKey?: string | undefined;
+  /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
+  readonly staleFence?: number | undefined;
   readonly leaseMs: Millis;
   /** Time between two comparisons of the members while this one leads; 0: never. */
   readonly verifyEveryMs: Millis;

@@ -35,6 +35,8 @@ export interface WorkerOptions {
   readonly account?: string | undefined;
   /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
   readonly runKey?: string | undefined;
+  /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
+  readonly staleFence?: number | undefined;
   readonly machine: TaskMachine;
   readonly session: Pick<CommandSession, 'execute'>;
   readonly runAttempt: AttemptRunner;
@@ -74,8 +76,8 @@ export class Worker {
   readonly #running = new Set<RunningAttempt>();
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
-  /** The log is below the level that its registration needs. */
-  #awaitsLevel = false;
+  /** The log is not ready for its registration. */
+  #isDeferred = false;
   #withdrawal: Promise<void> | undefined;
   #unregistration: Promise<boolean> | undefined;
 
@@ -98,12 +100,22 @@ export class Worker {
     const { machine, session } = this.#options;
     const command = this.#registration();
     // A member of an older release does not know such instances. `onApplied` registers it once all do.
-    this.#awaitsLevel = levelOf(command) > machine.level;
-    if (this.#awaitsLevel) return;
+    this.#isDeferred = levelOf(command) > machine.level || this.#isRunStale();
+    if (this.#isDeferred) return;
     while (this.#phase === 'joining' && !(await this.#settle(() => session.execute(command)))) {
       // Repeated until there is a quorum. The pause keeps a request that fails at once from blocking the event loop.
       await pause(this.#clock, PAUSE_MS);
     }
+  }
+
+  #isRunStale(): boolean {
+    const { machine, runKey, staleFence } = this.#options;
+    if (staleFence === undefined) return false;
+    return ![...machine.runs.values()].some(({ fence, key }) => key === runKey && fence > staleFence);
+  }
+
+  #joinIfDeferred(): void {
+    if (this.#phase === 'joining' && this.#isDeferred) this.join().catch(this.#options.onTrouble);
   }
 
   #registration(): CommandOf<'register'> {
@@ -116,6 +128,7 @@ export class Worker {
     for (const event of events) {
       if (event.type === 'instance') this.#onInstance(event.instanceId);
       if (event.type === 'level') this.#onLevel();
+      if (event.type === 'run') this.#joinIfDeferred();
       if (event.type === 'task') this.#onTask(event.taskId);
       if (this.#isGrant(event)) this.#leases.schedule();
     }
@@ -196,9 +209,9 @@ export class Worker {
 
   /** Registers what an older member did not understand. */
   #onLevel(): void {
-    const { instanceId, machine, onTrouble, session } = this.#options;
+    const { instanceId, machine, session } = this.#options;
     const registration = this.#registration();
-    if (this.#phase === 'joining' && this.#awaitsLevel) this.join().catch(onTrouble);
+    this.#joinIfDeferred();
     if (this.#phase !== 'working' || machine.instances.get(instanceId)?.account === registration.account) return;
     void this.#settle(() => session.execute(registration));
   }

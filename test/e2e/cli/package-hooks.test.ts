@@ -14,15 +14,15 @@ function pathWithCommand(): string {
 }
 
 describe("the hooks of this package's agents", () => {
-  test('say nothing while there is a quorum, and a task asks the swarm that runs it, beside another one', async () => {
+  test("say nothing while there is a quorum, also on a learner, whose task asks the project's swarm", async () => {
     const project = openProject({ PATH: pathWithCommand() });
     expect(await project.run(['up', '--agents', '1'])).toMatchObject({ exitCode: 0 });
     const file = project.write('tasks.yaml', 'tasks: [{id: roses, run: raft-manager status --brief}]');
-    const { exitCode, stdout, stderr } = await project.run(['run', file, '--json']);
+    const { exitCode, stdout, stderr } = await project.run(['run', file, '--agents', '1', '--json']);
     expect(exitCode, stderr).toBe(0);
     const [task] = JSON.parse(stdout).tasks as TaskJson[];
     expect(task).toMatchObject({
-      output: expect.stringMatching(/^quorum: coordinator .*, [23] of 3 voters up\n$/),
+      output: expect.stringMatching(/^quorum: coordinator .*, 1 of 1 voters up\n$/),
       hooks: [{ hook: 'pre', outcome: 'succeeded', stdout: '', stderr: '' }],
     });
   });

@@ -16,8 +16,8 @@ import { clone, homeIn, OTHER_CONTENTS, type Stranger, strangerIn, WAYS } from '
 /** What opens no state folder; `mcp` is asked for its tools instead, and `node` and `run-host` are started only by other commands. */
 const OTHERS = /^(agents|bench|completion|hooks|init|mcp|node|run-host|worktrees)( |$)/;
 
-/** Commands that start a swarm. */
-const STARTERS = /^(run|run-host|up|agent|mcp|node)$/;
+/** Commands that start a swarm or a server. */
+const STARTERS = /^(board|run|run-host|up|agent|mcp|node)$/;
 
 const AGENT = '---\nname: guest\ndescription: joins\n---\n';
 const REFUSAL = /^2 \S+\.raft-manager was not created by you on this machine, so nothing in it was read or executed: /;
@@ -108,7 +108,7 @@ const MCP_TOOLS = [
 async function expectMcpRefuses(project: string): Promise<void> {
   const where = { cwd: project, environment: {} };
   const open = () => openProject(where);
-  const client = await connectClient({ project: undefined as never }, { open, start: () => bringUp(where) });
+  const client = await connectClient({ project: { project } as never }, { open, start: () => bringUp(where) });
   for (const [tool, input] of MCP_TOOLS) {
     const { content, isError } = await client.ask(tool, input);
     expect({ tool, isError, said: JSON.stringify(content) }).toMatchObject({

@@ -42,7 +42,7 @@ test('they say where tasks are, who worked for how long, and what it cost', asyn
     apply({ kind: 'claim', requestId: taskId, claimant: { id: 'a-1', capabilities: [] }, taskId });
   claim('a');
   const usage = { ...NO_USAGE, inputTokens: 10, outputTokens: 5, costMicros: 250_000, model: 'large' };
-  const work = { branch: 'raft/r/task/a', merged: true, verified: true };
+  const work = { branch: 'raft/r/task/a', commit: 'a'.repeat(40), merged: true, verified: true };
   log.at += 30_000;
   apply({ kind: 'complete', taskId: 'a', fence: log.index, output: '', hooks: [], usage, work });
   claim('b');
