@@ -45,7 +45,7 @@ test('the inspector lists the tools, calls one, and reads a resource', async () 
   const submit = ['--tool-name', 'task_submit', '--tool-arg', `tasks=${tasks}`, 'key=k'];
   expect(await inspect(project, '--method', 'tools/call', ...submit)).toMatchObject({
     structuredContent: { taskIds: ['one'], repeated: false },
-    content: [{ text: 'submitted: one' }],
+    content: [{ text: expect.stringMatching(/^submitted: one\nWarning: .*no worker executes prompts/) }],
   });
   const { contents } = (await inspect(project, '--method', 'resources/read', '--uri', 'swarm://tasks/one')) as {
     readonly contents: readonly { readonly text: string }[];
