@@ -4,7 +4,6 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
-import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -147,6 +146,7 @@ export class SwarmLog implements RunLog {
       const message = `the log of the swarm in ${folder.root} is in etcd; start the swarm to read it`;
       throw new SwarmError('NOT_RUNNING', message);
     }
+    const { readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
     const machine = (engine === undefined ? await readStoppedSwarm(folder) : undefined) ?? new TaskMachine();
     if (adoption !== undefined) adoptInMemory(machine, adoption, Date.parse(createdAt));
     return machineLog(machine);

@@ -5,19 +5,17 @@ import type { TaskSpec } from '../tasks/command.ts';
 import type { Decision } from '../tasks/decision.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import { cancelRun, deleteRun, type LandOptions, landEndedRun } from './actions.ts';
+import type { LandOptions } from './actions.ts';
 import { withCatalog } from './catalog.ts';
-import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
-import { type DecideContext, type Decided, decideTask } from './decide.ts';
-import { detachRun } from './detach.ts';
+import type { DecideContext, Decided } from './decide.ts';
 import type { Landing } from './landing.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
 import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf } from './plan.ts';
 import type { RunReport } from './report.ts';
 import { planResume, type ResumeChoice, type ResumeOptions } from './resume.ts';
-import { type RunUpdate, type WaitOptions, waitForRun } from './wait.ts';
-import { type RunChange, untilStopped, watchRun } from './watch.ts';
+import type { RunUpdate, WaitOptions } from './wait.ts';
+import type { RunChange } from './watch.ts';
 
 export type { RunContext };
 
@@ -36,6 +34,7 @@ export interface RunPreview {
  * task by `RUN/TASK` or an unambiguous bare id. Other names are rejected with UNKNOWN_RUN or UNKNOWN_TASK and the candidates.
  */
 export class RunService {
+  // Methods load their modules on demand: starting a run would otherwise wait for all of them.
   readonly #context: DecideContext;
 
   constructor(context: DecideContext) {
@@ -88,47 +87,56 @@ export class RunService {
 
   /** Hosts a run in a process that outlives this one. Resolves once its tasks are in the log. */
   async detach(run: PlannedRun, options: RunOptions): Promise<RunJson> {
+    const { detachRun } = await import('./detach.ts');
     await detachRun(run, options, this.#context);
     return withCatalog(this.#context, async (catalog) => (await catalog.run(run.key)).run);
   }
 
   /** See `decideTask`. */
-  decide(task: string, decision: Decision, by: string): Promise<Decided> {
+  async decide(task: string, decision: Decision, by: string): Promise<Decided> {
+    const { decideTask } = await import('./decide.ts');
     return decideTask(this.#context, task, decision, by);
   }
 
   /** See `waitForRun`. */
-  wait(name: string, options: WaitOptions): Promise<RunUpdate> {
+  async wait(name: string, options: WaitOptions): Promise<RunUpdate> {
+    const { waitForRun } = await import('./wait.ts');
     return waitForRun(this.#context, name, options);
   }
 
   /** See `untilStopped`. */
-  untilStopped(name: string, signal?: AbortSignal): Promise<void> {
+  async untilStopped(name: string, signal?: AbortSignal): Promise<void> {
+    const { untilStopped } = await import('./watch.ts');
     return untilStopped(this.#context, name, signal);
   }
 
   /** See `watchRun`. */
-  watch(name: string, signal?: AbortSignal): AsyncGenerator<RunChange> {
-    return watchRun(this.#context, name, signal);
+  async *watch(name: string, signal?: AbortSignal): AsyncGenerator<RunChange> {
+    const { watchRun } = await import('./watch.ts');
+    yield* watchRun(this.#context, name, signal);
   }
 
   /** See `cancelRun`. */
-  cancel(name: string, by: string): Promise<RunJson> {
+  async cancel(name: string, by: string): Promise<RunJson> {
+    const { cancelRun } = await import('./actions.ts');
     return cancelRun(this.#context, name, by);
   }
 
   /** See `landEndedRun`. */
-  land(name: string, options: LandOptions = {}): Promise<Landing> {
+  async land(name: string, options: LandOptions = {}): Promise<Landing> {
+    const { landEndedRun } = await import('./actions.ts');
     return landEndedRun(this.#context, name, options);
   }
 
   /** See `deleteRun`. */
-  delete(name: string): Promise<RunJson> {
+  async delete(name: string): Promise<RunJson> {
+    const { deleteRun } = await import('./actions.ts');
     return deleteRun(this.#context, name);
   }
 
   /** See `withRunClient`. */
   async withSwarm<T>(name: string, use: (client: ClusterClient, run: RunJson) => Promise<T>): Promise<T> {
+    const { withRunClient } = await import('./connect.ts');
     const entry = await withCatalog(this.#context, (catalog) => catalog.run(name));
     return withRunClient(this.#context, entry, (client) => use(client, entry.run));
   }
