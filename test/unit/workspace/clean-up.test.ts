@@ -148,7 +148,9 @@ test('a task without changes is not merged, and unfinished runs and unmerged tas
   ]);
 
   const unfinished = new Set(['r1']);
-  await expect(cleanWorktrees(top, { run: 'r1', force: true, unfinished })).rejects.toThrow('runs cancel r1');
+  await expect(cleanWorktrees(top, { run: 'r1', force: true, unfinished })).rejects.toThrow(
+    'still need the branches of r1',
+  );
   expect(await cleanWorktrees(top, { unfinished })).toMatchObject({
     branches: [],
     keptRuns: [{ reason: 'unfinished' }],
