@@ -1,4 +1,4 @@
-/** The keeper: the process of `up` or of a session that keeps the project's swarm running, whoever supervises it. */
+/** The keeper: the process of `up` or of a session that keeps the project's swarm running, as its supervisor or not. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

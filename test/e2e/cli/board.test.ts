@@ -14,7 +14,7 @@ test('the board follows a run through the loss of its coordinator to its end', a
   const wait = (name: string): string => `until [ -e ${project.folder}/${name} ]; do sleep 0.05; done`;
   const tasks = [
     `{ id: a, run: 'echo begun; ${wait('go')}; echo over' }`,
-    `{ id: b, run: 'test -e ${project.folder}/mended', retries: 0 }`,
+    `{ id: b, run: 'test -e ${project.folder}/fixed', retries: 0 }`,
   ];
   const run = project.start(['run', project.write('plan.yaml', `tasks:\n  - ${tasks.join('\n  - ')}\n`), '--json']);
   const folder = await runFolder(project);
@@ -32,7 +32,7 @@ test('the board follows a run through the loss of its coordinator to its end', a
     return seen.foot?.coordinator === id;
   });
   expect(cards.get('b')).toMatchObject({ column: 'needs-you', reason: 'exit code 1', choices: ['retry'] });
-  project.write('mended', '');
+  project.write('fixed', '');
   expect(await ask('/api/tasks/b/decide', { choice: 'retry' })).toMatchObject({ id: 'b' });
   project.write('go', '');
 

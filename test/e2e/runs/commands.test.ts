@@ -18,7 +18,7 @@ const idsOf = (items: readonly { readonly id: string }[]): readonly string[] => 
 test('two stopped runs with the same task id are told apart, with no swarm running', async () => {
   const project = openProject();
   for (const name of ['one', 'two']) {
-    const tasks = [{ id: 'fix', run: `echo ${name} >> ledger; test -e mended`, retries: 0 }];
+    const tasks = [{ id: 'fix', run: `echo ${name} >> ledger; test -e fixed`, retries: 0 }];
     project.write(`${name}.json`, JSON.stringify({ tasks }));
   }
   expect(await json(project, ['run', 'one.json', '--dry-run'])).toMatchObject({ stages: [['fix']] });
@@ -43,7 +43,7 @@ test('two stopped runs with the same task id are told apart, with no swarm runni
     });
   }
 
-  project.write('mended', '');
+  project.write('fixed', '');
   expect(await json(project, ['run', 'one.json', '--resume'])).toMatchObject({ run: one, state: 'finished' });
   expect(project.read('ledger')).toBe('one\ntwo\none\n');
 
