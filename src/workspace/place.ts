@@ -9,6 +9,11 @@ export interface RunPlace {
   readonly root: string;
   /** Names the branches. Has the form of a task id. */
   readonly run: string;
+  /**
+   * The head of the result according to the log. The result branch may lag behind it or have foreign commits. If absent,
+   * the result branch stands in.
+   */
+  readonly head?: string | undefined;
 }
 
 /** A working tree that this program has made, while this process uses it. */
