@@ -42,30 +42,62 @@ const DEPENDENCIES = [
   'package.json',
   'package-lock.json',
   'npm-shrinkwrap.json',
+  '.npmrc',
   'yarn.lock',
+  '.yarnrc*',
+  '.yarn/releases/**',
+  '.yarn/plugins/**',
   'pnpm-lock.yaml',
+  'pnpm-workspace.yaml',
+  '.pnpmfile.*',
+  'patches/**',
   'bun.lock*',
+  'bunfig.toml',
   'requirements*.txt',
+  'requirements*.in',
+  'requirements/*.txt',
+  'constraints*.txt',
   'pyproject.toml',
   'setup.py',
   'setup.cfg',
   'poetry.lock',
   'uv.lock',
+  'uv.toml',
+  'pdm.lock',
+  'pylock*.toml',
+  'environment.y*ml',
+  'pixi.*',
   'Pipfile*',
   'Gemfile*',
   '*.gemspec',
   'composer.*',
   'go.mod',
   'go.sum',
+  'go.work*',
   'Cargo.*',
+  '.cargo/config*',
+  'rust-toolchain*',
   'pom.xml',
   '*.gradle*',
+  '*.versions.toml',
+  'gradle.lockfile',
   '*.csproj',
+  'Directory.Packages.props',
+  'packages.lock.json',
   'mix.*',
   'pubspec.*',
+  'Package.swift',
+  'Package.resolved',
+  'Podfile*',
   'deno.*',
   '.gitmodules',
   '.tool-versions',
+  'mise.toml',
+  '.mise.toml',
+  '.nvmrc',
+  '.node-version',
+  '.python-version',
+  '.ruby-version',
 ];
 
 /**
@@ -76,7 +108,10 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   const paths = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
   const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...paths], { signal: step.signal });
   const prepared = createHash('sha256').update(`${step.command}\0${stdout}`).digest('hex');
-  if ((await readRecord(worktree.record))?.prepared === prepared) return NOT_NEEDED;
+  const earlier = (await readRecord(worktree.record))?.prepared;
+  if (earlier === prepared) return NOT_NEEDED;
+  // A setup that fails or is killed may have removed what the earlier one installed.
+  if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
   const result = resultOf(await runStep(worktree, step, keepUncommitted), step);
   if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });
   return result;

@@ -24,6 +24,30 @@ test('setup runs once, and again when the dependencies have changed', async () =
   worktree.release();
 });
 
+test('setup runs again after a failure, even if the dependencies are back at their earlier state', async () => {
+  const { place } = await startedRun({ 'a.txt': 'a' });
+  const worktree = await openWorktree(place, 't');
+  await runSetup(worktree, step('echo run >> ../log'));
+  await runSetup(worktree, step('exit 1'));
+  await runSetup(worktree, step('echo run >> ../log'));
+  expect(read(worktree.path, '../log')).toBe('run\nrun\n');
+  worktree.release();
+});
+
+test.each(['pnpm-workspace.yaml', 'web/.npmrc', '.yarnrc.yml', '.yarn/patches/a.patch', 'go.work'])(
+  'setup runs again when %s has changed',
+  async (path) => {
+    const repository = await startedRun({ 'a.txt': 'a' });
+    const worktree = await openWorktree(repository.place, 't');
+    await runSetup(worktree, step('echo run >> ../log'));
+    write(worktree.path, { [path]: '' });
+    repository.in(worktree.path, 'add', '--all');
+    await runSetup(worktree, step('echo run >> ../log'));
+    expect(read(worktree.path, '../log')).toBe('run\nrun\n');
+    worktree.release();
+  },
+);
+
 test('what setup and verify leave behind is not committed', async () => {
   const { place } = await startedRun({ 'lock.json': '1', 'a.txt': '1' });
   const worktree = await openWorktree(place, 't');
