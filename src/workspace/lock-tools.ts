@@ -1,0 +1,162 @@
+import { posix } from 'node:path';
+
+/** A package manager, and how it regenerates its lock file. */
+export interface LockTool {
+  /** Updates the lock file from the manifests, keeps locked versions, and runs no install scripts. */
+  readonly command: readonly [program: string, ...args: string[]];
+  /** Option that gets a temporary directory, for a tool that cannot write its lock file without installing. */
+  readonly scratchOption?: string;
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Argument that prints the version, and the versions that `command` suits. */
+  readonly version: readonly [argument: string, accepted?: RegExp];
+  /** Name of the manifest next to the lock file. */
+  readonly manifest: string;
+  /** Matches the paths of the files that the tool reads. */
+  readonly inputs: RegExp;
+  /**
+   * How the tool gets the changes of both sides. `versions`: one conflict with the three complete versions. `hunks`:
+   * conflict markers as git writes them. `union`: the lines of both. `none`: it gets only the result's side.
+   */
+  readonly merge: 'versions' | 'hunks' | 'union' | 'none';
+  /** Matches each locked package, with the groups `name` and `version`. */
+  readonly pin?: RegExp;
+  /** Matches a lock file that only code of the repository or of a package can reproduce. */
+  readonly needsCode?: RegExp;
+  /** Name of a configuration file, and the settings in it that load code and cannot be turned off. */
+  readonly loadsCode?: readonly [file: string, settings: RegExp];
+}
+
+/** Corepack must neither edit the manifest nor read settings from the repository. */
+const COREPACK = { COREPACK_ENABLE_AUTO_PIN: '0', COREPACK_ENV_FILE: '0' };
+
+const NPM: LockTool = {
+  // `--git`: an .npmrc can name any program as git.
+  command: ['npm', 'install', '--package-lock-only', '--package-lock', '--ignore-scripts', '--no-audit', '--git=git'],
+  environment: { ...COREPACK, npm_config_fund: 'false', npm_config_update_notifier: 'false' },
+  version: ['--version'],
+  manifest: 'package.json',
+  inputs: /(?:^|\/)(?:package\.json|\.npmrc)$/,
+  merge: 'versions',
+  pin: /node_modules\/(?<name>(?:@[^/"]+\/)?[^/"]+)": \{\s+"version": "(?<version>[^"]+)"/g,
+};
+
+const PNPM: LockTool = {
+  command: ['pnpm', 'install', '--lockfile-only', '--no-frozen-lockfile', '--ignore-scripts', '--ignore-pnpmfile'],
+  // Otherwise pnpm downloads and runs the version that the manifest names, from the registry that the repository names.
+  environment: { ...COREPACK, npm_config_manage_package_manager_versions: 'false', pnpm_config_pm_on_fail: 'ignore' },
+  version: ['--version'],
+  manifest: 'package.json',
+  inputs: /(?:^|\/)(?:package\.json|pnpm-workspace\.yaml|\.npmrc)$/,
+  merge: 'hunks',
+  pin: /^ {2}'?\/?(?<name>@?[^@\s']+)@(?<version>\d[^:('\s]*)/gm,
+  needsCode: /^pnpmfileChecksum:/m,
+};
+
+const YARN_PIN = /^"?(?<name>@?[^@\s"]+)@.*:\r?\n {2}version:? "?(?<version>[^"\s]+)/gm;
+
+const YARN_CLASSIC: LockTool = {
+  command: ['yarn', 'install', '--ignore-scripts', '--ignore-engines', '--non-interactive', '--no-bin-links'],
+  scratchOption: '--modules-folder',
+  environment: { ...COREPACK, YARN_IGNORE_PATH: '1' },
+  version: ['--version', /^1\./],
+  manifest: 'package.json',
+  inputs: /(?:^|\/)(?:package\.json|\.yarnrc|\.npmrc)$/,
+  merge: 'hunks',
+  pin: YARN_PIN,
+};
+
+const YARN_BERRY: LockTool = {
+  command: ['yarn', 'install', '--mode=update-lockfile'],
+  environment: {
+    ...COREPACK,
+    YARN_IGNORE_PATH: '1',
+    YARN_ENABLE_SCRIPTS: 'false',
+    YARN_ENABLE_IMMUTABLE_INSTALLS: 'false',
+  },
+  // `--mode` is new in version 3.
+  version: ['--version', /^(?![012]\.)\d/],
+  manifest: 'package.json',
+  inputs: /(?:^|\/)(?:package\.json|\.yarnrc\.yml)$/,
+  merge: 'hunks',
+  pin: YARN_PIN,
+  needsCode: /@exec:/,
+  loadsCode: ['.yarnrc.yml', /\bplugins\b/],
+};
+
+const TOML_PIN = /^name = "(?<name>[^"]+)"\r?\nversion = "(?<version>[^"]+)"/gm;
+
+const CARGO: LockTool = {
+  command: ['cargo', 'update', '--workspace'],
+  // Cargo asks the compiler for its version, and .cargo/config.toml can name any program as the compiler.
+  environment: { CARGO_BUILD_RUSTC: 'rustc', RUSTC_WRAPPER: '', RUSTC_WORKSPACE_WRAPPER: '' },
+  version: ['--version'],
+  manifest: 'Cargo.toml',
+  inputs: /(?:^|\/)Cargo\.toml$/,
+  merge: 'none',
+  pin: TOML_PIN,
+};
+
+const UV: LockTool = {
+  command: ['uv', 'lock', '--no-build'],
+  version: ['--version'],
+  manifest: 'pyproject.toml',
+  inputs: /(?:^|\/)(?:pyproject|uv)\.toml$/,
+  merge: 'none',
+  pin: TOML_PIN,
+};
+
+const GO: LockTool = {
+  command: ['go', 'mod', 'tidy'],
+  version: ['version'],
+  manifest: 'go.mod',
+  inputs: /(?:^|\/)go\.(?:mod|work)$|\.go$/,
+  merge: 'union',
+};
+
+const TOOLS: ReadonlyMap<string, LockTool> = new Map([
+  ['package-lock.json', NPM],
+  ['npm-shrinkwrap.json', NPM],
+  ['pnpm-lock.yaml', PNPM],
+  ['yarn.lock', YARN_CLASSIC],
+  ['Cargo.lock', CARGO],
+  ['uv.lock', UV],
+  ['go.sum', GO],
+  ['go.work.sum', { ...GO, command: ['go', 'list', '-m', 'all'], manifest: 'go.work' }],
+]);
+
+/** True if the file at `path` is a lock file of a supported package manager. */
+export function isLockFile(path: string): boolean {
+  return TOOLS.has(posix.basename(path));
+}
+
+/** The tool that wrote the lock file at `path` with the content `text`; undefined if it is no lock file. */
+export function lockToolOf(path: string, text: string): LockTool | undefined {
+  const tool = TOOLS.get(posix.basename(path));
+  return tool === YARN_CLASSIC && /^__metadata:/m.test(text) ? YARN_BERRY : tool;
+}
+
+/** Contents of a lock file. */
+export interface LockVersions {
+  /** Before the task changed it; empty if it did not exist. */
+  readonly base: string;
+  readonly task: string;
+  /** With the work of the other tasks. */
+  readonly result: string;
+}
+
+/** The packages, as `name@version`, that the task moved to another version and that are back at the old one in `result`. */
+export function lostUpgrades(tool: LockTool, versions: LockVersions): readonly string[] {
+  const base = pinsOf(tool, versions.base);
+  const task = pinsOf(tool, versions.task);
+  const result = pinsOf(tool, versions.result);
+  const reverted = new Set([...base].filter(([pin]) => !task.has(pin) && result.has(pin)).map(([, name]) => name));
+  return [...task]
+    .filter(([pin, name]) => reverted.has(name) && !base.has(pin) && !result.has(pin))
+    .map(([pin]) => pin);
+}
+
+/** Maps `name@version` to the name. */
+function pinsOf({ pin }: LockTool, text: string): ReadonlyMap<string, string> {
+  const matches = pin === undefined ? [] : [...text.matchAll(pin)];
+  return new Map(matches.map(({ groups: { name = '', version = '' } = {} }) => [`${name}@${version}`, name]));
+}
