@@ -1,17 +1,20 @@
 import { ifSwarmError } from '../protocol/errors.ts';
 import type { Diffstat } from '../tasks/command.ts';
-import { gitAt, type RunPlace, startOf } from './place.ts';
+import { gitAt, type RunPlace } from './place.ts';
 
-/**
- * The size of a task's changes up to `commit`, before or after its merge. Work that it took from the result branch does
- * not count. Undefined if git fails, which must not fail a task that is merged.
- */
-export function readDiffstat(place: RunPlace, commit: string): Promise<Diffstat | undefined> {
-  return count(place, commit).catch(ifSwarmError);
+interface Range {
+  /** See `ownStart`. */
+  readonly start: string;
+  readonly commit: string;
 }
 
-async function count(place: RunPlace, commit: string): Promise<Diffstat> {
-  const asked = ['diff-tree', '-r', '--shortstat', '--find-renames', await startOf(place, commit), commit];
+/** The size of a task's own change. Undefined if git fails, which must not fail a task that is merged. */
+export function readDiffstat(place: RunPlace, range: Range): Promise<Diffstat | undefined> {
+  return count(place, range).catch(ifSwarmError);
+}
+
+async function count(place: RunPlace, { commit, start }: Range): Promise<Diffstat> {
+  const asked = ['diff-tree', '-r', '--shortstat', '--find-renames', start, commit];
   // Git does not translate this line, and omits the counts that are 0.
   const { stdout } = await gitAt(place, asked);
   const number = (noun: string): number => Number(new RegExp(`(\\d+) ${noun}`).exec(stdout)?.[1] ?? 0);

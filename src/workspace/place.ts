@@ -33,6 +33,16 @@ export function resultBranch(run: string): string {
   return `raft/${refName(run)}/result`;
 }
 
+/** The private ref that pins the head of a run's result. It is ahead of the result branch if that could not follow. */
+export function headRef(run: string): string {
+  return `${privateRefs(run)}head`;
+}
+
+/** The prefix of a run's refs that are not branches. */
+export function privateRefs(run: string): string {
+  return `refs/raft-manager/${refName(run)}/`;
+}
+
 /** The branch of one task. */
 export function taskBranch(run: string, taskId: string): string {
   return `raft/${refName(run)}/task/${refName(taskId)}`;

@@ -9,6 +9,8 @@ import { rename, writeFile } from '../shell/files.ts';
 import { machineFolder } from './locks.ts';
 import { gitFolder, type RunPlace, refName } from './place.ts';
 
+const commitId = z.string().regex(/^[0-9a-f]{40,64}$/);
+
 const recordSchema = z.object({
   path: z.string(),
   slot: z.number().int().positive(),
@@ -18,6 +20,10 @@ const recordSchema = z.object({
   isReady: z.boolean(),
   /** True while `result` is being merged into it. After a crash, its only changes are from that partial merge. */
   isMerging: z.boolean().optional(),
+  /** The commits from which the task has started, latest first. See `ownStart`. */
+  starts: z.array(commitId).readonly().optional(),
+  /** The task's `WorktreeSpec.base`, if its start may not be a commit of the result. */
+  base: commitId.optional(),
   /** Hash of the last successful `setup` command and of the dependency files it used. */
   prepared: z.string().optional(),
   /** Ignored paths of which it may have the only copy. See `keepFor`. */

@@ -70,7 +70,7 @@ export function isNeverCommitted(path: string): boolean {
 }
 
 /**
- * Opens the worktree of a task: a new one from the tip of `result`, or the one that an earlier attempt left, with all
+ * Opens the worktree of a task: a new one from the head of the result, or the one that an earlier attempt left, with all
  * that is in it. A directory that was deleted, or that git has forgotten, is restored from the branch. A merge of ours that
  * was interrupted is undone.
  *
@@ -116,20 +116,27 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     const { path, state } = await locate(place, target.name, isOwn ? known.path : undefined);
     if (state === 'cut-off') await reconnect(place, target, path);
     const isReadyThere = state !== 'missing' && known?.isReady !== false;
+    const found = { path, record, isThere: state !== 'missing', isReady: isReadyThere };
     const { slot, isReady, isMerging } =
       isOwn && state !== 'missing'
         ? known
-        : await register(place, target, { path, record, isThere: state !== 'missing', isReady: isReadyThere });
+        : await register(place, target, { ...found, known: isOwn ? known : undefined });
     const worktree = { place, path, slot, record, release };
     if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal) };
     await removeStaleLocks(place, path, target.branch);
-    if (isMerging) await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal: target.signal });
+    if (isMerging) await undoMerge(worktree, target);
     await changeRecord(record, { openedAt: Date.now(), isMerging: false });
     return { ...worktree, isNew: false, missing: [] };
   } catch (error) {
     release();
     throw error;
   }
+}
+
+/** `catchUpWithHead` may have been interrupted on a detached HEAD. */
+async function undoMerge(worktree: Worktree, { branch, signal }: Target): Promise<void> {
+  if (branch !== undefined) await gitIn(worktree, ['symbolic-ref', 'HEAD', `refs/heads/${branch}`], { signal });
+  await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal });
 }
 
 /**
@@ -168,24 +175,28 @@ export function stateOf(path: string, shared: string, isKnown: boolean): FolderS
   return isKnown || (own !== undefined && isWithin(worktrees, own)) ? 'cut-off' : 'foreign';
 }
 
+interface Registration extends Pick<Worktree, 'path' | 'record'> {
+  readonly isReady: boolean;
+  readonly isThere: boolean;
+  /** The record of a directory that was deleted. */
+  readonly known: WorktreeRecord | undefined;
+}
+
 /** Registers a new directory, or one whose record is lost, with git and assigns it a slot. */
 async function register(
   place: RunPlace,
   { branch, signal }: Target,
-  {
-    path,
-    record,
-    isReady,
-    isThere,
-  }: Omit<Worktree, 'place' | 'slot' | 'release'> & Record<'isReady' | 'isThere', boolean>,
+  { isReady, isThere, known, path, record }: Registration,
 ): Promise<WorktreeRecord> {
+  const start = isThere ? undefined : await startOfNew(place, branch);
+  const origin = start === undefined ? { starts: known?.starts, base: known?.base } : { starts: [start] };
   // Concurrent calls would fail on git's config lock, and slots are machine-wide.
   const unlock = await lockOneOf([machineFolder('slots')], { signal });
   try {
     const slot = await takeSlot(record);
-    const registered = { path, slot, openedAt: Date.now(), isReady };
+    const registered = { path, slot, openedAt: Date.now(), isReady, ...origin };
     await writeRecord(record, registered);
-    if (!isThere) await addWorktree(place, { path, branch, signal });
+    if (!isThere) await addWorktree(place, { path, branch, signal, start });
     await writeExcludes(place, record);
     return registered;
   } finally {
@@ -193,19 +204,28 @@ async function register(
   }
 }
 
+/** The commit at which a new branch or a detached HEAD starts; undefined if the branch exists. */
+async function startOfNew(place: RunPlace, branch: string | undefined): Promise<string | undefined> {
+  if (branch !== undefined && (await commitOf(place, `refs/heads/${branch}`)) !== undefined) return undefined;
+  if (place.head !== undefined) return place.head;
+  return (await gitAt(place, ['rev-parse', '--verify', `refs/heads/${resultBranch(place.run)}`])).stdout.trim();
+}
+
 /** Does not check out files: that is slow and needs no lock. */
 async function addWorktree(
   place: RunPlace,
-  { path, branch, signal }: { readonly path: string } & Pick<Target, 'branch' | 'signal'>,
+  {
+    path,
+    branch,
+    signal,
+    start,
+  }: { readonly path: string; readonly start: string | undefined } & Pick<Target, 'branch' | 'signal'>,
 ): Promise<void> {
   // Git keeps the entry of a deleted directory. Not `prune`, which forgets those of disks that are not mounted, too.
   await gitAt(place, ['worktree', 'remove', '--force', path], { exitCodes: [128], signal });
-  const result = `refs/heads/${resultBranch(place.run)}`;
-  const add = ['worktree', 'add', '--no-checkout'];
-  if (branch === undefined) await gitAt(place, [...add, '--detach', path, result], { signal });
-  else if ((await commitOf(place, `refs/heads/${branch}`)) !== undefined) {
-    await gitAt(place, [...add, path, branch], { signal });
-  } else await gitAt(place, [...add, '--no-track', '-b', branch, path, result], { signal });
+  const create = branch === undefined ? ['--detach'] : ['--no-track', '-b', branch];
+  const target = start === undefined && branch !== undefined ? [path, branch] : [...create, path, start ?? 'HEAD'];
+  await gitAt(place, ['worktree', 'add', '--no-checkout', ...target], { signal });
 }
 
 /** Checks out all files, and copies those that `.worktreeinclude` names. Repeatable. */
@@ -236,7 +256,7 @@ async function reconnect(place: RunPlace, { branch, signal }: Target, path: stri
   await rename(path, aside);
   const unlock = await lockOneOf([machineFolder('slots')], { signal });
   try {
-    await addWorktree(place, { path, branch, signal });
+    await addWorktree(place, { path, branch, signal, start: await startOfNew(place, branch) });
   } finally {
     unlock();
   }

@@ -14,6 +14,7 @@ import { type Merge, type MergeOutcome, mergeResultInto, mergeTask, publishMerge
 import { gitAt, type Worktree } from '../../workspace/place.ts';
 import { fetchRun, pushResult, pushTask } from '../../workspace/remote.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
+import { ownStart } from '../../workspace/task-start.ts';
 import { weakenedTests } from '../../workspace/weakened-tests.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
@@ -126,7 +127,10 @@ export class Delivery {
     if (commit === undefined) return this.#withoutChange(output);
     const { remote } = this.#options.spec;
     if (remote !== undefined) await pushTask(worktree, remote, { commit, signal });
-    this.#diffstats.set(commit, await readDiffstat(worktree.place, commit));
+    this.#diffstats.set(
+      commit,
+      await readDiffstat(worktree.place, { start: await ownStart(worktree, commit), commit }),
+    );
     const files = await changedPaths(worktree, commit);
     const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: reservedTimeoutMs });
     if (reserved !== undefined) {
@@ -298,7 +302,11 @@ export class Delivery {
 
   /** The record of a commit that an earlier attempt has merged. */
   async recoveredWork(commit: string): Promise<WorktreeResult> {
-    this.#diffstats.set(commit, await readDiffstat(this.#options.worktree.place, commit));
+    const { worktree } = this.#options;
+    this.#diffstats.set(
+      commit,
+      await readDiffstat(worktree.place, { start: await ownStart(worktree, commit), commit }),
+    );
     return this.#mergedWork(commit);
   }
 

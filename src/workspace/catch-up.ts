@@ -1,0 +1,180 @@
+/** Brings the worktree of a task up to date with the head of the result. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { gitFolderOf } from '../shell/git.ts';
+import { gitIn, isMergedInto, resultBranch } from './place.ts';
+import { changeRecord, readRecord } from './record.ts';
+import { commitSettings } from './signing.ts';
+import { ownStart, START_TRAILER, taskOf } from './task-start.ts';
+import type { OpenOptions, TaskWorktree } from './worktree.ts';
+
+export interface CatchUpOptions extends OpenOptions {
+  /** The head of the result according to the log. */
+  readonly head: string;
+  /** The task's `WorktreeSpec.base`. */
+  readonly base: string;
+}
+
+export interface Conflict {
+  readonly file: string;
+  /** The incoming commits that changed it, one per line, latest first. */
+  readonly theirs: string;
+}
+
+/** A file that many tasks change would otherwise fill the agent's prompt. */
+const MAX_NAMED_COMMITS = 20;
+
+/**
+ * Merges `head`, and `base` if `head` does not contain it, into a worktree in which everything is committed. Conflict
+ * markers stay for the agent, and the next commit concludes the merge. A merge that is in progress is left as it is.
+ *
+ * @throws SwarmError BAD_INPUT when uncommitted changes are in the way; as `runGit` does.
+ */
+export async function catchUpWithHead(
+  worktree: TaskWorktree,
+  options: CatchUpOptions,
+): Promise<{ readonly conflicts: readonly Conflict[] }> {
+  const { base, head, signal } = options;
+  const { path, record } = worktree;
+  if (existsSync(join(gitFolderOf(path) ?? path, 'MERGE_HEAD'))) {
+    return { conflicts: await openConflicts(worktree, { signal }) };
+  }
+  if ((await output(worktree, ['rev-list', '--max-count=1', head, base, '^HEAD', '--'], signal)) === '') {
+    // The branch came from another machine, and may build on `base`.
+    if ((await readRecord(record))?.starts === undefined) await changeRecord(record, { base });
+    return { conflicts: [] };
+  }
+  await changeRecord(record, { base });
+  const combined = await combine(worktree, options);
+  await mergeHead(worktree, combined, options).catch(async (error: unknown) => {
+    // Git refused before it changed anything. The next `openWorktree` must not discard what was in the way.
+    if (hasCode(error, 'BAD_INPUT') && error.details.exitCode !== undefined) {
+      await changeRecord(record, { isMerging: false });
+    }
+    throw error;
+  });
+  const conflicts = await openConflicts(worktree, { signal });
+  await changeRecord(record, { isMerging: false });
+  return { conflicts };
+}
+
+/** `combined`: see `combine`. Leaves `isMerging` set in the record. */
+async function mergeHead(worktree: TaskWorktree, combined: string | undefined, options: CatchUpOptions): Promise<void> {
+  const { base, head, signal } = options;
+  const { place, record } = worktree;
+  const tip = await output(worktree, ['rev-parse', 'HEAD'], signal);
+  const before = await ownStart({ record, place: { ...place, head } }, tip);
+  let start = combined ?? head;
+  // Without `combined`, replacing a start that contains `base` would revert the user's commits.
+  const isReplaceable = combined !== undefined || !(await isMergedInto(place, base, before));
+  const isUnchanged = tip === before && isReplaceable;
+  if (!isUnchanged && isReplaceable && !(await isMergedInto(place, before, start))) {
+    start = await supersede(worktree, { before, start, signal });
+  }
+  // The former start applies again if the agent aborts the merge.
+  await changeRecord(record, { isMerging: true, starts: [start, before] });
+  if (isUnchanged) await gitIn(worktree, ['reset', '--quiet', '--keep', start], { signal });
+  else if (!(await merge(worktree, { commit: start, message: `Merge ${resultBranch(place.run)}`, signal }))) return;
+  if (combined === undefined) await merge(worktree, { commit: base, message: mergeSubject(worktree, base), signal });
+}
+
+/** The commit that has both `head` and `base`; undefined if they conflict. The worktree ends as it began. */
+async function combine(worktree: TaskWorktree, { base, head, signal }: CatchUpOptions): Promise<string | undefined> {
+  const { branch, path, place, record } = worktree;
+  if (await isMergedInto(place, base, head)) return head;
+  if (await isMergedInto(place, head, base)) return base;
+  if ((await output(worktree, ['status', '--porcelain', '--untracked-files=no'], signal)) !== '') {
+    throw new SwarmError('BAD_INPUT', `cannot merge into ${path}: it has uncommitted changes; commit or discard them`);
+  }
+  await changeRecord(record, { isMerging: true });
+  await gitIn(worktree, ['checkout', '--quiet', '--detach', head], { signal });
+  const message = startMessage(worktree, mergeSubject(worktree, base));
+  const isClean = await merge(worktree, { commit: base, message, signal });
+  const commit = isClean ? await output(worktree, ['rev-parse', 'HEAD'], signal) : undefined;
+  await gitIn(worktree, ['checkout', '--quiet', '--force', branch, '--'], { signal });
+  return commit;
+}
+
+/**
+ * Creates a commit with the files of `start` that also descends from `before`. Merging it uses `before` as the merge
+ * base, so the copies of restacked commits do not conflict with their originals.
+ */
+async function supersede(
+  worktree: TaskWorktree,
+  { before, signal, start }: OpenOptions & { readonly before: string; readonly start: string },
+): Promise<string> {
+  const { identity, isSigned } = await commitSettings(worktree);
+  const message = startMessage(worktree, `Replace ${before.slice(0, 12)} with ${resultBranch(worktree.place.run)}`);
+  const args = ['commit-tree', signing(isSigned), '-p', start, '-p', before, '-m', message, `${start}^{tree}`];
+  return (await gitIn(worktree, args, { environment: identity, signal })).stdout.trim();
+}
+
+/** False if it stopped at conflicts. */
+async function merge(
+  worktree: TaskWorktree,
+  { commit, message, signal }: OpenOptions & { readonly commit: string; readonly message: string },
+): Promise<boolean> {
+  const { identity, isSigned } = await commitSettings(worktree);
+  const args = ['merge', '--quiet', '--ff', '--no-edit', '--no-log', signing(isSigned), '-m', message, commit];
+  const { exitCode, output: said } = await gitIn(worktree, args, {
+    // The common ancestor shows what each side has changed.
+    settings: ['merge.conflictStyle=diff3'],
+    environment: identity,
+    exitCodes: [1, 2],
+    signal,
+  });
+  if (exitCode === 0) return true;
+  if ((await unmergedFiles(worktree, signal)).length > 0) return false;
+  throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${said.trim()}`, { exitCode });
+}
+
+function signing(isSigned: boolean): string {
+  return isSigned ? '--gpg-sign' : '--no-gpg-sign';
+}
+
+function mergeSubject({ place }: TaskWorktree, base: string): string {
+  return `Merge ${base.slice(0, 12)} into ${resultBranch(place.run)}`;
+}
+
+/** The trailer identifies the start on machines that do not have the worktree's record. */
+function startMessage({ place, record }: TaskWorktree, subject: string): string {
+  return `${subject}\n\n${START_TRAILER}: ${place.run}/${taskOf(record)}`;
+}
+
+/** The conflicts that `catchUpWithHead` has left and that are not resolved in the index. */
+export async function openConflicts(
+  worktree: TaskWorktree,
+  { signal }: OpenOptions = {},
+): Promise<readonly Conflict[]> {
+  const incoming = ['--no-merges', '--full-history', '--right-only', '--cherry-pick', 'HEAD...MERGE_HEAD'];
+  const log = ['--literal-pathspecs', 'log', '--no-show-signature', '--format=%h %s', `-${MAX_NAMED_COMMITS}`];
+  const conflicts: Conflict[] = [];
+  for (const file of await unmergedFiles(worktree, signal)) {
+    // Exit code 128: there is no MERGE_HEAD, because the conflict is from another command of the agent.
+    const { stdout } = await gitIn(worktree, [...log, ...incoming, '--', file], { exitCodes: [128], signal });
+    conflicts.push({ file, theirs: stdout.trim() });
+  }
+  return conflicts;
+}
+
+/**
+ * Discards the work in a worktree, for commands that can be repeated. It starts again from `head` merged with `base`, or
+ * from `head` if these conflict.
+ */
+export async function beginAgain(worktree: TaskWorktree, options: CatchUpOptions): Promise<void> {
+  const { base, head, signal } = options;
+  await gitIn(worktree, ['reset', '--quiet', '--hard', head], { signal });
+  const start = (await combine(worktree, options)) ?? head;
+  if (start !== head) await gitIn(worktree, ['reset', '--quiet', '--hard', start], { signal });
+  await changeRecord(worktree.record, { base, isMerging: false, starts: [start] });
+}
+
+async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+  const { stdout } = await gitIn(worktree, ['diff', '--name-only', '--diff-filter=U', '-z'], { signal });
+  return stdout.split('\0').filter((name) => name !== '');
+}
+
+async function output(worktree: TaskWorktree, args: readonly string[], signal?: AbortSignal): Promise<string> {
+  return (await gitIn(worktree, args, { signal })).stdout.trim();
+}
