@@ -1,59 +1,241 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { inheritedEnvironment } from '../hooks/environment.ts';
 import { hasCode, ifMissing } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { type GitRun, gitFolderOf } from '../shell/git.ts';
-import { runProgram } from '../shell/program.ts';
-import { gitIn, startOf, type Worktree } from './place.ts';
+import { rm } from '../shell/files.ts';
+import { gitFolderOf } from '../shell/git.ts';
+import { asData, withoutMiddle } from '../tasks/text.ts';
+import {
+  asSubject,
+  type CommitSubject,
+  cleanMessage,
+  combinedMessage,
+  fallbackMessage,
+  finalMessage,
+  isClean,
+  isFinal,
+  lastLine,
+  proposedMessage,
+  withTrailersOf,
+} from './commit-message.ts';
+import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
+import { gitIn, isMergedInto, resultBranch, startOf, type Worktree } from './place.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
+import { type CommitSettings, commitSettings } from './signing.ts';
+import { taskTrailer } from './trailer.ts';
 import { removeStaleLocks, type TaskWorktree } from './worktree.ts';
 
 export interface CommitOptions {
-  readonly message: string;
+  readonly task: CommitSubject;
+  /** The agent's final message. */
+  readonly output: string;
   readonly signal?: AbortSignal | undefined;
-  /** Variables for the git hooks of the person: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
+  /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
   readonly environment?: Readonly<Record<string, string>>;
   /** For the git hooks. Default: five minutes. */
   readonly timeoutMs?: Millis;
 }
 
 /**
- * `commit`: the tip of the task's branch; undefined if nothing differs from `start`. `refused`: why there is no commit,
- * written for the agent, which can mend it: the output of a git hook, conflict markers that are left, another branch.
+ * `commit`: the tip of the task's branch; undefined if the task has changed nothing. `refused`: why there is no commit,
+ * written for the agent, which can fix it: the output of a git hook, remaining conflict markers, another branch.
  */
 export type CommitOutcome = { readonly commit: string | undefined } | { readonly refused: string };
 
+type MessageState = NonNullable<WorktreeRecord['message']>;
+
 const HOOKS_TIMEOUT_MS = 5 * 60_000;
+const RECENT_SUBJECTS = 5;
+const MAX_RECENT_SUBJECT_CHARS = 100;
+/** With the request for a new subject, a rejection must fit into the feedback that the agent receives. */
+const MAX_HOOK_OUTPUT_CHARS = 2000;
+const MAX_QUOTED_MESSAGE_CHARS = 500;
 
 /**
- * Commits everything in the worktree that is not committed and that git does not ignore, and ends a merge. Never asks
- * anything: without a person, a commit is signed only if the configuration wants it and no passphrase is needed. The
- * person's git hooks run.
+ * Commits everything in the worktree that git does not ignore, and concludes a merge. The tip then has the task's final
+ * message: clean, with the task's trailer, and accepted by the user's hooks. Never prompts. Returns the same commit
+ * until the files or the proposed message change.
+ *
+ * The message is the first of: the `COMMIT:` line of `output`; its last line after a commit-msg hook has rejected a
+ * message; the message of an earlier round; those of the agent's commits; the title; the start of the prompt; the id.
  *
  * @throws SwarmError as `runGit` does.
  */
-export async function commitAll(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
-  const { signal } = options;
+export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
+  const { output, signal, task } = options;
+  const state = await noteProposal(worktree, output);
+  const staged = await stageAll(worktree, signal);
+  if ('refused' in staged) return staged;
+  const trailer = taskTrailer(worktree.place.run, task.id);
+  const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  if (!staged.needsCommit && !(await hasWork(worktree, tip, trailer))) return { commit: undefined };
+  if (!staged.needsCommit && tip === state.commit && state.pending === undefined) return { commit: tip };
+
+  const range = [tip, `^${headOf(worktree)}`, `^${await startOf(worktree.place, tip)}`];
+  const [settings, all, own] = await Promise.all([
+    commitSettings(worktree),
+    readCommits(worktree, range),
+    ownCommits(worktree, range),
+  ]);
+  const earlier = all.findLast(({ message }) => isFinal(message, trailer));
+  const message = finalMessage(chooseMessage({ state, earlier, own, task }), trailer);
+  const isAmended = !staged.needsCommit && own.length > 0;
+  const rejection = await runCommit(worktree, { ...options, settings, message, isAmended });
+  if (rejection !== undefined) {
+    await changeRecord(worktree.record, { message: { ...state, isRejected: rejection.isAboutMessage } });
+    return { refused: rejection.isAboutMessage ? messageRejection(rejection.output, message) : rejection.output };
+  }
+  const replaced = isAmended ? own.at(-1) : undefined;
+  const commit = await finishCommits(worktree, { range: range.slice(1), replaced, settings, trailer, signal });
+  await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
+  return { commit: (await hasWork(worktree, commit, trailer)) ? commit : undefined };
+}
+
+/** The latest subjects in the history of the worktree, without merges: examples of the repository's style. */
+export async function recentSubjects(worktree: Worktree): Promise<readonly string[]> {
+  const options = ['--no-merges', '--no-show-signature', '--encoding=UTF-8', `--max-count=${RECENT_SUBJECTS}`];
+  const { stdout } = await gitIn(worktree, ['log', ...options, '-z', '--format=%s', 'HEAD', '--']);
+  const subjects = stdout.split('\0').map((subject) => asSubject(subject, MAX_RECENT_SUBJECT_CHARS));
+  return subjects.filter((subject) => subject !== '');
+}
+
+/** Stores a new proposal before anything can fail, because the agent's next answer need not repeat it. */
+async function noteProposal(worktree: Worktree, output: string): Promise<MessageState> {
+  const state = (await readRecord(worktree.record))?.message ?? {};
+  const proposal = proposedMessage(output) ?? (state.isRejected ? lastLine(output) : undefined);
+  if (proposal === undefined) return state;
+  const message = { ...state, isRejected: false, pending: proposal === state.accepted ? undefined : proposal };
+  await changeRecord(worktree.record, { message });
+  return message;
+}
+
+async function stageAll(
+  worktree: TaskWorktree,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly needsCommit: boolean } | { readonly refused: string }> {
   const elsewhere = await whereElse(worktree);
   if (elsewhere !== undefined) return { refused: elsewhere };
-  // The agent has ended, and may have been killed during a commit.
+  // The agent has exited, and may have been killed during a commit.
   await removeStaleLocks(worktree.place, worktree.path, worktree.branch);
   const added = await gitIn(worktree, ['add', '--all'], { signal, exitCodes: [1, 128] });
   if (added.exitCode !== 0) return { refused: added.output.trim() };
   const staged = await changesSince(worktree, 'HEAD');
-  const isMerge = existsSync(join(gitFolderOf(worktree.path) ?? '', 'MERGE_HEAD'));
-  const fault =
+  const isMerge = existsSync(gitFile(worktree, 'MERGE_HEAD'));
+  const refused =
     (await nestedRepository(worktree, staged)) ?? (isMerge ? await leftMarkers(worktree, staged) : undefined);
-  if (fault !== undefined) return { refused: fault };
-  if (staged.length > 0 || isMerge) {
-    const refused = await commitStaged(worktree, options);
-    if (refused !== undefined) return { refused };
-  }
-  const commit = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  return refused === undefined ? { needsCommit: staged.length > 0 || isMerge } : { refused };
+}
+
+function gitFile({ path }: Worktree, name: string): string {
+  return join(gitFolderOf(path) ?? path, name);
+}
+
+function headOf({ place }: Worktree): string {
+  return `refs/heads/${resultBranch(place.run)}`;
+}
+
+/** True if the task has changed files, or has resolved the conflicts with a base that the head lacks. */
+async function hasWork(worktree: TaskWorktree, commit: string, trailer: string): Promise<boolean> {
   const start = await startOf(worktree.place, commit);
-  const { exitCode } = await gitIn(worktree, ['diff-tree', '--quiet', start, commit], { signal, exitCodes: [1] });
-  return { commit: exitCode === 0 ? undefined : commit };
+  const { exitCode } = await gitIn(worktree, ['diff-tree', '--quiet', start, commit], { exitCodes: [1] });
+  if (exitCode !== 0) return true;
+  const head = headOf(worktree);
+  for (const { message, parents } of await readCommits(worktree, ['--merges', commit, `^${head}`])) {
+    if (isFinal(message, trailer) && !(await isMergedInto(worktree.place, parents[1] ?? head, head))) return true;
+  }
+  return false;
+}
+
+interface MessageSources {
+  readonly state: MessageState;
+  /** The task's commit of an earlier round. */
+  readonly earlier: Commit | undefined;
+  readonly own: readonly Commit[];
+  readonly task: CommitSubject;
+}
+
+function chooseMessage({ earlier, own, state, task }: MessageSources): string {
+  if (state.pending !== undefined) return withTrailersOf(state.pending, earlier?.message ?? '');
+  const written = own.filter(({ parents }) => parents.length === 1).map(({ message }) => message);
+  return earlier?.message ?? combinedMessage(written) ?? state.accepted ?? fallbackMessage(task);
+}
+
+function messageRejection(output: string, message: string): string {
+  const shown = withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS);
+  return [
+    `The commit-msg hook rejected the commit message: ${shown}`,
+    `The message was: ${asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS })}`,
+    'Your changes are intact. End your final message with the line "COMMIT: " followed by a new subject that the hook accepts, and optionally a body.',
+  ].join('\n');
+}
+
+interface CommitRun extends CommitOptions {
+  readonly settings: CommitSettings;
+  readonly message: string;
+  readonly isAmended: boolean;
+}
+
+/** Runs `git commit` with the user's hooks, and returns their rejection. */
+async function runCommit(
+  worktree: Worktree,
+  { environment, isAmended, message, settings, signal, timeoutMs = HOOKS_TIMEOUT_MS }: CommitRun,
+): Promise<{ readonly output: string; readonly isAboutMessage: boolean } | undefined> {
+  // Git writes this file after the pre-commit hook has passed, and before the hooks that read the message.
+  const draft = gitFile(worktree, 'COMMIT_EDITMSG');
+  await rm(draft, { force: true });
+  const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
+  try {
+    const { exitCode, output } = await gitIn(worktree, ['commit', signingOption(settings), ...options], {
+      input: message,
+      hooks: 'configured',
+      settings: UTF8_MESSAGES,
+      environment: { ...settings.identity, ...environment },
+      signal,
+      timeoutMs,
+      exitCodes: [1],
+    });
+    if (exitCode === 0) return undefined;
+    const reason = output.trim() || 'A git hook rejected the commit without printing a reason.';
+    return { output: reason, isAboutMessage: existsSync(draft) };
+  } catch (error) {
+    if (!hasCode(error, 'TIMEOUT')) throw error;
+    const output = `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
+    return { output, isAboutMessage: false };
+  }
+}
+
+interface Finish {
+  /** Excludes the commits from before the task. */
+  readonly range: readonly string[];
+  /** The tip that was amended. */
+  readonly replaced: Commit | undefined;
+  readonly settings: CommitSettings;
+  readonly trailer: string;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Signs and cleans the agent's commits, and restores a trailer that a hook has removed. Returns the tip. */
+async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<string> {
+  const { range, replaced, settings, signal, trailer } = finish;
+  const id = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+  const commits = await ownCommits(worktree, [id, ...range]);
+  const tip = commits.at(-1);
+  // Another machine has no record of the commit, whose id a user may have approved.
+  if (replaced !== undefined && tip !== undefined && isSame(replaced, tip)) {
+    await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, replaced.id, id], { signal });
+    return finishCommits(worktree, { ...finish, replaced: undefined });
+  }
+  const messageOf = ({ id: other, message }: Commit): string => {
+    if (other === id) return isFinal(message, trailer) ? message : finalMessage(message, trailer);
+    return isClean(message, trailer) ? message : `${cleanMessage(message)}\n`;
+  };
+  return (await rewriteCommits(worktree, commits, { messageOf, settings, signal })) ?? id;
+}
+
+function isSame(before: Commit, after: Commit): boolean {
+  const [one, other] = [before, after].map(({ message }) => message.split('\n').sort().join('\n'));
+  return before.tree === after.tree && one === other;
 }
 
 /** Paths that the work up to `commit` has changed, relative to the repository. A moved file has both names. */
@@ -110,84 +292,4 @@ async function leftMarkers(worktree: Worktree, staged: readonly StagedChange[]):
   }
   if (marked.length === 0) return undefined;
   return `Conflict markers remain in ${marked.join(', ')}. Resolve each conflict and remove the lines that start with <<<<<<<, |||||||, ======= and >>>>>>>.`;
-}
-
-/** Returns what a git hook has said against the commit. */
-async function commitStaged(worktree: Worktree, options: CommitOptions): Promise<string | undefined> {
-  const { environment = {}, message, signal, timeoutMs = HOOKS_TIMEOUT_MS } = options;
-  const [identity, isSigned] = await Promise.all([missingIdentity(worktree), canSign(worktree)]);
-  const run: Partial<GitRun> = {
-    input: message,
-    hooks: 'configured',
-    environment: { ...identity, ...environment },
-    signal,
-    timeoutMs,
-    exitCodes: [1],
-  };
-  try {
-    const signing = isSigned ? '--gpg-sign' : '--no-gpg-sign';
-    const asked = ['commit', '--quiet', signing, '--cleanup=whitespace', '--file=-'];
-    const { exitCode, output } = await gitIn(worktree, asked, run);
-    return exitCode === 0 ? undefined : output.trim() || 'A git hook rejected the commit without printing a reason.';
-  } catch (error) {
-    if (!hasCode(error, 'TIMEOUT')) throw error;
-    return `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
-  }
-}
-
-/** Variables for commits where git knows no name and address of the person; none where it does. */
-export async function missingIdentity(worktree: Worktree): Promise<Readonly<Record<string, string>>> {
-  const { exitCode } = await gitIn(worktree, ['var', 'GIT_COMMITTER_IDENT'], { exitCodes: [1, 128] });
-  if (exitCode === 0) return {};
-  const [name, address] = ['raft-manager', 'raft-manager@localhost'];
-  return {
-    GIT_AUTHOR_NAME: name,
-    GIT_AUTHOR_EMAIL: address,
-    GIT_COMMITTER_NAME: name,
-    GIT_COMMITTER_EMAIL: address,
-  };
-}
-
-/** A key that answers later waits for a person. */
-const TIMEOUT_MS = 10_000;
-
-/**
- * True if the person's configuration wants signed commits, and a signature can be made without a question: the key has no
- * passphrase, or its agent knows it. Programs with a window of their own, and X.509 keys, always count as a question.
- */
-async function canSign(worktree: Worktree): Promise<boolean> {
-  const setting = async (name: string, ...type: readonly string[]): Promise<string> =>
-    (await gitIn(worktree, ['config', ...type, '--get', name], { exitCodes: [1] })).stdout.trim();
-  if ((await setting('commit.gpgSign', '--type=bool')) !== 'true') return false;
-  const format = (await setting('gpg.format')) || 'openpgp';
-  if (format === 'ssh') return (await setting('gpg.ssh.program')) === '' && signsWithSsh(worktree);
-  if (format !== 'openpgp') return false;
-  const program = (await setting('gpg.openpgp.program')) || (await setting('gpg.program')) || 'gpg';
-  const key = (await setting('user.signingKey')) || (await committer(worktree));
-  const { end } = await runProgram({
-    program,
-    args: ['--batch', '--no-tty', '--pinentry-mode', 'error', '--local-user', key, '--detach-sign', '--output', '-'],
-    input: 'raft-manager',
-    environment: inheritedEnvironment(process.env, ['GNUPGHOME', 'XDG_RUNTIME_DIR']),
-    cwd: worktree.path,
-    timeoutMs: TIMEOUT_MS,
-    signal: new AbortController().signal,
-  });
-  return end.kind === 'exited' && end.exitCode === 0;
-}
-
-/** Makes a commit that no branch has. */
-async function signsWithSsh(worktree: Worktree): Promise<boolean> {
-  const commit = ['commit-tree', '-S', '-m', 'raft-manager', 'HEAD^{tree}'];
-  const signed = gitIn(worktree, commit, { timeoutMs: TIMEOUT_MS });
-  return signed.then(
-    () => true,
-    () => false,
-  );
-}
-
-/** As git chooses a key: `Name <address>`. */
-async function committer(worktree: Worktree): Promise<string> {
-  const { stdout } = await gitIn(worktree, ['var', 'GIT_COMMITTER_IDENT'], { exitCodes: [1, 128] });
-  return stdout.replace(/ \d+ [+-]\d+\s*$/, '');
 }

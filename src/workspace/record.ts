@@ -28,6 +28,19 @@ const recordSchema = z.object({
   prepared: z.string().optional(),
   /** Ignored paths of which it may have the only copy. See `keepFor`. */
   kept: z.array(z.string()).optional(),
+  /** The state of the task's commit message between rounds. See `commitTask`. */
+  message: z
+    .object({
+      /** The last tip that had the final message. */
+      commit: z.string().optional(),
+      /** The agent's last proposal that was committed, before hooks edited it. */
+      accepted: z.string().optional(),
+      /** A proposal that is not committed yet. */
+      pending: z.string().optional(),
+      /** True if a commit-msg hook has rejected the last message. */
+      isRejected: z.boolean().optional(),
+    })
+    .optional(),
   /** The state of a claimant's attempt, which spans several processes. */
   claim: z
     .object({

@@ -1,0 +1,142 @@
+import { stripVTControlCharacters } from 'node:util';
+import { clip } from '../tasks/text.ts';
+
+/** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
+export interface CommitSubject {
+  readonly id: string;
+  readonly title: string;
+  readonly prompt?: string | undefined;
+}
+
+/** In UTF-16 code units: a subject taken from a prompt, any other subject, and a body taken from an answer. */
+const MAX_SUMMARY_CHARS = 72;
+const MAX_SUBJECT_CHARS = 200;
+const MAX_BODY_CHARS = 16 * 1024;
+
+/** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
+const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
+const TASK_TRAILER = /^(\s*Raft-Task)\s*:/i;
+const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
+/** Git ignores trailers below a patch divider or a scissors line. */
+const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;
+/** Models often wrap the marker or the whole line in Markdown. */
+const PROPOSAL = /^[\s>#-]{0,8}([*_`]{0,3})COMMIT([*_`]{0,3}):(.*)$/;
+const PROPOSAL_END = /^\s*```|^\W{0,8}NO CHANGES\W{0,8}:/;
+
+/** `text` without escape sequences and hidden characters, with `\n` as the only line break. */
+export function withoutControls(text: string): string {
+  return stripVTControlCharacters(text)
+    .replace(/\r\n?|[\u2028\u2029]/g, '\n')
+    .replace(HIDDEN, '');
+}
+
+/** `text` as one clean line, cut at a word to at most `limit` UTF-16 code units. */
+export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
+  const line = withoutControls(text).replace(/\s+/g, ' ').trim();
+  if (line.length <= limit) return line;
+  const space = line.lastIndexOf(' ', limit);
+  return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
+}
+
+/** The message after the last `COMMIT:` marker of an answer; undefined if there is none. */
+export function proposedMessage(answer: string): string | undefined {
+  const lines = linesOf(answer);
+  const at = lines.findLastIndex((line) => PROPOSAL.test(line));
+  const [, opening = '', closing = '', rest = ''] = PROPOSAL.exec(lines[at] ?? '') ?? [];
+  if (at < 0) return undefined;
+  const [subject = '', ...following] = [withoutMark(rest, closing === '' ? opening : ''), ...lines.slice(at + 1)]
+    .join('\n')
+    .replace(/^\s*(?:```\w*\n)?/, '')
+    .split('\n');
+  if (PROPOSAL_END.test(subject)) return undefined;
+  const end = following.findIndex((line) => PROPOSAL_END.test(line));
+  const body = clip(following.slice(0, end < 0 ? undefined : end).join('\n'), MAX_BODY_CHARS);
+  return paragraphs(asSubject(unquoted(subject)), body) || undefined;
+}
+
+/** The last non-empty line of an answer as a subject; undefined if there is none. */
+export function lastLine(answer: string): string | undefined {
+  const line = linesOf(answer).findLast((one) => one !== '' && !PROPOSAL_END.test(one) && !PROPOSAL.test(one));
+  return asSubject(unquoted(line ?? '')) || undefined;
+}
+
+/** The title if the task has one, else the start of its prompt, else its id. */
+export function fallbackMessage({ id, prompt = '', title }: CommitSubject): string {
+  const given = title === id || title === prompt ? '' : asSubject(title);
+  const first = linesOf(prompt).find((line) => /[\p{L}\p{N}]/u.test(line)) ?? '';
+  const [sentence = ''] = first.replace(/^\s*(?:#+|[-*>])\s+/, '').split(/(?<!\b(?:e\.g|i\.e|vs|\d))\.(?:\s|$)|。/);
+  return given || asSubject(sentence, MAX_SUMMARY_CHARS) || id;
+}
+
+/** One message for several commits, given oldest first: the first message, a list of the others, and all trailers. */
+export function combinedMessage(messages: readonly string[]): string | undefined {
+  const parts = messages.map(splitTrailers).filter(({ text }) => text !== '');
+  const trailers = [...new Set(parts.flatMap((part) => part.trailers))];
+  // Gerrit rejects a commit with more than one.
+  const changeId = trailers.find((line) => line.startsWith('Change-Id:'));
+  const kept = trailers.filter((line) => line === changeId || !line.startsWith('Change-Id:'));
+  return paragraphs(...parts.map(({ text }, at) => (at === 0 ? text : `* ${text}`)), kept.join('\n')) || undefined;
+}
+
+/** `message` with the trailers of the message that it replaces, such as a `Change-Id` that a hook has added. */
+export function withTrailersOf(message: string, replaced: string): string {
+  const { text, trailers } = splitTrailers(message);
+  return paragraphs(text, [...new Set([...trailers, ...splitTrailers(replaced).trailers])].join('\n'));
+}
+
+/** The cleaned `message` with `trailer` as its only task trailer. */
+export function finalMessage(message: string, trailer: string): string {
+  const { text, trailers } = splitTrailers(message);
+  return `${paragraphs(text, [...trailers, trailer].join('\n'))}\n`;
+}
+
+/** True if `message` has no hidden characters and no task trailer other than `trailer`. */
+export function isClean(message: string, trailer: string): boolean {
+  const isForged = (line: string): boolean => line !== trailer && TASK_TRAILER.test(line);
+  return withoutControls(message) === message && !message.split('\n').some(isForged);
+}
+
+/** True if `message` is clean and has `trailer` in its last paragraph, where git looks for it. */
+export function isFinal(message: string, trailer: string): boolean {
+  const [, ...body] = message.trim().split('\n\n');
+  return isClean(message, trailer) && (body.at(-1) ?? '').split('\n').includes(trailer);
+}
+
+/** `message` without hidden characters, task trailers and lines that would hide trailers. */
+export function cleanMessage(message: string): string {
+  const [subject = '', ...body] = linesOf(withoutControls(message).trim());
+  const kept = body.filter((line) => !TASK_TRAILER.test(line) && !DIVIDER.test(line));
+  return [subject.replace(TASK_TRAILER, '$1'), ...kept]
+    .join('\n')
+    .replace(/\n{3,}/g, '\n\n')
+    .trim();
+}
+
+function splitTrailers(message: string): { readonly text: string; readonly trailers: readonly string[] } {
+  const text = cleanMessage(message);
+  const at = text.lastIndexOf('\n\n');
+  const trailers = text.slice(at + 2).split('\n');
+  const isBlock = at >= 0 && trailers.every((line) => TRAILER.test(line));
+  return isBlock ? { text: text.slice(0, at), trailers } : { text, trailers: [] };
+}
+
+function linesOf(text: string): readonly string[] {
+  return withoutControls(text)
+    .split('\n')
+    .map((line) => line.trimEnd());
+}
+
+function paragraphs(...texts: readonly string[]): string {
+  const trimmed = texts.map((text) => text.replace(/^\n+/, '').trimEnd());
+  return trimmed.filter((text) => text !== '').join('\n\n');
+}
+
+/** Removes the closing Markdown `mark`, which follows either the marker or the subject. */
+function withoutMark(text: string, mark: string): string {
+  if (text.startsWith(mark)) return text.slice(mark.length);
+  return text.endsWith(mark) ? text.slice(0, -mark.length) : text;
+}
+
+function unquoted(line: string): string {
+  return /^(?:`([^`]+)`|"([^"]+)"|\*\*([^*]+)\*\*)$/.exec(line.trim())?.slice(1).join('') ?? line;
+}
