@@ -125,6 +125,8 @@ export interface Execution {
   readonly worktree?: {
     /** The command that must pass afterwards. The agent may run it, too. */
     readonly verify: string | undefined;
+    /** The latest commit subjects of the repository, as examples for the message that the agent proposes. */
+    readonly recentSubjects?: readonly string[];
   };
   readonly timeoutMs: Millis;
   /** Aborted when the task is cancelled or the lease is lost. The work must stop immediately. */

@@ -6,6 +6,7 @@ import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
 import { commitOf, gitAt, gitFolder, type RunPlace, resultBranch } from './place.ts';
+import { signingNote } from './signing.ts';
 
 /** Has all options that are used here. */
 const OLDEST_GIT = [2, 25] as const;
@@ -167,7 +168,8 @@ async function notesOn(repository: string, base: string, isHead: boolean): Promi
   if (/\bfilter=lfs\b/.test(await file('.gitattributes'))) {
     notes.push('Git LFS files are checked out as pointers in worktrees. If a task needs them, add setup: git lfs pull');
   }
-  return notes;
+  const signing = await signingNote(repository, base);
+  return signing === undefined ? notes : [...notes, signing];
 }
 
 async function notesOnCheckout(repository: string): Promise<readonly string[]> {

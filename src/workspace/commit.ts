@@ -20,7 +20,7 @@ import {
   withTrailersOf,
 } from './commit-message.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
-import { gitIn, isMergedInto, resultBranch, startOf, type Worktree } from './place.ts';
+import { gitIn, idOf, resultBranch, startOf, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 import { taskTrailer } from './trailer.ts';
@@ -69,16 +69,19 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
   if ('refused' in staged) return staged;
   const trailer = taskTrailer(worktree.place.run, task.id);
   const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-  if (!staged.needsCommit && !(await hasWork(worktree, tip, trailer))) return { commit: undefined };
+  if (!staged.needsCommit && !(await hasWork(worktree, tip))) return { commit: undefined };
   if (!staged.needsCommit && tip === state.commit && state.pending === undefined) return { commit: tip };
 
-  const range = [tip, `^${headOf(worktree)}`, `^${await startOf(worktree.place, tip)}`];
+  const start = await startOf(worktree.place, tip);
+  const known = [`^${start}`, `^${headOf(worktree)}`];
   const [settings, all, own] = await Promise.all([
     commitSettings(worktree),
-    readCommits(worktree, range),
-    ownCommits(worktree, range),
+    readCommits(worktree, [tip, `^${start}`]),
+    ownCommits(worktree, [tip, ...known]),
   ]);
-  const earlier = all.findLast(({ message }) => isFinal(message, trailer));
+  const earlier = all.findLast((one) => isFinal(one.message, trailer));
+  const isPublished = earlier?.id === tip && own.length === 0;
+  if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
   const message = finalMessage(chooseMessage({ state, earlier, own, task }), trailer);
   const isAmended = !staged.needsCommit && own.length > 0;
   const rejection = await runCommit(worktree, { ...options, settings, message, isAmended });
@@ -87,9 +90,18 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
     return { refused: rejection.isAboutMessage ? messageRejection(rejection.output, message) : rejection.output };
   }
   const replaced = isAmended ? own.at(-1) : undefined;
-  const commit = await finishCommits(worktree, { range: range.slice(1), replaced, settings, trailer, signal });
+  const commit = await finishCommits(worktree, { known, replaced, settings, trailer, signal });
   await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
-  return { commit: (await hasWork(worktree, commit, trailer)) ? commit : undefined };
+  return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
+}
+
+/** As `commitTask`, with a given message. */
+export function commitAll(
+  worktree: TaskWorktree,
+  { message, ...options }: Omit<CommitOptions, 'task' | 'output'> & { readonly message: string },
+): Promise<CommitOutcome> {
+  const id = idOf(worktree.branch.slice(worktree.branch.lastIndexOf('/') + 1));
+  return commitTask(worktree, { ...options, task: { id, title: message.split('\n')[0] ?? id }, output: '' });
 }
 
 /** The latest subjects in the history of the worktree, without merges: examples of the repository's style. */
@@ -132,19 +144,21 @@ function gitFile({ path }: Worktree, name: string): string {
 }
 
 function headOf({ place }: Worktree): string {
-  return `refs/heads/${resultBranch(place.run)}`;
+  return place.head ?? `refs/heads/${resultBranch(place.run)}`;
 }
 
 /** True if the task has changed files, or has resolved the conflicts with a base that the head lacks. */
-async function hasWork(worktree: TaskWorktree, commit: string, trailer: string): Promise<boolean> {
+async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean> {
   const start = await startOf(worktree.place, commit);
+  if (start === commit) return false;
   const { exitCode } = await gitIn(worktree, ['diff-tree', '--quiet', start, commit], { exitCodes: [1] });
   if (exitCode !== 0) return true;
-  const head = headOf(worktree);
-  for (const { message, parents } of await readCommits(worktree, ['--merges', commit, `^${head}`])) {
-    if (isFinal(message, trailer) && !(await isMergedInto(worktree.place, parents[1] ?? head, head))) return true;
-  }
-  return false;
+  // A base that merges without conflicts is part of the start.
+  const known = [`^${start}`, `^${headOf(worktree)}`];
+  const merged = (await readCommits(worktree, ['--merges', commit, ...known])).flatMap(({ parents }) =>
+    parents.slice(1),
+  );
+  return merged.length > 0 && (await gitIn(worktree, ['rev-list', '-1', ...merged, ...known, '--'])).stdout !== '';
 }
 
 interface MessageSources {
@@ -207,7 +221,7 @@ async function runCommit(
 
 interface Finish {
   /** Excludes the commits from before the task. */
-  readonly range: readonly string[];
+  readonly known: readonly string[];
   /** The tip that was amended. */
   readonly replaced: Commit | undefined;
   readonly settings: CommitSettings;
@@ -217,9 +231,9 @@ interface Finish {
 
 /** Signs and cleans the agent's commits, and restores a trailer that a hook has removed. Returns the tip. */
 async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<string> {
-  const { range, replaced, settings, signal, trailer } = finish;
+  const { known, replaced, settings, signal, trailer } = finish;
   const id = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-  const commits = await ownCommits(worktree, [id, ...range]);
+  const commits = await ownCommits(worktree, [id, ...known]);
   const tip = commits.at(-1);
   // Another machine has no record of the commit, whose id a user may have approved.
   if (replaced !== undefined && tip !== undefined && isSame(replaced, tip)) {

@@ -1,6 +1,5 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { moveForward } from './branches.ts';
-import { missingIdentity } from './commit.ts';
 import {
   commitOf,
   gitIn,
@@ -12,6 +11,7 @@ import {
   type Worktree,
 } from './place.ts';
 import { changeRecord } from './record.ts';
+import { commitSettings } from './signing.ts';
 import { MERGE_FOLDER, type OpenOptions, openFolder, type TaskWorktree } from './worktree.ts';
 
 export interface FinishedTask {
@@ -65,7 +65,7 @@ export async function mergeTask(
     const merge = ['merge', '--quiet', '--no-ff', '--no-edit', '-m', message, commit];
     const { exitCode, output } = await gitIn(worktree, merge, {
       settings: ['commit.gpgSign=false'],
-      environment: await missingIdentity(worktree),
+      environment: (await commitSettings(worktree)).identity,
       exitCodes: [1],
       signal,
     });
@@ -130,7 +130,7 @@ export async function mergeResultInto(
     {
       // With the common ancestor, it is visible what either side has changed.
       settings: ['commit.gpgSign=false', 'merge.conflictStyle=diff3', 'merge.ff=true'],
-      environment: await missingIdentity(worktree),
+      environment: (await commitSettings(worktree)).identity,
       exitCodes: [1],
       signal,
     },
