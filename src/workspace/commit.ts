@@ -136,7 +136,9 @@ async function stageAll(
   const isMerge = existsSync(gitFile(worktree, 'MERGE_HEAD'));
   const refused =
     (await nestedRepository(worktree, staged)) ?? (isMerge ? await leftMarkers(worktree, staged) : undefined);
-  return refused === undefined ? { needsCommit: staged.length > 0 || isMerge } : { refused };
+  // Git cannot amend during a cherry-pick.
+  const needsCommit = staged.length > 0 || isMerge || existsSync(gitFile(worktree, 'CHERRY_PICK_HEAD'));
+  return refused === undefined ? { needsCommit } : { refused };
 }
 
 function gitFile({ path }: Worktree, name: string): string {
@@ -178,7 +180,7 @@ function chooseMessage({ earlier, own, state, task }: MessageSources): string {
 function messageRejection(output: string, message: string): string {
   const shown = withoutMiddle(output, MAX_HOOK_OUTPUT_CHARS);
   return [
-    `The commit-msg hook rejected the commit message: ${shown}`,
+    `A git hook rejected the commit message: ${shown}`,
     `The message was: ${asData(cleanMessage(message), { maxChars: MAX_QUOTED_MESSAGE_CHARS })}`,
     'Your changes are intact. End your final message with the line "COMMIT: " followed by a new subject that the hook accepts, and optionally a body.',
   ].join('\n');
