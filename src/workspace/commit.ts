@@ -20,9 +20,10 @@ import {
   withTrailersOf,
 } from './commit-message.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
-import { gitIn, idOf, resultBranch, startOf, type Worktree } from './place.ts';
+import { gitIn, idOf, resultBranch, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
+import { ownStart } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
 import { removeStaleLocks, type TaskWorktree } from './worktree.ts';
 
@@ -72,7 +73,7 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
   if (!staged.needsCommit && !(await hasWork(worktree, tip))) return { commit: undefined };
   if (!staged.needsCommit && tip === state.commit && state.pending === undefined) return { commit: tip };
 
-  const start = await startOf(worktree.place, tip);
+  const start = await ownStart(worktree, tip);
   const known = [`^${start}`, `^${headOf(worktree)}`];
   const [settings, all, own] = await Promise.all([
     commitSettings(worktree),
@@ -151,7 +152,7 @@ function headOf({ place }: Worktree): string {
 
 /** True if the task has changed files, or has resolved the conflicts with a base that the head lacks. */
 async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean> {
-  const start = await startOf(worktree.place, commit);
+  const start = await ownStart(worktree, commit);
   if (start === commit) return false;
   const { exitCode } = await gitIn(worktree, ['diff-tree', '--quiet', start, commit], { exitCodes: [1] });
   if (exitCode !== 0) return true;
@@ -256,7 +257,7 @@ function isSame(before: Commit, after: Commit): boolean {
 
 /** Paths that the work up to `commit` has changed, relative to the repository. A moved file has both names. */
 export async function changedPaths(worktree: Worktree, commit: string): Promise<readonly string[]> {
-  const start = await startOf(worktree.place, commit);
+  const start = await ownStart(worktree, commit);
   const asked = ['diff-tree', '-r', '-z', '--name-only', '--no-renames', start, commit];
   return (await gitIn(worktree, asked)).stdout.split('\0').filter((path) => path !== '');
 }

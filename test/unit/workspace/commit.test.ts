@@ -2,11 +2,13 @@ import { chmodSync, existsSync, mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { watchCheckout } from '../../../src/workspace/changes.ts';
-import { commitAll } from '../../../src/workspace/commit.ts';
+import { commitTask } from '../../../src/workspace/commit.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 import { eventually } from '../../support/claude-code/playground.ts';
 import { freezeClock } from '../../support/freeze-clock.ts';
 import { startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
+
+const OPTIONS = { task: { id: 't', title: 'x' }, output: '' };
 
 interface Refused {
   readonly why: string;
@@ -59,10 +61,10 @@ test.each(REFUSED)('the agent can fix it when $why', async ({ fix, prepare, refu
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'a.txt': 'TODO' });
   prepare(repository, worktree);
-  const options = { message: 'x', environment: { AGENT_ID: 'builder-1' } };
-  expect(await commitAll(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
+  const options = { ...OPTIONS, environment: { AGENT_ID: 'builder-1' } };
+  expect(await commitTask(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
   fix(repository, worktree);
-  expect(await commitAll(worktree, options)).toEqual({ commit: expect.any(String) });
+  expect(await commitTask(worktree, options)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
   worktree.release();
 });
@@ -75,12 +77,12 @@ test('the agent can fix it when a git hook does not end', async () => {
   hook(repository, `echo waiting; touch '${printed}'; sleep 1000`);
   // The clock of the timeout stands still until the hook has printed.
   const resumeClock = freezeClock();
-  const committing = commitAll(worktree, { message: 'x', timeoutMs: 500 });
+  const committing = commitTask(worktree, { ...OPTIONS, timeoutMs: 500 });
   await eventually('the hook to print', () => existsSync(printed));
   resumeClock();
   expect(await committing).toEqual({ refused: expect.stringMatching(/timed out after 0\.5 s(.|\n)*waiting/) });
   hook(repository, 'true');
-  expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: expect.any(String) });
+  expect(await commitTask(worktree, OPTIONS)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');
   worktree.release();
 });
@@ -90,7 +92,7 @@ test('commits as the person, or under a made-up name where git knows none', asyn
   const worktree = await openWorktree(repository.place, 't');
   const author = async (text: string): Promise<string> => {
     write(worktree.path, { 'a.txt': text });
-    await commitAll(worktree, { message: '#1 is fixed\n\nBecause.' });
+    await commitTask(worktree, { ...OPTIONS, output: 'COMMIT: #1 is fixed\n\nBecause.' });
     return repository.in(worktree.path, 'log', '-1', '--format=%an <%ae> %s');
   };
   expect(await author('b')).toBe('Ann <ann@example.com> #1 is fixed');
@@ -109,7 +111,7 @@ test('signs where the configuration wants it and no question is asked', async ()
     write(repository.folder, { gpg: `#!/bin/sh\n${script}\n` });
     chmodSync(program, 0o755);
     write(worktree.path, { 'a.txt': script });
-    expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: expect.any(String) });
+    expect(await commitTask(worktree, OPTIONS)).toEqual({ commit: expect.any(String) });
     return repository.in(worktree.path, 'cat-file', 'commit', 'HEAD').includes('\ngpgsig ');
   };
   const sign = 'cat > /dev/null; printf "\\n[GNUPG:] SIG_CREATED \\n" >&2; echo SIGNATURE';
@@ -124,7 +126,7 @@ test('commits in the repository of the worktree also when a git hook started thi
   vi.stubEnv('GIT_INDEX_FILE', join(repository.top, '.git/index'));
   const worktree = await openWorktree(repository.place, 't');
   write(worktree.path, { 'b.txt': 'b' });
-  await commitAll(worktree, { message: 'x' });
+  await commitTask(worktree, OPTIONS);
   vi.stubEnv('GIT_DIR', undefined);
   vi.stubEnv('GIT_INDEX_FILE', undefined);
   expect(repository.git('status', '--porcelain')).toBe('');
