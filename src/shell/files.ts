@@ -44,6 +44,7 @@ export const renameSync = checked(fs.renameSync, 'not followed', 2);
 export const rmdirSync = checked(fs.rmdirSync, 'not followed');
 export const rmSync = checked(fs.rmSync, 'not followed');
 export const truncateSync = checked(fs.truncateSync, 'followed');
+export const utimesSync = checked(fs.utimesSync, 'followed');
 export const writeFileSync = checked(fs.writeFileSync, 'followed');
 
 export const cp = checkedLater(promises.cp, 'not followed', 2);

@@ -1,15 +1,18 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { isCode, SwarmError } from '../protocol/errors.ts';
+import { isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
+import type { Millis } from '../protocol/ids.ts';
 import { parseStored } from '../protocol/stored-format.ts';
-import { linkSync, rmSync, truncateSync, writeFileSync } from '../shell/files.ts';
+import { linkSync, rmSync, truncateSync, utimesSync, writeFileSync } from '../shell/files.ts';
 import { processStart } from '../shell/processes.ts';
 
 interface Holder {
   readonly pid: number;
   /** Start time of the process, so that a reused pid is not mistaken for the holder. */
   readonly begun: string;
+  /** If set, the lock expires this long after the last modification of its file. */
+  readonly ttlMs?: Millis;
 }
 
 /** Locks are numbered; only the highest one counts. */
@@ -22,12 +25,14 @@ const LOCK_NAME = /^lock-(\d{1,15})$/;
  * so a process with an outdated view finds a higher number than its own, and fails. A released lock remains as an
  * empty file.
  *
+ * @param ttlMs lets other processes take the lock over when this one has been paused for so long. The holder is not
+ *   notified, so this suits only locks whose loss corrupts nothing.
  * @returns a function that releases the lock.
  * @throws SwarmError DATA_LOCKED naming the pid that holds it.
  */
-export function lockFolder(folder: string): () => void {
+export function lockFolder(folder: string, ttlMs?: Millis): () => void {
   const draft = join(folder, `lock-draft-${process.pid}-${threadId}`);
-  const own: Holder = { pid: process.pid, begun: processStart(process.pid) ?? '' };
+  const own: Holder = { pid: process.pid, begun: processStart(process.pid) ?? '', ...(ttlMs && { ttlMs }) };
   writeFileSync(draft, JSON.stringify(own), { mode: 0o600 });
   try {
     for (;;) {
@@ -39,7 +44,7 @@ export function lockFolder(folder: string): () => void {
       if (!tryLink(draft, lockPath(folder, number))) continue;
       if (highestLock(folder) === number) {
         removeLocksBelow(folder, number);
-        return () => giveBack(lockPath(folder, number));
+        return hold(lockPath(folder, number), ttlMs);
       }
       rmSync(lockPath(folder, number), { force: true });
     }
@@ -97,6 +102,24 @@ function removeLocksBelow(folder: string, number: number): void {
   }
 }
 
+/** Renews a lock that expires, until the returned function releases it. */
+function hold(lock: string, ttlMs: Millis | undefined): () => void {
+  const heartbeat = ttlMs === undefined ? undefined : setInterval(() => renew(lock), ttlMs / 10).unref();
+  return () => {
+    clearInterval(heartbeat);
+    giveBack(lock);
+  };
+}
+
+function renew(lock: string): void {
+  try {
+    utimesSync(lock, new Date(), new Date());
+  } catch (error) {
+    // Another process has taken the lock over, or will.
+    if (!isSystemError(error)) throw error;
+  }
+}
+
 function giveBack(lock: string): void {
   // The folder may have been deleted.
   if (existsSync(lock)) truncateSync(lock);
@@ -112,10 +135,13 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-/** The holder of lock `number` if its process is alive. */
+/** The holder of lock `number` if its process is alive and the lock has not expired. */
 function readHolder(folder: string, number: number): Holder | undefined {
   const holder = lastHolder(folder, number);
-  return holder !== undefined && isAlive(holder) ? holder : undefined;
+  if (holder === undefined || !isAlive(holder)) return undefined;
+  if (holder.ttlMs === undefined) return holder;
+  const renewedAt = statSync(lockPath(folder, number), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return Date.now() - renewedAt < holder.ttlMs ? holder : undefined;
 }
 
 /** The holder of lock `number`, alive or not, unless it was released. */

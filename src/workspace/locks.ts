@@ -8,11 +8,15 @@ import { lockFolder } from '../storage/folder-lock.ts';
 
 const FIRST_WAIT_MS = 20;
 const MAX_WAIT_MS = 250;
+/** Long enough for a busy event loop, and shorter than the default lease. */
+const HEARTBEAT_TTL_MS = 10_000;
 
 interface LockOptions {
   readonly signal?: AbortSignal | undefined;
   /** Default: no timeout. */
   readonly timeoutMs?: Millis;
+  /** If true, others take the lock over when this process has been paused for `HEARTBEAT_TTL_MS`. */
+  readonly hasHeartbeat?: boolean;
   /** Called once if no directory is free. */
   onWait?(): void;
 }
@@ -31,7 +35,7 @@ export async function lockOneOf(folders: readonly string[], options: LockOptions
     if (signal?.aborted)
       throw new SwarmError('STOPPED', 'interrupted while waiting for a lock held by another process');
     const isTimedOut = performance.now() - startedAt >= timeoutMs;
-    const release = lockFirst(folders, isTimedOut);
+    const release = lockFirst(folders, isTimedOut, options.hasHeartbeat ? HEARTBEAT_TTL_MS : undefined);
     if (release !== undefined) return release;
     if (waitMs === FIRST_WAIT_MS) options.onWait?.();
     // An aborted wait ends at the check above.
@@ -40,11 +44,11 @@ export async function lockOneOf(folders: readonly string[], options: LockOptions
 }
 
 /** Undefined if all are in use; with `isLast`, throws instead. */
-function lockFirst(folders: readonly string[], isLast: boolean): (() => void) | undefined {
+function lockFirst(folders: readonly string[], isLast: boolean, ttlMs: Millis | undefined): (() => void) | undefined {
   for (const [at, folder] of folders.entries()) {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
-      return lockFolder(folder);
+      return lockFolder(folder, ttlMs);
     } catch (error) {
       if (!hasCode(error, 'DATA_LOCKED') || (isLast && at === folders.length - 1)) throw error;
     }

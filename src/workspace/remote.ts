@@ -1,5 +1,8 @@
 import { SwarmError } from '../protocol/errors.ts';
-import { commitOf, gitAt, gitIn, isMergedInto, type RunPlace, refName, resultBranch } from './place.ts';
+import { transientError } from './infrastructure.ts';
+import { commitOf, gitAt, gitIn, isMergedInto, type RunPlace, resultBranch } from './place.ts';
+import { branchPrefix, readRefs, updateRefs } from './refs.ts';
+import { fetchObjects, hasObjects, listRemote, pushRefs } from './remote-refs.ts';
 import type { OpenOptions, TaskWorktree } from './worktree.ts';
 
 // Machines share the branches of a run through a remote repository.
@@ -7,33 +10,41 @@ import type { OpenOptions, TaskWorktree } from './worktree.ts';
 /** Timeout of one fetch or push. */
 const EXCHANGE_TIMEOUT_MS = 5 * 60_000;
 
+/** Attempts to copy branches that other processes fetch or push concurrently. */
+const MAX_ATTEMPTS = 5;
+
 /**
- * Fetches the branches of a run. The remote's `result` is authoritative and replaces the local one. A task that ran on
- * another machine resumes here from its last commit.
+ * Fetches the result and task branches of a run into their remote-tracking branches, and creates the local branches that
+ * are missing. Never moves a local branch. A task that ran on another machine resumes here from its last commit.
  *
- * @throws SwarmError BAD_INPUT when the remote does not exist or cannot be reached.
+ * @throws SwarmError BAD_INPUT, which is transient if the remote is unreachable or a ref is locked.
  */
 export async function fetchRun(place: RunPlace, remote: string, { signal }: OpenOptions = {}): Promise<void> {
-  const [here, there] = [heads(place.run), copies(remote, place.run)];
-  const fetch = ['fetch', '--quiet', '--no-tags', '--no-write-fetch-head', remote, `+${here}*:${there}*`];
-  await gitAt(place, fetch, { signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
-  const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname)', there], { signal });
-  for (const copy of stdout.split('\n').filter((name) => name !== '')) {
-    const local = `${here}${copy.slice(there.length)}`;
-    const isResult = local === `refs/heads/${resultBranch(place.run)}`;
-    if (isResult || (await commitOf(place, local)) === undefined)
-      await gitAt(place, ['update-ref', local, copy], { signal });
+  const here = branchPrefix(place.run);
+  const copyOf = (ref: string): string => `refs/remotes/${remote}/${ref.slice('refs/heads/'.length)}`;
+  for (let attempt = 1; ; attempt += 1) {
+    const listed = await listRemote(place, `${here}*`, { remote, signal });
+    const branches = [...listed].filter(([ref]) => ref === `${here}result` || ref.startsWith(`${here}task/`));
+    const local = await readRefs(place, [here, copyOf(here)], { signal });
+    const changed = branches.filter(([ref, to]) => local.get(copyOf(ref))?.commit !== to);
+    const refs = changed.map(([ref]) => ref);
+    await fetchObjects(place, refs, { remote, signal });
+    const updates = [
+      ...branches.filter(([ref]) => !local.has(ref)).map(([ref, to]) => ({ ref, from: null, to })),
+      ...changed.map(([ref, to]) => ({ ref: copyOf(ref), to })),
+    ];
+    // A branch that was replaced after the listing names a commit that the fetch did not bring.
+    const isFetched =
+      changed.length === 0 ||
+      (await hasObjects(
+        place,
+        changed.map(([, to]) => to),
+        { signal },
+      ));
+    if (isFetched && (await updateRefs(place, updates, { signal }))) return;
+    if (attempt === MAX_ATTEMPTS)
+      throw transientError(`cannot fetch from remote ${remote}: its branches keep changing`);
   }
-}
-
-/** Ref prefix of a run's branches, both locally and in the remote. */
-function heads(run: string): string {
-  return `refs/heads/raft/${refName(run)}/`;
-}
-
-/** Ref prefix of their remote-tracking branches. */
-function copies(remote: string, run: string): string {
-  return `refs/remotes/${remote}/raft/${refName(run)}/`;
 }
 
 /** Fast-forwards a task's worktree to the last commit that another machine has pushed, unless work here would be lost. */
@@ -46,13 +57,17 @@ export async function catchUp(worktree: TaskWorktree, remote: string, { signal }
   await gitIn(worktree, ['merge', '--quiet', '--ff-only', pushed], { signal, exitCodes: [1, 128] });
 }
 
-/** Saves the last commit of a task in the remote, for attempts on other machines. */
+/**
+ * Saves the last commit of a task in the remote, for attempts on other machines.
+ *
+ * @throws SwarmError BAD_INPUT, which is transient if the remote is unreachable or the branch is locked there.
+ */
 export async function pushTask(
   { branch, place }: Pick<TaskWorktree, 'branch' | 'place'>,
   remote: string,
   { commit, signal }: OpenOptions & { readonly commit: string },
 ): Promise<void> {
-  await push(place, remote, { refspec: `+${commit}:refs/heads/${branch}`, signal });
+  await pushRefs(place, [{ ref: `refs/heads/${branch}`, to: commit }], { remote, signal });
 }
 
 /** Moves `result` in the remote. False if another machine has merged meanwhile: then it must be fetched and merged again. */

@@ -5,9 +5,9 @@ import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { appendFileSync } from '../shell/files.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
-import { lockOneOf, machineFolder } from './locks.ts';
 import { excludeFile, gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { takeVerifySeat } from './verify-seats.ts';
 
 /** A command of the plan that this program runs in a worktree. */
 export interface Step {
@@ -127,8 +127,7 @@ const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined,
  */
 export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<StepResult> {
   const { jobs = 1, signal } = step;
-  const seats = Array.from({ length: jobs }, (_, at) => machineFolder(`verify-${at + 1}`));
-  const release = await lockOneOf(seats, {
+  const release = await takeVerifySeat(jobs, {
     signal,
     onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
   });

@@ -101,6 +101,8 @@ interface Target extends Pick<OpenTaskOptions, 'onLocked'> {
   /** Undefined for a detached HEAD. */
   readonly branch: string | undefined;
   readonly signal: AbortSignal | undefined;
+  /** How long to wait for another process that holds it. Default: `BUSY_TIMEOUT_MS`. */
+  readonly timeoutMs?: number;
 }
 
 type Opened = Worktree & Pick<TaskWorktree, 'isNew' | 'missing'>;
@@ -108,7 +110,7 @@ type Opened = Worktree & Pick<TaskWorktree, 'isNew' | 'missing'>;
 /** As `openWorktree`, for any branch or none. */
 export async function openFolder(place: RunPlace, target: Target): Promise<Opened> {
   const record = recordFolder(place, target.name);
-  const release = await lockOneOf([record], { signal: target.signal, timeoutMs: BUSY_TIMEOUT_MS });
+  const release = await lockOneOf([record], { signal: target.signal, timeoutMs: target.timeoutMs ?? BUSY_TIMEOUT_MS });
   try {
     await target.onLocked?.();
     const known = await readRecord(record);
@@ -191,7 +193,7 @@ async function register(
   const start = isThere ? undefined : await startOfNew(place, branch);
   const origin = start === undefined ? { starts: known?.starts, base: known?.base } : { starts: [start] };
   // Concurrent calls would fail on git's config lock, and slots are machine-wide.
-  const unlock = await lockOneOf([machineFolder('slots')], { signal });
+  const unlock = await lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true });
   try {
     const slot = await takeSlot(record);
     const registered = { path, slot, openedAt: Date.now(), isReady, ...origin };
@@ -254,7 +256,7 @@ export async function removeStaleLocks(place: RunPlace, path: string, branch: st
 async function reconnect(place: RunPlace, { branch, signal }: Target, path: string): Promise<void> {
   const aside = asideOf(path);
   await rename(path, aside);
-  const unlock = await lockOneOf([machineFolder('slots')], { signal });
+  const unlock = await lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true });
   try {
     await addWorktree(place, { path, branch, signal, start: await startOfNew(place, branch) });
   } finally {

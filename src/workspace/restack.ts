@@ -1,0 +1,56 @@
+import { type RunPlace, refName } from './place.ts';
+import type { Commit, Tip, TreeMerger } from './tree-merger.ts';
+
+/** A commit of the result and the commit that replaces it. */
+export interface Rewrite {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A longer result is not rewritten, which bounds the time and the size of the log entry. */
+const MAX_RESTACKED = 2000;
+
+/**
+ * The commits of `head` that `onto` lacks, oldest first. Undefined if they must not be rewritten: they include a merge, are
+ * too many, or a tag, a remote-tracking branch or a branch of the user contains one.
+ */
+export async function rewritableCommits(
+  merger: TreeMerger,
+  { head, onto, run }: Pick<RunPlace, 'run'> & { readonly head: string; readonly onto: string },
+): Promise<readonly Commit[] | undefined> {
+  const commits = await merger.list(`--max-count=${MAX_RESTACKED + 1}`, '--reverse', `${onto}..${head}`);
+  const [oldest] = commits;
+  if (oldest === undefined) return [];
+  if (commits.length > MAX_RESTACKED || commits.some(({ parents }) => parents.length !== 1)) return undefined;
+  const refs = ['refs/heads', 'refs/tags', 'refs/remotes'];
+  const { stdout } = await merger.git(['for-each-ref', '--format=%(refname)', `--contains=${oldest.id}`, ...refs]);
+  const own = `refs/heads/raft/${refName(run)}/`;
+  const isOwn = (ref: string): boolean => ref === `${own}result` || ref.startsWith(`${own}task/`);
+  return stdout.split('\n').every((ref) => ref === '' || isOwn(ref)) ? commits : undefined;
+}
+
+interface Replay {
+  readonly onto: Tip;
+  /** The tree whose version of a file resolves a conflict. */
+  readonly resolved: string;
+  /** The tree of the last commit. Default: what replaying gives. */
+  readonly last?: string;
+}
+
+/** Replays a chain of commits with their authors and messages. A commit that becomes empty is kept. */
+export async function replay(
+  merger: TreeMerger,
+  commits: readonly Commit[],
+  { last, onto, resolved }: Replay,
+): Promise<{ readonly tip: Tip; readonly rewritten: readonly Rewrite[] }> {
+  let tip = onto;
+  const rewritten: Rewrite[] = [];
+  for (const commit of commits) {
+    const isGiven = last !== undefined && commit === commits.at(-1);
+    const merged = isGiven ? { tree: last } : await merger.apply(tip, commit.parents.join(), commit);
+    const tree = 'tree' in merged ? merged.tree : await merger.resolve(merged.conflicts, resolved);
+    tip = await merger.write({ ...commit, tree, parents: [tip.id] });
+    rewritten.push({ from: commit.id, to: tip.id });
+  }
+  return { tip, rewritten };
+}
