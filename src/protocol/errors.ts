@@ -55,7 +55,9 @@ export const RETRY_SAFETY = {
   NO_CHANGES: 'useless',
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',
+  BASE_FAILING: 'useless',
   MERGE_CONFLICT: 'useless',
+  MERGE_FAILED: 'useless',
   NEW_COMMENTS: 'useless',
   NEEDS_APPROVAL: 'useless',
   // Storage and transport

@@ -181,6 +181,14 @@ export const MAX_ATTEMPTS = 100;
 export const DEFAULT_VERIFY_MS = 60_000;
 
 export const DEFAULT_LEASE_MS = 5 * 60 * 1000;
+/** A holder of a merge queue that is killed delays its merges for at most this long. */
+export const MAX_QUEUE_LEASE_MS = 30 * 1000;
+/** Notices that a merge queue keeps for the user. */
+export const MAX_QUEUE_NOTICES = 20;
+/** Tasks that are verified and merged together. */
+export const MAX_MERGE_BATCH = 100;
+/** Commits that one restack of a result replaces. A longer result gets a merge commit instead. */
+export const MAX_REWRITES = 2_000;
 export const MIN_LEASE_MS = 100;
 export const MAX_LEASE_MS = 7 * 24 * 60 * 60 * 1000;
 

@@ -2,6 +2,7 @@ import type { SwarmGlance } from '../executors/port.ts';
 import type { NodeStatus } from '../node/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '../tasks/command.ts';
+import type { QueueJson, QueueView } from '../tasks/queue-view.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { Reservation, StoredRecord } from '../tasks/state.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
@@ -19,6 +20,8 @@ export type Query =
   /** `id` may be the bare id of a run's task. Rejected with UNKNOWN_TASK if it is ambiguous. */
   | { readonly kind: 'task'; readonly id: string }
   | { readonly kind: 'spec'; readonly id: string }
+  /** Since level 6. */
+  | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'reservations' }
   | { readonly kind: 'members' }
   | BriefQuery
@@ -45,6 +48,8 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   };
   /** Accounts of executors that cannot work now: a usage limit, or a login. Absent in older releases. */
   readonly holds?: readonly (AccountHold & { readonly account: string })[];
+  /** The merge queues that have a holder or a request. Absent before level 6. */
+  readonly queues?: readonly QueueJson[];
   /** The command level that every member understands. */
   readonly level: number;
   readonly appliedIndex: number;
@@ -86,6 +91,7 @@ export interface Answers {
   readonly tasks: readonly TaskJson[];
   readonly task: TaskDetail | null;
   readonly spec: TaskSpec | null;
+  readonly queue: QueueView | null;
   readonly reservations: readonly ReservationJson[];
   readonly members: readonly MemberJson[];
   /** Records of one namespace, in the order of their creation. */

@@ -1,11 +1,19 @@
 import type { ErrorCode } from '../protocol/errors.ts';
-import { MAX_FINISHED_TASKS, MAX_HISTORY_CHARS } from '../protocol/limits.ts';
+import {
+  MAX_FINISHED_TASKS,
+  MAX_HISTORY_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_NOTES,
+  MAX_QUEUE_NOTICES,
+} from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { AccountHold, Refusal, TaskFence } from './command.ts';
 import type { RunningHash } from './hash.ts';
+import type { QueueRecord } from './queue-record.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { Instance, MachineState, Reservation } from './state.ts';
-import { type Lease, leaseOf, type TaskRecord, type TaskState } from './task.ts';
+import { type Lease, leaseOf, type TaskRecord, type TaskState, type WorkPhase, workPhaseOf } from './task.ts';
+import { clip } from './text.ts';
 
 /** One command being applied. Tasks, instances and reservations are changed by the functions of this file. */
 export interface Change {
@@ -32,6 +40,10 @@ export type TaskEvent =
       readonly reason: string;
     }
   | { readonly type: 'note'; readonly taskId: string; readonly agent: string; readonly text: string }
+  /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
+  | { readonly type: 'phase'; readonly taskId: string; readonly phase: WorkPhase | null }
+  /** A merge queue has changed. `notice`: something that the user should know now. */
+  | { readonly type: 'queue'; readonly queue: string; readonly notice?: string }
   /** Its priority was changed. */
   | { readonly type: 'prioritized'; readonly taskId: string }
   /** An attempt completed a turn. */
@@ -104,7 +116,10 @@ export function putTask(change: Change, record: TaskRecord): void {
   foldTask(hash, before, after);
   const ended = before === undefined ? undefined : leaseOf(before);
   const lease = leaseOf(after) ?? ended;
-  if (before?.phase.state === after.phase.state && ended?.fence === leaseOf(after)?.fence) return;
+  if (before?.phase.state === after.phase.state && ended?.fence === leaseOf(after)?.fence) {
+    if (hasNewPhase(before, after)) events.push({ type: 'phase', taskId: after.id, phase: workPhaseOf(after) });
+    return;
+  }
   events.push({
     type: 'task',
     taskId: after.id,
@@ -114,6 +129,23 @@ export function putTask(change: Change, record: TaskRecord): void {
     fence: lease?.fence,
     reason: after.reason,
   });
+}
+
+function hasNewPhase(before: TaskRecord, after: TaskRecord): boolean {
+  if (before.stage !== after.stage || before.merge?.status !== after.merge?.status) return true;
+  return (after.stage !== undefined || after.merge !== undefined) && before.reason !== after.reason;
+}
+
+/** Stores a record with another note. */
+export function addNote(
+  change: Change,
+  record: TaskRecord,
+  { agent, text: whole, ...rest }: Pick<TaskRecord['notes'][0], 'agent' | 'text' | 'isAnswer'>,
+): void {
+  const text = clip(whole, MAX_NOTE_CHARS);
+  const added = { at: change.at, index: change.index, agent, text, ...rest };
+  putTask(change, { ...record, notes: [...record.notes, added].slice(-MAX_NOTES) });
+  change.events.push({ type: 'note', taskId: record.id, agent, text });
 }
 
 /** Hashes small fields always, large ones only when replaced: unchanged parts are shared between records. */
@@ -144,6 +176,11 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.saved !== saved) hash.value({ saved });
   if (before?.earlier !== earlier) hash.value({ earlier: earlier?.at(-1) });
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
+  if (before?.stage !== after.stage) hash.value({ stage: after.stage });
+  if (before?.merge === after.merge) return;
+  const { result, ...merge } = after.merge ?? {};
+  hash.value({ merge });
+  if (before?.merge?.result !== result) hash.value({ result });
 }
 
 /** Enforces the limits of the history. Tasks that an open one depends on are kept, and so are those of runs. */
@@ -173,6 +210,27 @@ export function putRun({ state, hash, events }: Change, run: RunRecord, changed?
   hash.value(rest);
   state.runs.set(run.id, run);
   if (changed !== undefined) events.push({ type: 'run', runId: run.id, change: changed });
+}
+
+/** Stores a merge queue, and notifies watchers if `changed` is given. The queue keeps its `notice`. */
+export function putQueue(
+  { state, hash, events }: Change,
+  queue: QueueRecord,
+  changed?: { readonly notice?: string },
+): void {
+  const notice = changed?.notice === undefined ? undefined : clip(changed.notice, MAX_NOTE_CHARS);
+  const { decision, notices, ...rest } = queue;
+  if (state.queues.get(queue.name)?.decision !== decision) hash.value({ decision });
+  hash.value({ ...rest, notice });
+  const kept = notice === undefined ? notices : [...notices, notice].slice(-MAX_QUEUE_NOTICES);
+  state.queues.set(queue.name, { ...queue, notices: kept });
+  if (changed !== undefined) events.push({ type: 'queue', queue: queue.name, ...present({ notice }) });
+}
+
+export function dropQueue({ state, hash, events }: Change, name: string): void {
+  if (!state.queues.delete(name)) return;
+  hash.value(name);
+  events.push({ type: 'queue', queue: name });
 }
 
 export function putInstance({ state, hash, events }: Change, instance: Instance): void {

@@ -1,6 +1,7 @@
 import { Packr } from 'msgpackr/pack';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
+import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite } from './queue-command.ts';
 import type { Usage } from './usage.ts';
 
 /**
@@ -116,7 +117,10 @@ const taskSpec = record<command.TaskSpec>(
     maxTurns: positive,
     maxTokens: positive,
     maxCostMicros: positive,
-    worktree: record<command.WorktreeSpec>({ run: text, base: text }, { setup: text, verify: text, remote: text }),
+    worktree: record<command.WorktreeSpec>(
+      { run: text, base: text },
+      { setup: text, verify: text, remote: text, history: oneOf('linear', 'merge'), batch: positive, reverts: text },
+    ),
   },
 );
 
@@ -158,6 +162,16 @@ const runPlan = record<command.RunPlan>(
   { file: text, base: text, into: text, leaseMs: positive, sharesBudget: truth },
 );
 const runResult = record<command.RunResult>({}, { into: text, pullRequest: text, error: text });
+
+const queueFence = { queue: text, fence: positive };
+const requestId = { taskId: text, index: positive };
+const rewrite = { from: text, to: text };
+const requested = record<RequestedWork>({ commit: text, start: text }, { onto: text });
+const rejection = record<Rejection>(
+  { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
+  { ignored: texts, isBaseRed: (value) => value === true },
+);
+const base = record<{ commit: string; failure?: string }>({ commit: text }, { failure: text });
 
 /** The required and the optional fields of each kind of command; the compiler checks that none is missing. */
 const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<command.CommandFields[Kind]> } = {
@@ -228,6 +242,30 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }],
   'delete-run': [{ runId: text }],
+  'report-phase': [{ ...fenced, phase: oneOf('setup', 'working') }, { waitsFor: text }],
+  enqueue: [
+    { ...fenced, ...attempt, work, requested, commentsUpTo: natural },
+    { exitCode: integer, usage },
+  ],
+  withdraw: [fenced],
+  'start-queue': [{ queue: text, head: text }, { task: taskFence }],
+  'take-queue': [{ queue: text, holder: text }],
+  'report-queue': [queueFence, { verifying: texts, waitsFor: text, base, output: text }],
+  'release-queue': [queueFence],
+  'expire-queue': [{ ...queueFence, renewedAt: positive }],
+  'decide-merge': [
+    {
+      ...queueFence,
+      ...rewrite,
+      tasks: list(record({ ...requestId, commit: text })),
+      rewritten: list(record<Rewrite>(rewrite)),
+      verified: truth,
+    },
+    { output: text, flaky: text },
+  ],
+  'record-merge': [{ ...queueFence, head: text }, { notice: text }],
+  'reject-merge': [{ ...queueFence, ...requestId, rejection }],
+  'decide-landing': [{ ...queueFence, into: text, to: text }],
 };
 
 const shapeOf = record as (...shapes: readonly object[]) => Shape<command.TaskCommand>;

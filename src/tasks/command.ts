@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../protocol/errors.ts';
+import type { QueueCommandFields, QueueResultValues, RequestedWork, RequestId } from './queue-command.ts';
 import type { Usage, UsageLimits } from './usage.ts';
 
 /**
@@ -59,10 +60,16 @@ export interface WorktreeSpec {
   readonly base: string;
   /** A shell command for each new worktree, such as `npm ci`. */
   readonly setup?: string;
-  /** A shell command that must succeed before the merge and after it. */
+  /** A shell command that must succeed on the merged files, in a clean checkout. */
   readonly verify?: string;
   /** Name of the git remote through which machines share the branches. Absent: all work on one machine. */
   readonly remote?: string;
+  /** `linear`: one commit per task. `merge`: the task's commits and a merge commit. Default: `linear`. */
+  readonly history?: 'linear' | 'merge';
+  /** Maximum number of tasks that are verified together with this one, including itself. Default: no limit. */
+  readonly batch?: number;
+  /** The commit of a merged task that this task reverts. */
+  readonly reverts?: string;
 }
 
 /** What became of the work in a worktree. */
@@ -164,7 +171,7 @@ interface ReservationFence {
   readonly fence: number;
 }
 
-export interface CommandFields {
+export interface CommandFields extends QueueCommandFields {
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
   readonly submit: { readonly key: string; readonly tasks: readonly TaskSpec[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */
@@ -200,6 +207,13 @@ export interface CommandFields {
   };
   /** Output of the executor for watchers; not stored. Also renews the lease. */
   readonly progress: TaskFence & { readonly text: string };
+  /** What an attempt in a worktree is doing. `waitsFor`: why it cannot progress. Also renews the lease. */
+  readonly 'report-phase': TaskFence & { readonly phase: 'setup' | 'working'; readonly waitsFor?: string };
+  /** Puts the work of an attempt into its merge queue. `commentsUpTo`: the log index of the last comment it has received. */
+  readonly enqueue: TaskFence &
+    AttemptResult & { readonly work: WorktreeResult; readonly requested: RequestedWork; readonly commentsUpTo: number };
+  /** Takes it out again. Rejected once its merge is decided. */
+  readonly withdraw: TaskFence;
   readonly complete: TaskFence & AttemptResult & { readonly claimNext?: NextTask };
   readonly fail: TaskFence &
     AttemptResult & {
@@ -365,7 +379,7 @@ export interface Envelope {
 }
 
 /** The answers to successful commands. */
-export interface ResultValues {
+export interface ResultValues extends QueueResultValues {
   readonly submit: { readonly taskIds: readonly string[]; readonly repeated: boolean };
   readonly assign: {
     readonly assigned: readonly TaskFence[];
@@ -381,6 +395,9 @@ export interface ResultValues {
   /** `parked`: the budget is used up and the lease has ended. */
   readonly 'save-turn': TaskFence & { readonly state: 'running' | 'parked' };
   readonly progress: TaskFence;
+  readonly 'report-phase': TaskFence;
+  readonly enqueue: RequestId;
+  readonly withdraw: TaskFence;
   /** `next`: a lease on another task, which the holder works on from now on. Absent: none was asked for, or is ready for it. */
   readonly complete: TaskFence & { readonly next?: ResultValues['claim'] };
   /** `state`: the task's state afterwards. */

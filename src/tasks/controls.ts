@@ -191,7 +191,7 @@ export function roomOf(state: MachineState, account: string | undefined, at: num
   if (at < hold.until) return 0;
   let active = 0;
   for (const { id, account: theirs } of state.instances.values()) {
-    if (theirs === account) active += state.index.heldBy(id).size;
+    if (theirs === account) active += state.index.merges.loadOf(id);
   }
   return Math.max(0, 1 + Math.floor((at - hold.until) / RESTART_INTERVAL_MS) - active);
 }

@@ -1,10 +1,11 @@
 import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '../protocol/limits.ts';
-import { accept, type Change, findHeld, type Held, putTask, refuse } from './change.ts';
+import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from './change.ts';
 import type { AccountHold, AttemptResult, CommandOf, TaskResult } from './command.ts';
 import { countUsage, taskExhaustion } from './controls.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
+import { isDecided, isInQueue, QUEUE_LEVEL } from './queue-record.ts';
 import { releaseUnder, renewReservation } from './reservation.ts';
-import { type Attempt, type Lease, type TaskPhase, type TaskRecord, withLast } from './task.ts';
+import { type Attempt, type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
 import type { Usage } from './usage.ts';
 
@@ -23,7 +24,10 @@ export function grantLease(
     grant.as === 'running' ? { state: 'running', lease, startedAt: at } : { state: 'assigned', lease };
   const earlier = change.state.level < HISTORY_LEVEL ? undefined : withLast(record);
   const history = earlier === undefined ? {} : { earlier };
-  putTask(change, { ...record, ...history, phase, attempts: record.attempts + 1, reason: '' });
+  const revising = record.merge === undefined ? {} : { merge: { ...record.merge, status: 'revising' as const } };
+  const hasStages = change.state.level >= QUEUE_LEVEL && record.spec.worktree !== undefined;
+  const stage = hasStages ? { stage: 'setup' as const } : {};
+  putTask(change, { ...record, ...history, ...revising, ...stage, phase, attempts: record.attempts + 1, reason: '' });
 }
 
 export function renewed(phase: TaskPhase, index: number): TaskPhase {
@@ -70,7 +74,8 @@ export function expire(change: Change, command: CommandOf<'expire'>): TaskResult
  */
 export function loseLease(change: Change, held: Held, reason: string): void {
   const ended = endLease(change, held, { outcome: 'lost' });
-  const losses = ended.losses + 1;
+  if (outlivesAttempt(change, ended)) return;
+  const losses = ended.losses + (held.record.merge?.status === 'returned' ? 0 : 1);
   if (losses < MAX_LOSSES) {
     requeue(change, { ...ended, losses }, { notBefore: 0, reason });
     return;
@@ -88,7 +93,25 @@ export function returnLease(
 ): void {
   const code = hold === undefined ? {} : { code: hold.code };
   const ended = endLease(change, held, { outcome: 'released', ...code, ...(usage === undefined ? {} : { usage }) });
-  requeue(change, ended, { notBefore: hold?.until ?? 0, reason });
+  if (!outlivesAttempt(change, ended)) requeue(change, ended, { notBefore: hold?.until ?? 0, reason });
+}
+
+/** Submitted work stays in the merge queue when its attempt ends, at no cost to the task. False if there is none. */
+function outlivesAttempt(change: Change, ended: TaskRecord): boolean {
+  if (ended.merge?.status === 'merged') completeMerged(change, ended);
+  else if (isInQueue(ended.merge)) putTask(change, { ...ended, phase: { state: 'queued', notBefore: 0 } });
+  else return false;
+  return true;
+}
+
+/** Completes a task whose work is merged and whose attempt has ended, with what that attempt submitted. */
+export function completeMerged(change: Change, record: TaskRecord): void {
+  if (record.last === undefined || record.merge === undefined) return;
+  const { agent, fence, hooks: ran, startedAt } = record.last;
+  const { exitCode, hooks, output, work } = record.merge.result;
+  const result = { exitCode, output, hooks: ran.length > 0 ? ran : hooks, work };
+  const last: Attempt = { fence, agent, outcome: 'completed', startedAt, endedAt: change.at, ...result };
+  finishTask(change, { ...record, last }, { state: 'completed', reason: '' });
 }
 
 /** Queues the task again unless its budget is used up. */
@@ -124,12 +147,12 @@ export function failLease(
     result,
     ...(code === undefined ? {} : { code }),
   });
-  const record = { ...ended, failures: ended.failures + 1 };
+  if (isDecided(ended.merge) && outlivesAttempt(change, ended)) return 'queued';
+  const record = { ...withoutRequest(ended), failures: ended.failures + 1 };
   const allowed = record.spec.retries === undefined ? change.state.settings.attempts : record.spec.retries + 1;
   if (failure.next === 'park') {
     const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';
-    putTask(change, { ...record, phase: { state: 'parked', cause }, reason: failure.reason });
-    return 'parked';
+    return park(change, { ...record, phase: { state: 'parked', cause }, reason: failure.reason }, ended.merge);
   }
   if (failure.next === 'retry' && record.failures < allowed) {
     const reason = `attempt ${record.failures} of ${allowed} failed: ${failure.reason}`;
@@ -137,6 +160,23 @@ export function failLease(
   }
   finishTask(change, record, { state: 'failed', reason: failure.reason });
   return 'failed';
+}
+
+/** Work that was rejected on a failing head stays on standby, or returns to the queue if the head has moved since. */
+function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']): 'queued' | 'parked' {
+  const { last, spec } = parked;
+  const isUnchanged = last?.work?.commit === request?.work.commit && last?.code === request?.rejection?.code;
+  if (request?.rejection?.isBaseRed !== true || !isUnchanged) {
+    putTask(change, parked);
+    return 'parked';
+  }
+  if (change.state.queues.get(spec.worktree?.run ?? '')?.head === request.rejection.head) {
+    putTask(change, { ...parked, merge: { ...request, status: 'standby' } });
+    return 'parked';
+  }
+  const merge = { ...request, status: 'waiting' } as const;
+  putTask(change, { ...parked, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
+  return 'queued';
 }
 
 /** Moves a task to its final state and updates its dependents. */
@@ -147,9 +187,17 @@ export function finishTask(
 ): void {
   const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
   // The saved state is dropped: a later `retry` starts from the beginning.
-  const { saved: _dropped, ...rest } = record;
+  const { saved: _dropped, ...rest } = withoutRequest(record);
   putTask(change, { ...rest, phase, reason: end.reason });
   updateDependents(change, record.id);
+  if (record.spec.worktree !== undefined) dropQueueIfDone(change, record.spec.worktree.run);
+}
+
+/** Without a run or unfinished tasks, the result branch is the user's: the next queue starts wherever it is then. */
+function dropQueueIfDone(change: Change, name: string): void {
+  const { index, queues, runs } = change.state;
+  if (runs.has(name) || index.merges.unfinishedIn(name) > 0) return;
+  if (queues.get(name)?.isAhead !== true) dropQueue(change, name);
 }
 
 /** Adds the ended attempt and releases the lease's reservations. The caller sets the phase and stores the record. */
@@ -178,7 +226,10 @@ export function endLease(
     ...(code === undefined ? {} : { code }),
     ...(result?.work === undefined ? {} : { work: result.work }),
   };
-  return { ...(usage === undefined ? record : countUsage(change, record, { fence, usage })), last };
+  const { stage: _ended, ...counted } = usage === undefined ? record : countUsage(change, record, { fence, usage });
+  if (counted.merge?.status !== 'revising') return { ...counted, last };
+  const { slot: _freed, ...merge } = counted.merge;
+  return { ...counted, last, merge: { ...merge, status: 'returned' } };
 }
 
 /** Pause after the given number of failures. Without jitter, since every replica must compute the same. */

@@ -2,6 +2,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { accept, type Change } from './change.ts';
 import type { CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec, WorktreeResult } from './command.ts';
 import { RETRY_PAUSED_LEVEL } from './lifecycle.ts';
+import { QUEUE_LEVEL } from './queue-record.ts';
 import { RECORD_LEVEL } from './records.ts';
 import { RUN_LEVEL } from './run.ts';
 import { EXACTLY_ONCE_LEVEL } from './session.ts';
@@ -38,6 +39,18 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'cancel-run': RUN_LEVEL,
   'land-run': RUN_LEVEL,
   'delete-run': RUN_LEVEL,
+  'report-phase': QUEUE_LEVEL,
+  enqueue: QUEUE_LEVEL,
+  withdraw: QUEUE_LEVEL,
+  'start-queue': QUEUE_LEVEL,
+  'take-queue': QUEUE_LEVEL,
+  'report-queue': QUEUE_LEVEL,
+  'release-queue': QUEUE_LEVEL,
+  'expire-queue': QUEUE_LEVEL,
+  'decide-merge': QUEUE_LEVEL,
+  'record-merge': QUEUE_LEVEL,
+  'reject-merge': QUEUE_LEVEL,
+  'decide-landing': QUEUE_LEVEL,
 };
 
 /** First level with worktrees, holds on accounts, and answers of people. */
@@ -70,6 +83,7 @@ export function isKnownAt(level: number, { session, body }: Envelope): boolean {
 
 /** The lowest level at which the command with all its fields is valid. */
 export function levelOf(command: TaskCommand): number {
+  if (LEVELS[command.kind] === QUEUE_LEVEL) return QUEUE_LEVEL;
   return usesRunFields(command) || usesHistoryFields(command) ? RUN_LEVEL : levelBeforeRuns(command);
 }
 
@@ -78,9 +92,13 @@ function usesRunFields(command: TaskCommand): boolean {
 }
 
 function usesHistoryFields(command: TaskCommand): boolean {
-  if (command.kind === 'submit') return command.tasks.some(({ continues }) => continues !== undefined);
-  if (command.kind === 'revise') return command.task.continues !== undefined;
+  if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
+  if (command.kind === 'revise') return hasLaterFields(command.task);
   return 'work' in command && command.work?.diffstat !== undefined;
+}
+
+function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
+  return (continues ?? worktree?.history ?? worktree?.batch ?? worktree?.reverts) !== undefined;
 }
 
 /** The result as all members at `level` understand it. */

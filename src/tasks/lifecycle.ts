@@ -1,19 +1,15 @@
-import {
-  MAX_KEPT_STATE_BYTES,
-  MAX_NAMED_BLOB_BYTES,
-  MAX_NOTE_CHARS,
-  MAX_NOTES,
-  MAX_PROGRESS_CHARS,
-} from '../protocol/limits.ts';
-import { accept, type Change, findHeld, putTask, refuse, unknownTask } from './change.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult, TaskSpec, WorktreeResult } from './command.ts';
+import { MAX_KEPT_STATE_BYTES, MAX_NAMED_BLOB_BYTES, MAX_PROGRESS_CHARS } from '../protocol/limits.ts';
+import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from './change.ts';
+import type { CommandOf, Refusal, TaskFence, TaskResult, WorktreeResult } from './command.ts';
 import { countUsage, holdAccount, taskExhaustion } from './controls.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
+import { returnForComments, whyDecided } from './merge-request.ts';
+import { isInQueue } from './queue-record.ts';
 import { RUN_LEVEL } from './run.ts';
 import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
-import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord } from './task.ts';
+import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
 
 // Reports of workers on their tasks, and commands of people on any task.
@@ -39,40 +35,39 @@ export function note(change: Change, command: CommandOf<'note'>): TaskResult<'no
   return accept(fenceOf(command));
 }
 
-function addNote(
-  change: Change,
-  record: TaskRecord,
-  { agent, text: whole, ...rest }: Pick<TaskRecord['notes'][0], 'agent' | 'text' | 'isAnswer'>,
-): void {
-  const text = clip(whole, MAX_NOTE_CHARS);
-  const added = { at: change.at, index: change.index, agent, text, ...rest };
-  putTask(change, { ...record, notes: [...record.notes, added].slice(-MAX_NOTES) });
-  change.events.push({ type: 'note', taskId: record.id, agent, text });
-}
-
 export function complete(change: Change, command: CommandOf<'complete'>): TaskResult<'complete'> {
   const done = fenceOf(command);
   if (endedAs(change.state, command, 'completed')) return accept({ ...done, ...grantedBefore(change.state, command) });
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  if (change.state.level >= RUN_LEVEL && !isDelivered(held.record.spec, command.work)) {
+  if (change.state.level >= RUN_LEVEL && !isDelivered(change.state, held.record, command.work)) {
     const remedy = 'complete it with "raft-manager task complete", task_update or SwarmClient of the current release';
     return refuse(
       'WRONG_STATE',
       `${command.taskId} runs in a worktree, and its work was not verified and merged; ${remedy}`,
     );
   }
-  const ended = endLease(change, held, { outcome: 'completed', result: command });
+  const { merge } = held.record;
+  const result = merge?.status === 'merged' ? { ...command, work: merge.result.work } : command;
+  const ended = endLease(change, held, { outcome: 'completed', result });
   finishTask(change, ended, { state: 'completed', reason: '' });
   const next = command.claimNext === undefined ? undefined : grantNext(change, held, command.claimNext);
   return accept(next === undefined ? done : { ...done, next });
 }
 
-/** Whether a report says that the work in a task's worktree is verified and merged, or that there is none. */
-function isDelivered({ worktree }: TaskSpec, work: WorktreeResult | undefined): boolean {
-  if (worktree === undefined) return true;
-  if (work === undefined) return false;
-  return work.commit === undefined || (work.merged && (work.verified || worktree.verify === undefined));
+/** Whether the work in a task's worktree is verified and merged, or there is none. */
+function isDelivered(
+  { queues }: MachineState,
+  { merge, spec, stage }: TaskRecord,
+  work: WorktreeResult | undefined,
+): boolean {
+  const { worktree } = spec;
+  if (worktree === undefined || merge?.status === 'merged') return true;
+  if (work === undefined || isInQueue(merge)) return false;
+  if (work.commit === undefined) return true;
+  // An attempt that began at an earlier level has no stage, and may have merged before the queue was started.
+  const isDirect = stage === undefined || !queues.has(worktree.run);
+  return isDirect && work.merged && (work.verified || worktree.verify === undefined);
 }
 
 export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fail'> {
@@ -109,6 +104,8 @@ export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>):
   if (state === 'completed' || state === 'failed') {
     return refuse('WRONG_STATE', `${taskId} is ${state}: there is nothing left to cancel`);
   }
+  const refusal = whyDecided(record);
+  if (refusal !== undefined) return refusal;
   const lease = leaseOf(record);
   const ended = lease === undefined ? record : endLease(change, { ok: true, record, lease }, { outcome: 'cancelled' });
   finishTask(change, ended, { state: 'cancelled', reason });
@@ -153,7 +150,12 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
   const roots = blockersOf(change.state, record);
   for (const root of roots) {
     const { usage } = root;
-    const fresh = { ...root, failures: 0, losses: 0, ...(usage === undefined ? {} : { usageBefore: usage }) };
+    const fresh = {
+      ...withoutRequest(root),
+      failures: 0,
+      losses: 0,
+      ...(usage === undefined ? {} : { usageBefore: usage }),
+    };
     queueTask(change, fresh, { notBefore: 0, reason: 'queued again by hand' });
     updateDependents(change, root.id);
   }
@@ -181,13 +183,15 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   const record = change.state.tasks.get(task.id);
   if (record === undefined) return unknownTask(task.id);
   if (record.phase.state === 'completed') return refuse('WRONG_STATE', `${task.id} is completed`);
+  const refusal = whyDecided(record);
+  if (refusal !== undefined) return refusal;
   if (record.spec.dependsOn.join() !== task.dependsOn.join()) {
     return refuse('WRONG_STATE', `${task.id} depends on other tasks than before; submit it under another id`);
   }
   const lease = leaseOf(record);
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
   // A conversation about the former work is dropped.
-  const { saved: _dropped, ...rest } = change.state.tasks.get(task.id) ?? record;
+  const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
   const revised = { ...rest, spec: task };
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
@@ -211,7 +215,10 @@ export function comment(change: Change, { by, taskId, text }: CommandOf<'comment
   if (record === undefined) return unknownTask(taskId);
   if (record.phase.state === 'completed') return refuse('WRONG_STATE', `${taskId} is completed: its agent has ended`);
   if (!isPrompt(record.spec)) return refuse('WRONG_STATE', `${taskId} is the work of a command, which cannot read`);
+  const refusal = whyDecided(record);
+  if (refusal !== undefined) return refusal;
   addNote(change, record, { agent: by, text, isAnswer: true });
+  returnForComments(change, change.state.tasks.get(taskId) ?? record);
   return accept({ taskId });
 }
 
@@ -221,7 +228,7 @@ export function approve(change: Change, { taskId, by }: CommandOf<'approve'>): T
   const { phase } = record;
   const commit = record.last?.work?.commit;
   if (phase.state === 'parked' && phase.cause === 'asked' && commit !== undefined) {
-    const fresh = { ...record, failures: 0, losses: 0, approvedCommit: commit };
+    const fresh = { ...withoutRequest(record), failures: 0, losses: 0, approvedCommit: commit };
     queueTask(change, fresh, { notBefore: 0, reason: `approved by ${by}` });
     return accept({ taskId });
   }

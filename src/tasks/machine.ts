@@ -23,6 +23,11 @@ import {
   start,
 } from './lifecycle.ts';
 import { announce, enrol, register, retire, unregister } from './member.ts';
+import { decideLanding, decideMerge, recordMerge, rejectMerge } from './merge-decision.ts';
+import { enqueue, reportPhase, resumeReturned, withdraw } from './merge-request.ts';
+import { expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from './queue-lease.ts';
+import type { QueueRecord } from './queue-record.ts';
+import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from './queue-view.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
@@ -129,6 +134,29 @@ export class TaskMachine {
     return tasksOfRun(this.#state, runId);
   }
 
+  /** The merge queues, by name. */
+  get queues(): ReadonlyMap<string, QueueRecord> {
+    return this.#state.queues;
+  }
+
+  /** Undefined if the queue does not exist. */
+  viewOfQueue(name: string): QueueView | undefined {
+    return viewOfQueue(this.#state, name);
+  }
+
+  /** The names of the queues that have a request. */
+  queuesWithRequests(): readonly string[] {
+    return [...this.#state.index.merges.queues()];
+  }
+
+  /** The queues that have a holder or a request. */
+  describeQueues(): readonly QueueJson[] {
+    const { index, queues } = this.#state;
+    return [...queues.values()]
+      .filter(({ lease, name }) => lease !== undefined || index.merges.requestsIn(name).size > 0)
+      .map((queue) => toQueueJson(this.#state, queue));
+  }
+
   /** The ids of the tasks that a full or bare id may mean; several if it is ambiguous. */
   tasksNamed(name: string): readonly string[] {
     return tasksNamed(this.#state, name);
@@ -214,6 +242,11 @@ export class TaskMachine {
   /** Ids of the tasks leased to this instance or claimant. */
   heldBy(holder: string): ReadonlySet<string> {
     return this.#state.index.heldBy(holder);
+  }
+
+  /** The number of tasks that use the capacity of an instance: its own, except those in a merge queue. */
+  loadOf(instanceId: string): number {
+    return this.#state.index.merges.loadOf(instanceId);
   }
 
   /** All leased tasks, whose renewals the coordinator watches. */
@@ -313,6 +346,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const handle = HANDLERS[command.kind] as (change: Change, command: TaskCommand) => TaskResult;
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
+  resumeReturned(change);
   forgetOldest(change);
   return result;
 }
@@ -358,5 +392,17 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'cancel-run': cancelRun,
   'land-run': landRun,
   'delete-run': deleteRun,
+  'report-phase': reportPhase,
+  enqueue,
+  withdraw,
+  'start-queue': startQueue,
+  'take-queue': takeQueue,
+  'report-queue': reportQueue,
+  'release-queue': releaseQueue,
+  'expire-queue': expireQueue,
+  'decide-merge': decideMerge,
+  'record-merge': recordMerge,
+  'reject-merge': rejectMerge,
+  'decide-landing': decideLanding,
   checkpoint: ({ index }) => accept({ index }),
 };

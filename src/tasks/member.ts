@@ -3,6 +3,7 @@ import { present } from '../protocol/present.ts';
 import { accept, type Change, dropInstance, type Held, putInstance, refuse } from './change.ts';
 import type { CommandOf, TaskResult } from './command.ts';
 import { loseLease, returnLease } from './lease.ts';
+import { releaseQueuesOf } from './queue-lease.ts';
 import { releaseHeldBy } from './reservation.ts';
 import type { Member } from './state.ts';
 import { leaseOf } from './task.ts';
@@ -93,5 +94,6 @@ function endLeasesOf(
   const giveUp = cause === 'lost' ? loseLease : returnLease;
   for (const held of helds) giveUp(change, held, `${holder} ${why}`);
   releaseHeldBy(change, holder);
+  releaseQueuesOf(change, holder);
   return helds.map((held) => held.record.id);
 }

@@ -2,12 +2,15 @@
 
 import { MAX_ENDED_RUN_CHARS, MAX_ENDED_RUN_TASKS, MAX_ENDED_RUNS, MAX_UNFINISHED_RUNS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { accept, type Change, forgetTask, putRun, putTask, refuse, unknownRun } from './change.ts';
+import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from './change.ts';
 import type { CommandOf, Refusal, RunFence, TaskResult } from './command.ts';
 import { canProgress, isActive, isFinal } from './completion.ts';
 import { endHolds, limitsAfter } from './controls.ts';
 import { returnLease } from './lease.ts';
 import { cancel } from './lifecycle.ts';
+import { settleDecision } from './merge-decision.ts';
+import { releaseQueueOfRun } from './queue-lease.ts';
+import { isDecided } from './queue-record.ts';
 import { hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { MachineState } from './state.ts';
@@ -26,6 +29,7 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   const { paused, plan } = command;
   enter(change, { ...run, plan, fence: change.index, budget, ...present({ paused }) }, 'running');
   if (known === undefined && command.adopt === true) adoptTasks(change, run.id);
+  releaseQueueOfRun(change, run.id);
   endHolds(change);
   return accept({ runId: run.id, fence: change.index });
 }
@@ -115,12 +119,26 @@ export function cancelRun(change: Change, { reason, runId }: CommandOf<'cancel-r
   if (run === undefined) return unknownRun(runId);
   if (run.phase === 'cancelled') return accept({ runId });
   if (run.phase === 'finished' || run.phase === 'landing') return ended(run);
+  completeDecided(change, runId);
   for (const { id, phase } of tasksOfRun(change.state, runId)) {
     if (!isFinished(phase.state)) cancel(change, { kind: 'cancel', taskId: id, reason });
   }
   enter(change, run, 'cancelled');
   forgetEndedRuns(change, runId);
   return accept({ runId });
+}
+
+/** Work whose merge is decided cannot be cancelled, and no worker will be left to complete it. */
+function completeDecided(change: Change, runId: string): void {
+  const { queues, tasks } = change.state;
+  for (const { id, merge, spec } of tasksOfRun(change.state, runId)) {
+    if (!isDecided(merge)) continue;
+    const queue = queues.get(spec.worktree?.run ?? '');
+    if (queue !== undefined) settleDecision(change, queue);
+    const record = tasks.get(id);
+    const lease = record && leaseOf(record);
+    if (record !== undefined && lease !== undefined) returnLease(change, { ok: true, record, lease }, '');
+  }
 }
 
 export function landRun(change: Change, { result, runId }: CommandOf<'land-run'>): TaskResult<'land-run'> {
@@ -136,6 +154,7 @@ export function deleteRun(change: Change, { runId }: CommandOf<'delete-run'>): T
   if (run.phase === 'running' || run.phase === 'landing') {
     return refuse('WRONG_STATE', `run ${runId} is running; cancel it first`);
   }
+  completeDecided(change, runId);
   // Cancelling also releases the reservations of a task that is still claimed.
   for (const record of tasksOfRun(change.state, runId)) {
     if (leaseOf(record) !== undefined) cancel(change, { kind: 'cancel', taskId: record.id, reason: 'run deleted' });
@@ -189,6 +208,7 @@ function forgetEndedRuns(change: Change, latest: string): void {
 function forgetRun(change: Change, runId: string): void {
   const { events, hash, state } = change;
   for (const { id } of tasksOfRun(state, runId)) forgetTask(change, id);
+  dropQueue(change, runId);
   state.runs.delete(runId);
   hash.value(runId);
   events.push({ type: 'run', runId, change: 'deleted' });

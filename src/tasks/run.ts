@@ -4,6 +4,7 @@ import { present } from '../protocol/present.ts';
 import type { RunResult } from './command.ts';
 import { canProgress } from './completion.ts';
 import { waitsForPerson } from './decision.ts';
+import { type QueueJson, toQueueJson } from './queue-view.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { MachineState } from './state.ts';
 import { isSettled, type StateCounts, type TaskRecord, toJson } from './task.ts';
@@ -38,6 +39,8 @@ export interface RunJson {
   readonly base: string | null;
   /** The result branch. It is deleted once it has landed. */
   readonly branch: string | null;
+  /** Its merge queue; null until a task has started in a worktree. Absent in archives of earlier releases. */
+  readonly queue?: QueueJson | null;
   /** The branch that the result is to be merged into. */
   readonly into: string | null;
   /** The outcome of the latest attempt to land; null if there was none. */
@@ -103,6 +106,7 @@ export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget'
 export function toRunJson(state: MachineState, run: RunRecord): RunJson {
   const { budget, plan, result } = run;
   const runState = stateOf(state, run);
+  const queue = state.queues.get(run.id);
   return {
     id: run.id,
     key: run.key,
@@ -118,6 +122,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     paused: run.paused ?? null,
     base: plan.base ?? null,
     branch: plan.base === undefined ? null : `raft/${run.id}/result`,
+    queue: queue === undefined ? null : toQueueJson(state, queue),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
     createdAt: run.createdAt,

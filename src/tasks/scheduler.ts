@@ -3,7 +3,9 @@ import { accept, type Change, type Held, refuse, unknownTask } from './change.ts
 import type { CommandOf, NextTask, Refusal, ResultValues, TaskFence, TaskResult } from './command.ts';
 import { exhaustionOf, nextRoomAt, roomOf, whyHeldBack } from './controls.ts';
 import { grantLease } from './lease.ts';
+import { resumeReturned } from './merge-request.ts';
 import { compareSlots, type Slot } from './ordered-set.ts';
+import { isInQueue } from './queue-record.ts';
 import { RUN_LEVEL } from './run.ts';
 import type { Instance, MachineState } from './state.ts';
 import { isPrompt, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task.ts';
@@ -34,8 +36,11 @@ export function hasWork(state: MachineState): boolean {
       (one) => one.capacity > 0 && worksFor(state, one, runId) && isCapable(one.capabilities, requires),
     );
   const delayed = [...index.delayed].flatMap(({ id }) => tasks.get(id) ?? []);
+  const requests = [...index.merges.queues()].flatMap((name) => [...index.merges.requestsIn(name)]);
+  const merging = requests.flatMap((id) => tasks.get(id) ?? []);
   return (
     index.active > 0 ||
+    merging.some(({ merge, runId }) => isInQueue(merge) && willStart([], runId)) ||
     [...index.ready.values()].some(({ requires, runId }) => willStart(requires, runId)) ||
     delayed.some(({ runId, spec }) => willStart(needsOf(spec), runId))
   );
@@ -45,6 +50,7 @@ export function hasWork(state: MachineState): boolean {
 function whyNotReady(state: MachineState, record: TaskRecord, at: number): string | undefined {
   const { phase, spec, id } = record;
   if (phase.state !== 'queued') return `${id} is ${phase.state}`;
+  if (isInQueue(record.merge)) return `${id} is in the merge queue`;
   const waitsFor = spec.dependsOn.find((on) => state.tasks.get(on)?.phase.state !== 'completed');
   if (waitsFor !== undefined) return `${id} waits for ${waitsFor}`;
   return phase.notBefore > at ? `${id} pauses after a failure for ${phase.notBefore - at} ms more` : undefined;
@@ -80,7 +86,7 @@ function leaseMsOf({ runs, settings }: MachineState, { runId }: TaskRecord): num
 
 /** Whether the instance has free capacity. Its own claims count too. */
 function hasRoom(state: MachineState, { id, capacity }: Instance): boolean {
-  return state.index.heldBy(id).size < capacity;
+  return state.index.merges.loadOf(id) < capacity;
 }
 
 const NO_INSTANCES: ReadonlySet<string> = new Set();
@@ -137,7 +143,7 @@ function openQueues(state: MachineState, at: number, absent: ReadonlySet<string>
     .filter((instance) => hasRoom(state, instance) && !absent.has(instance.id))
     .map((instance) => {
       const { account = '', id, capacity } = instance;
-      const worker: Worker = { id, capacity, account: accounts.get(account), load: state.index.heldBy(id).size };
+      const worker: Worker = { id, capacity, account: accounts.get(account), load: state.index.merges.loadOf(id) };
       return { worker, instance };
     });
   const queues = new Set<Queue>();
@@ -245,6 +251,7 @@ export function grantNext(
 ): ResultValues['claim'] | undefined {
   const { state, index: fence } = change;
   if (whyHeldBack(state, runId) !== undefined || isFull(change)) return undefined;
+  resumeReturned(change);
   const instance = state.instances.get(holder);
   const able = capabilities === undefined ? instance?.capabilities : [...capabilities, PROMPT_WORK];
   const record = state.tasks.get((able && bestReady(state, able, runId)) ?? '');
@@ -268,11 +275,11 @@ function hasFreerInstance(
   { spec }: TaskRecord,
   { capacity, id, runKey }: Instance,
 ): boolean {
-  const load = index.heldBy(id).size;
+  const load = index.merges.loadOf(id);
   if (load === 0) return false;
   const needs = needsOf(spec);
   for (const other of instances.values()) {
-    const isFreer = index.heldBy(other.id).size * capacity < load * other.capacity;
+    const isFreer = index.merges.loadOf(other.id) * capacity < load * other.capacity;
     if (isFreer && other.runKey === runKey && isCapable(other.capabilities, needs)) return true;
   }
   return false;

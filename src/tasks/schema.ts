@@ -5,6 +5,7 @@ import * as limits from '../protocol/limits.ts';
 import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
 import { normalisePattern } from './glob.ts';
 import { LATEST_LEVEL } from './level.ts';
+import { REJECTION_CODES } from './queue-command.ts';
 import { bareId, TASK_ID_PATTERN } from './task-id.ts';
 import { clip } from './text.ts';
 
@@ -99,6 +100,9 @@ const taskSpec = z
         setup: work.exactOptional(),
         verify: work.exactOptional(),
         remote: remoteName.exactOptional(),
+        history: z.enum(['linear', 'merge']).exactOptional(),
+        batch: z.int().positive().max(limits.MAX_MERGE_BATCH).exactOptional(),
+        reverts: commitId.exactOptional(),
       })
       .exactOptional(),
   })
@@ -115,20 +119,19 @@ const hookRecord = z.strictObject({
 
 const fenced = { taskId, fence: index };
 const fencedReservation = { reservationId: id, fence: index };
+const worktreeResult = z.strictObject({
+  branch: line,
+  commit: commitId.exactOptional(),
+  merged: z.boolean(),
+  verified: z.boolean(),
+  diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
+});
 const attemptResult = {
   exitCode: z.int().exactOptional(),
   output: output.default(''),
   hooks: z.array(hookRecord).max(limits.MAX_HOOK_RECORDS).default([]).transform(shareRoom),
   usage: usage.exactOptional(),
-  work: z
-    .strictObject({
-      branch: line,
-      commit: commitId.exactOptional(),
-      merged: z.boolean(),
-      verified: z.boolean(),
-      diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
-    })
-    .exactOptional(),
+  work: worktreeResult.exactOptional(),
 };
 
 const accountHold = z.strictObject({
@@ -165,6 +168,69 @@ const runResult = z.strictObject({
   pullRequest: line.exactOptional(),
   error: output.exactOptional(),
 });
+
+const fencedQueue = { queue: id, fence: index };
+const rewrite = { from: commitId, to: commitId };
+const queueCommands = [
+  z.strictObject({
+    kind: z.literal('report-phase'),
+    ...fenced,
+    phase: z.enum(['setup', 'working']),
+    waitsFor: line.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('enqueue'),
+    ...fenced,
+    ...attemptResult,
+    work: worktreeResult,
+    requested: z.strictObject({ commit: commitId, start: commitId, onto: commitId.exactOptional() }),
+    commentsUpTo: count,
+  }),
+  z.strictObject({ kind: z.literal('withdraw'), ...fenced }),
+  z.strictObject({
+    kind: z.literal('start-queue'),
+    queue: id,
+    head: commitId,
+    task: z.strictObject(fenced).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('take-queue'), queue: id, holder: key }),
+  z.strictObject({
+    kind: z.literal('report-queue'),
+    ...fencedQueue,
+    verifying: z.array(taskId).max(limits.MAX_LIVE_TASKS).exactOptional(),
+    waitsFor: line.exactOptional(),
+    base: z.strictObject({ commit: commitId, failure: line.exactOptional() }).exactOptional(),
+    output: z.string().min(1).max(limits.MAX_PROGRESS_CHARS).exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('release-queue'), ...fencedQueue }),
+  z.strictObject({ kind: z.literal('expire-queue'), ...fencedQueue, renewedAt: index }),
+  z.strictObject({
+    kind: z.literal('decide-merge'),
+    ...fencedQueue,
+    ...rewrite,
+    tasks: z.array(z.strictObject({ taskId, index, commit: commitId })).max(limits.MAX_MERGE_BATCH),
+    rewritten: z.array(z.strictObject(rewrite)).max(limits.MAX_REWRITES),
+    verified: z.boolean(),
+    output: output.exactOptional(),
+    flaky: line.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('reject-merge'),
+    ...fencedQueue,
+    taskId,
+    index,
+    rejection: z.strictObject({
+      code: z.enum(REJECTION_CODES),
+      reason: line,
+      output,
+      head: commitId,
+      ignored: z.array(line).max(limits.MAX_BATCH).exactOptional(),
+      isBaseRed: z.literal(true).exactOptional(),
+    }),
+  }),
+  z.strictObject({ kind: z.literal('decide-landing'), ...fencedQueue, into: line.min(1), to: commitId }),
+] as const;
 
 const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -310,6 +376,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), runId: id, result: runResult }),
   z.strictObject({ kind: z.literal('delete-run'), runId: id }),
+  ...queueCommands,
 ]);
 
 /**

@@ -7,6 +7,7 @@ import { isWellFormed } from './codec.ts';
 import type { AccountHold, ResultValues, TaskResult } from './command.ts';
 import { RunningHash } from './hash.ts';
 import { checkLevel } from './level.ts';
+import type { QueueRecord } from './queue-record.ts';
 import { storeRecord } from './records.ts';
 import type { RunRecord } from './run-record.ts';
 import {
@@ -65,6 +66,8 @@ interface Sections {
   readonly holds: AccountHold & { readonly account: string };
   /** Omitted if empty, for the same reason. */
   readonly runs: RunRecord;
+  /** Omitted if empty, for the same reason. */
+  readonly queues: QueueRecord;
 }
 
 type Section = keyof Sections;
@@ -102,6 +105,7 @@ export function captureImage({ state, hash, appliedIndex }: MachineImage): Itera
     ...(state.records.size === 0 ? {} : { records: [...state.records.values()] }),
     ...(state.holds.size === 0 ? {} : { holds: [...state.holds.values()] }),
     ...(state.runs.size === 0 ? {} : { runs: [...state.runs.values()] }),
+    ...(state.queues.size === 0 ? {} : { queues: [...state.queues.values()] }),
   };
   const counts = Object.fromEntries(
     Object.entries(sections).map(([name, items]) => [name, items.length]),
@@ -209,6 +213,7 @@ export class ImageReader {
     },
     holds: (hold) => this.#state.holds.set(hold.account, hold),
     runs: (run) => this.#state.runs.set(run.id, run),
+    queues: (queue) => this.#state.queues.set(queue.name, queue),
   };
 
   /** Indexed one by one: a hundred thousand records at the end would block the event loop. */

@@ -1,5 +1,6 @@
 import { DEFAULT_ATTEMPTS, DEFAULT_LEASE_MS, MAX_LIVE_TASKS, MAX_REMEMBERED } from '../protocol/limits.ts';
 import type { AccountHold, ResultValues, TaskResult } from './command.ts';
+import type { QueueRecord } from './queue-record.ts';
 import type { RunRecord } from './run-record.ts';
 import type { TaskRecord } from './task.ts';
 import { TaskIndex } from './task-index.ts';
@@ -81,6 +82,8 @@ export interface MachineState {
   readonly tasks: Map<string, TaskRecord>;
   /** By id, in order of creation. */
   readonly runs: Map<string, RunRecord>;
+  /** The merge queues, by name. */
+  readonly queues: Map<string, QueueRecord>;
   readonly instances: Map<string, Instance>;
   readonly reservations: Map<string, Reservation>;
   /** The one idle longest is first. */
@@ -113,6 +116,7 @@ export function emptyState(): MachineState {
     members: new Map(),
     tasks,
     runs: new Map(),
+    queues: new Map(),
     instances: new Map(),
     reservations: new Map(),
     sessions: new Map(),

@@ -1,6 +1,8 @@
 import { invariant } from '../protocol/errors.ts';
 import type { Priority } from './command.ts';
+import { MergeIndex } from './merge-index.ts';
 import { OrderedSet, type Slot } from './ordered-set.ts';
+import { isInQueue } from './queue-record.ts';
 import { isFinished, leaseOf, needsOf, noTasks, type TaskRecord, type TaskState } from './task.ts';
 import { bareId } from './task-id.ts';
 
@@ -32,6 +34,7 @@ export class TaskIndex {
   readonly delayed = new OrderedSet();
   /** Finished tasks that may be removed, oldest first: no open task depends on them. */
   readonly forgettable = new OrderedSet();
+  readonly merges = new MergeIndex();
   /** The number of finished tasks that belong to no run, and the length of their output and notes. */
   finishedWithoutRun = 0;
   historyChars = 0;
@@ -156,6 +159,7 @@ export class TaskIndex {
   }
 
   #count(record: TaskRecord, sign: 1 | -1): void {
+    this.merges.count(record, sign);
     const { state } = record.phase;
     const run = record.runId === undefined ? undefined : this.#runs.get(record.runId);
     if (run !== undefined) {
@@ -169,7 +173,7 @@ export class TaskIndex {
 
   #enterQueue(record: TaskRecord): void {
     const { phase, spec } = record;
-    if (phase.state !== 'queued') return;
+    if (phase.state !== 'queued' || isInQueue(record.merge)) return;
     if (!spec.dependsOn.every((id) => this.#tasks.get(id)?.phase.state === 'completed')) return;
     if (phase.notBefore === 0) this.#addReady(record);
     else this.delayed.add({ major: phase.notBefore, minor: record.order, id: record.id });
@@ -249,8 +253,15 @@ const NO_IDS: ReadonlySet<string> = new Set();
 
 const RANK: Readonly<Record<Priority, number>> = { critical: 0, high: 1, medium: 2, normal: 2, low: 3 };
 
+/** Work that the merge queue has rejected goes ahead of all new tasks. */
+const RETURNED_RANK = -1;
+
 function readySlot(record: TaskRecord): Slot {
-  return { major: RANK[record.spec.priority], minor: record.order, id: record.id };
+  return {
+    major: record.merge === undefined ? RANK[record.spec.priority] : RETURNED_RANK,
+    minor: record.order,
+    id: record.id,
+  };
 }
 
 function finishedSlot(record: TaskRecord): Slot {

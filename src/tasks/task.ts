@@ -1,6 +1,7 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { BlobName, Diffstat, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
+import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
 import { type Usage, usdOf } from './usage.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
@@ -35,6 +36,16 @@ export type TaskPhase =
     }
   | { readonly state: 'blocked'; readonly by: string }
   | { readonly state: 'parked'; readonly cause: 'gate' | 'losses' | 'asked' | 'budget' };
+
+/**
+ * What an unfinished task is doing, in more detail than its state.
+ *
+ * - `setup`: its worktree is being prepared.
+ * - `working`: its agent or command is running, or is about to revise rejected work.
+ * - `queued-for-merge`: its commit waits in the merge queue.
+ * - `verifying`: its commit is being verified and merged.
+ */
+export type WorkPhase = 'setup' | 'working' | 'queued-for-merge' | 'verifying';
 
 /** How the latest lease ended. Also used to answer a worker's repeated command. */
 export interface Attempt {
@@ -123,6 +134,9 @@ export interface TaskRecord {
   readonly runId?: string;
   /** For a task of a run: the log index at which it entered its state. */
   readonly changedIndex?: number;
+  /** Of an attempt in a worktree that began at level 6, outside the merge queue. */
+  readonly stage?: 'setup' | 'working';
+  readonly merge?: MergeRequest;
 }
 
 /** One attempt at a task. `null`: not known (yet). */
@@ -149,6 +163,8 @@ export interface TaskJson {
   /** The item that it was imported from. */
   readonly source: string | null;
   readonly state: TaskState;
+  /** Null unless an attempt or the merge queue has it. Absent in responses of releases before log level 6. */
+  readonly phase?: WorkPhase | null;
   readonly agent: string | null;
   readonly attempts: number;
   readonly failures: number;
@@ -181,7 +197,7 @@ export interface TaskJson {
   readonly usage: Usage | null;
   /** Completed turns of the last attempt that reported any. */
   readonly turn: number | null;
-  /** Of a task in a worktree, once an attempt has ended; also `commit`. */
+  /** Of a task in a worktree, once its work is in the merge queue or an attempt has ended; also `commit`. */
   readonly branch: string | null;
   readonly commit: string | null;
   readonly merged: boolean;
@@ -227,6 +243,18 @@ export interface TaskDetail extends TaskJson {
 export function leaseOf(record: TaskRecord): Lease | undefined {
   const { phase } = record;
   return phase.state === 'assigned' || phase.state === 'running' ? phase.lease : undefined;
+}
+
+/** Null unless an attempt or the merge queue has the task. */
+export function workPhaseOf(record: TaskRecord): WorkPhase | null {
+  const { merge, stage = 'working' } = record;
+  if (merge?.status === 'waiting') return 'queued-for-merge';
+  if (isInQueue(merge) || isDecided(merge)) return 'verifying';
+  return leaseOf(record) === undefined ? null : stage;
+}
+
+export function withoutRequest({ merge: _dropped, ...record }: TaskRecord): TaskRecord {
+  return record;
 }
 
 /** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
@@ -292,6 +320,7 @@ export function toJson(record: TaskRecord): TaskJson {
     title: spec.title,
     source: spec.source ?? null,
     state: phase.state,
+    phase: workPhaseOf(record),
     agent: lease?.holder ?? last?.agent ?? null,
     attempts: record.attempts,
     failures: record.failures,
@@ -316,7 +345,7 @@ export function toJson(record: TaskRecord): TaskJson {
     history: historyOf(record),
     ...meterOf(record),
     code: last?.code ?? null,
-    ...workOf(last),
+    ...workOf(record, last),
   };
 }
 
@@ -368,11 +397,15 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
   return [...earlier, short].slice(-MAX_EARLIER_ATTEMPTS);
 }
 
-function workOf(last: Attempt | undefined): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat'> {
+function workOf(
+  { merge }: TaskRecord,
+  last: Attempt | undefined,
+): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat'> {
   // A task that was completed without changes has nothing on its branch.
   const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
-  const { branch = null, commit = null, merged = false, verified = false } = isUnchanged ? {} : (last?.work ?? {});
-  return { branch, commit, merged, verified, ...present({ diffstat: last?.work?.diffstat }) };
+  const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
+  const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
+  return { branch, commit, merged, verified, ...present({ diffstat }) };
 }
 
 function meterOf({ usage, progress }: TaskRecord): Pick<TaskJson, 'usage' | 'turn'> {

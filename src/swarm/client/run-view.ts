@@ -78,6 +78,8 @@ function concerns(runId: string, event: TaskEvent): boolean {
     case 'paused':
     case 'resumed':
       return event.runId === runId;
+    case 'queue':
+      return event.queue === runId;
     // Reservations hold across runs.
     case 'reservation':
       return true;

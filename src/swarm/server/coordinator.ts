@@ -219,6 +219,12 @@ export class Coordinator {
       const command = { kind: 'expire-reservation', reservationId: id, fence, renewedAt } as const;
       yield { key: `reservation ${id}`, version: renewedAt, allowedMs, command };
     }
+    for (const { lease, name: queue } of machine.queues.values()) {
+      if (lease === undefined) continue;
+      const { durationMs: allowedMs, fence, renewedAt } = lease;
+      const command = { kind: 'expire-queue', queue, fence, renewedAt } as const;
+      yield { key: `queue ${queue} ${fence}`, version: renewedAt, allowedMs, command };
+    }
     for (const { id, lastIndex } of machine.sessions.values()) {
       const command = { kind: 'session-expire', sessionId: id, lastIndex } as const;
       yield { key: `session ${id}`, version: lastIndex, allowedMs: SESSION_IDLE_MS, command };

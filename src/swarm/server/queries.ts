@@ -33,6 +33,7 @@ const schema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('tasks'), from: z.int().min(0), runId: z.string().exactOptional() }),
   z.object({ kind: z.literal('spec'), id: z.string() }),
   z.object({ kind: z.literal('task'), id: z.string() }),
+  z.object({ kind: z.literal('queue'), name: z.string() }),
   z.object({ kind: z.literal('reservations') }),
   z.object({ kind: z.literal('members') }),
   z.object({
@@ -81,6 +82,8 @@ export function answerOf(
       return machine.describeRuns(query.runId);
     case 'spec':
       return findTask(machine, query.id)?.spec ?? null;
+    case 'queue':
+      return machine.viewOfQueue(query.name) ?? null;
     case 'overview':
       return overviewOf(machine, wallTimeOf(clock));
     case 'task':
@@ -126,7 +129,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
     instances: [...machine.instances.values()].map(({ id, agent, capabilities, capacity, runKey }) => {
-      return { id, agent, capabilities, capacity, busy: machine.heldBy(id).size, ...present({ runKey }) };
+      return { id, agent, capabilities, capacity, busy: machine.loadOf(id), ...present({ runKey }) };
     }),
     usage: machine.usage,
     usageWithoutRuns: machine.usageWithoutRuns,
@@ -137,6 +140,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
       exhausted: machine.exhausted ?? null,
     },
     holds: machine.holds.filter(({ until }) => until > now),
+    queues: machine.describeQueues(),
     level: machine.level,
     appliedIndex: machine.appliedIndex,
     stateHash: machine.stateHash,
