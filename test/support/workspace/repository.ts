@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { ensureResult } from '../../../src/workspace/check.ts';
-import { commitAll } from '../../../src/workspace/commit.ts';
+import { type CommitOutcome, commitTask } from '../../../src/workspace/commit.ts';
 import { mergeTask, publishMerge } from '../../../src/workspace/merge.ts';
 import type { RunPlace } from '../../../src/workspace/place.ts';
+import { taskOf } from '../../../src/workspace/task-start.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 
 /** A repository with one commit, and a place for the worktrees of a run beside it. */
@@ -82,8 +83,13 @@ export function read(...path: readonly string[]): string {
   return readFileSync(join(...path), 'utf8');
 }
 
+/** Commits as the task of the worktree, with this title. */
+export function commitWork(worktree: TaskWorktree, title = 'work'): Promise<CommitOutcome> {
+  return commitTask(worktree, { task: { id: taskOf(worktree.record), title }, output: '' });
+}
+
 export async function committed(worktree: TaskWorktree, message = 'work'): Promise<string> {
-  const outcome = await commitAll(worktree, { message });
+  const outcome = await commitWork(worktree, message);
   if ('refused' in outcome || outcome.commit === undefined) throw new Error(JSON.stringify(outcome));
   return outcome.commit;
 }

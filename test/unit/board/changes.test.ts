@@ -2,9 +2,8 @@ import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { changesIn, readTaskChanges } from '../../../src/board/changes.ts';
 import { checkRepository, ensureResult } from '../../../src/workspace/check.ts';
-import { commitAll } from '../../../src/workspace/commit.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { commitWork, TestRepository, write } from '../../support/workspace/repository.ts';
 
 const NOT_ABORTED = new AbortController().signal;
 
@@ -42,7 +41,7 @@ test('changes are those in the worktree while the agent works, and then those of
   // The agent's own index is as it was.
   expect(repository.in(worktree.path, 'diff', '--cached', '--name-only')).toBe('');
 
-  const outcome = await commitAll(worktree, { message: 'fix' });
+  const outcome = await commitWork(worktree, 'fix');
   const last = 'commit' in outcome ? (outcome.commit ?? '') : '';
   worktree.release();
   repository.git('worktree', 'remove', '--force', worktree.path);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { moveTakenResult } from '../../../src/workspace/branches.ts';
-import { changedPaths, commitAll } from '../../../src/workspace/commit.ts';
+import { changedPaths } from '../../../src/workspace/commit.ts';
 import { type Merge, mergeResultInto, mergeTask, publishMerge } from '../../../src/workspace/merge.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { committed, finish, merged, read, startedRun, write } from '../../support/workspace/repository.ts';
+import { committed, commitWork, finish, merged, read, startedRun, write } from '../../support/workspace/repository.ts';
 
 test('a task goes from its worktree to the result, and is merged once', async () => {
   const repository = await startedRun({ 'a.txt': 'a\n' }, 'a project, ünïcode');
@@ -24,7 +24,7 @@ test('a task goes from its worktree to the result, and is merged once', async ()
   // As after a crash between the merge and its record.
   const again = { taskId: 'parser', title: '', commit };
   expect(await mergeTask(place, again)).toEqual({ kind: 'merged-already', commit: merge.commit });
-  expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit });
+  expect(await commitWork(worktree, 'x')).toEqual({ commit });
   expect(await changedPaths(worktree, commit)).toEqual(['b c.txt']);
   expect(repository.git('log', '-1', '--format=%s', 'raft/r1/result')).toBe('Merge task parser: title of parser');
   expect(repository.git('status', '--porcelain')).toBe('');
@@ -59,8 +59,8 @@ test('a conflict is brought to the agent with both sides, and ends with its next
   expect(conflicts).toEqual([
     { file: 'a.txt', theirs: expect.stringMatching(/^\w+ Merge task theirs: title of theirs$/) },
   ]);
-  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('remain in a.txt') });
-  expect(await commitAll(ours, { message: 'x' })).toEqual({ refused: expect.stringContaining('remain in a.txt') });
+  expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
+  expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   write(ours.path, { 'a.txt': 'one\nboth\n' });
   const resolved = await committed(ours);
   expect(await changedPaths(ours, resolved)).toEqual(['a.txt']);

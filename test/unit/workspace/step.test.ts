@@ -1,10 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { commitAll } from '../../../src/workspace/commit.ts';
 import { runSetup, runVerify, type Step, whyNothingRan } from '../../../src/workspace/step.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { read, startedRun, write } from '../../support/workspace/repository.ts';
+import { commitWork, read, startedRun, write } from '../../support/workspace/repository.ts';
 
 function step(command: string, changed: Partial<Step> = {}): Step {
   const environment = { PATH: process.env.PATH ?? '' };
@@ -17,7 +16,7 @@ test('setup runs once, and again when the dependencies have changed', async () =
   const setup = step('echo run >> "../$RAFT_SLOT.log"');
   for (const _ of [1, 2]) expect(await runSetup(worktree, setup)).toMatchObject({ kind: 'passed' });
   write(worktree.path, { 'package.json': '{"type":"module"}', 'a.txt': 'b' });
-  await commitAll(worktree, { message: 'x' });
+  await commitWork(worktree, 'x');
   await runSetup(worktree, setup);
   expect(read(worktree.path, '../1.log')).toBe('run\nrun\n');
   expect(await runSetup(worktree, step('exit 3'))).toMatchObject({ kind: 'failed', exitCode: 3 });
@@ -56,11 +55,11 @@ test('what setup and verify leave behind is not committed', async () => {
     step('echo 2 > lock.json; mkdir node_modules "b [1]"; touch node_modules/x "b [1]/y" "b 1"'),
   );
   expect(read(worktree.path, 'lock.json')).toBe('1');
-  expect(await commitAll(worktree, { message: 'x' })).toEqual({ commit: undefined });
+  expect(await commitWork(worktree, 'x')).toEqual({ commit: undefined });
   write(worktree.path, { 'a.txt': '2', 'b 11': '' });
-  const done = await commitAll(worktree, { message: 'x' });
+  const done = await commitWork(worktree, 'x');
   await runVerify(worktree, step('echo 3 > a.txt; mkdir coverage; touch coverage/x'));
-  expect(await commitAll(worktree, { message: 'x' })).toEqual(done);
+  expect(await commitWork(worktree, 'x')).toEqual(done);
   expect(existsSync(join(worktree.path, 'coverage'))).toBe(false);
   expect(existsSync(join(worktree.path, 'node_modules/x'))).toBe(true);
   worktree.release();

@@ -1,10 +1,9 @@
 import { rmSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type FileChange, readChanges } from '../../../src/workspace/changes.ts';
-import { commitAll } from '../../../src/workspace/commit.ts';
 import { weakenedTests } from '../../../src/workspace/weakened-tests.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { startedRun, write } from '../../support/workspace/repository.ts';
+import { commitWork, startedRun, write } from '../../support/workspace/repository.ts';
 
 const JS = `import { test } from 'vitest';\ntest('adds', () => {\n  expect(1 + 1).toBe(2);\n});\n\ntest('subtracts', () => {\n  expect(2 - 1).toBe(1);\n});\n`;
 
@@ -217,7 +216,7 @@ test('reads both sides of each changed file, and what verify starts', async () =
   const worktree = await openWorktree(place, 't');
   write(worktree.path, { 'a b.txt': '1\n3\n', 'ü "new".txt': '++ y\n\n', 'binary.bin': '\0' });
   rmSync(`${worktree.path}/gone.txt`);
-  const outcome = await commitAll(worktree, { message: 'x' });
+  const outcome = await commitWork(worktree, 'x');
   const commit = 'commit' in outcome ? (outcome.commit ?? '') : '';
   const changes = await readChanges(worktree, commit);
   expect([...changes].sort((a, b) => (a.path < b.path ? -1 : 1))).toEqual([

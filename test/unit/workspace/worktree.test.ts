@@ -1,10 +1,9 @@
 import { existsSync, readdirSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { commitAll } from '../../../src/workspace/commit.ts';
 import { agentEnvironment, idOf, refName } from '../../../src/workspace/place.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { read, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
+import { commitWork, read, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 
 test('every id has a name that git accepts, also where case is ignored', async () => {
   const ids = [
@@ -77,7 +76,7 @@ test.each(DAMAGES)('the next attempt goes on after: $why', async ({ damage, keep
   const repository = await startedRun({ 'a.txt': 'a\n' });
   const first = await openWorktree(repository.place, 't');
   write(first.path, { 'committed.txt': '1' });
-  await commitAll(first, { message: 'half' });
+  await commitWork(first, 'half');
   write(first.path, { 'a.txt': 'changed\n', 'new.txt': '2' });
   first.release();
   damage(repository, first.path);
@@ -90,7 +89,7 @@ test.each(DAMAGES)('the next attempt goes on after: $why', async ({ damage, keep
   expect(second.isNew).toBe(!keepsAll);
   expect(readdirSync(second.path).sort()).toEqual(['.git', 'a.txt', 'committed.txt', ...(keepsAll ? ['new.txt'] : [])]);
   expect(read(second.path, 'a.txt')).toBe(keepsAll ? 'changed\n' : 'a\n');
-  expect(await commitAll(second, { message: 'rest' })).toEqual({ commit: expect.any(String) });
+  expect(await commitWork(second, 'rest')).toEqual({ commit: expect.any(String) });
   expect(repository.in(second.path, 'status', '--porcelain')).toBe('');
   second.release();
   expect(readdirSync(join(repository.place.root, 'r1'))).toEqual(['t']);
