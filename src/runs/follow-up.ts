@@ -12,7 +12,7 @@ import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { bareId, qualifiedId } from '../tasks/task-id.ts';
 import { checkRepository, findRepository } from '../workspace/check.ts';
-import { commitOf, isMergedInto, resultBranch } from '../workspace/place.ts';
+import { commitOf, isMergedInto, resultBranch, resultTip } from '../workspace/place.ts';
 import { withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { tryResume } from './decide.ts';
@@ -104,7 +104,7 @@ async function planFollowUp(context: RunContext, spec: TaskSpec, run: RunJson): 
   const planned = { key, name, changed: [], settings: { ...rest, roster } };
   if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
   const { pullRequest, ...place } = worktrees ?? (await newPlace(context));
-  const base = await baseAfter({ ...run, branch: resultBranch(spec.worktree.run) }, place);
+  const base = await baseAfter(run, { repository: place.repository, run: spec.worktree.run });
   await checkRepository(place.repository, { base, worktrees: place.root });
   const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
   return {
@@ -130,18 +130,18 @@ async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['w
 
 /** The branch that has received the result, also by a manual merge; otherwise the result itself. */
 async function baseAfter(
-  { branch, id, into, result }: RunJson & { readonly branch: string },
-  place: { readonly repository: string },
+  { id, into, result }: RunJson,
+  place: { readonly repository: string; readonly run: string },
 ): Promise<string> {
   const target = result?.into ?? into;
   const tip =
     (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
-  const unlanded = await commitOf(place, `refs/heads/${branch}`);
+  const unlanded = await resultTip(place);
   if (tip !== undefined && (unlanded === undefined || (await isMergedInto(place, unlanded, tip)))) return tip;
   if (unlanded !== undefined) return unlanded;
   throw new SwarmError(
     'WRONG_STATE',
-    `cannot continue run ${id}: ${place.repository} has neither ${branch} nor a commit`,
+    `cannot continue run ${id}: ${place.repository} has neither ${resultBranch(place.run)} nor a commit`,
   );
 }
 

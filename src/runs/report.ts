@@ -113,7 +113,7 @@ export function saveFailureOutput(folder: SwarmFolder, tasks: readonly TaskJson[
 /** For all tasks together. A browser cannot usefully display more. */
 const MAX_PATCH_CHARS = 10_000_000;
 
-/** Reads the diffs of the merged tasks. Their branches must still exist. */
+/** Reads the diffs of the merged tasks. */
 export async function readPatches(worktrees: RunWorktrees, tasks: readonly TaskJson[]): Promise<RunChanges> {
   const { readPatch } = await import('../workspace/task-work.ts');
   const patches = new Map<string, string>();

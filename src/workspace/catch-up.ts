@@ -3,9 +3,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { gitFolderOf } from '../shell/git.ts';
+import { deferLockConflicts } from './lock-files.ts';
 import { gitIn, isMergedInto, resultBranch } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { commitSettings } from './signing.ts';
+import type { Step } from './step.ts';
 import { ownStart, START_TRAILER, taskOf } from './task-start.ts';
 import type { OpenOptions, TaskWorktree } from './worktree.ts';
 
@@ -14,6 +16,8 @@ export interface CatchUpOptions extends OpenOptions {
   readonly head: string;
   /** The task's `WorktreeSpec.base`. */
   readonly base: string;
+  /** The task's variables, in which the tools for lock files are looked up. Default: those of this process. */
+  readonly environment?: Step['environment'] | undefined;
 }
 
 export interface Conflict {
@@ -28,6 +32,7 @@ const MAX_NAMED_COMMITS = 20;
 /**
  * Merges `head`, and `base` if `head` does not contain it, into a worktree in which everything is committed. Conflict
  * markers stay for the agent, and the next commit concludes the merge. A merge that is in progress is left as it is.
+ * Conflicts in lock files are deferred to `regenerateLockFiles`, so the merge may be in progress without any conflicts.
  *
  * @throws SwarmError BAD_INPUT when uncommitted changes are in the way; as `runGit` does.
  */
@@ -35,7 +40,7 @@ export async function catchUpWithHead(
   worktree: TaskWorktree,
   options: CatchUpOptions,
 ): Promise<{ readonly conflicts: readonly Conflict[] }> {
-  const { base, head, signal } = options;
+  const { base, environment, head, signal } = options;
   const { path, record } = worktree;
   if (existsSync(join(gitFolderOf(path) ?? path, 'MERGE_HEAD'))) {
     return { conflicts: await openConflicts(worktree, { signal }) };
@@ -54,6 +59,7 @@ export async function catchUpWithHead(
     }
     throw error;
   });
+  await deferLockConflicts(worktree, await unmergedFiles(worktree, signal), { environment, signal });
   const conflicts = await openConflicts(worktree, { signal });
   await changeRecord(record, { isMerging: false });
   return { conflicts };

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ifCode } from '../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
+import { baselineOf } from './baseline.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { ownStart } from './task-start.ts';
 
 /** A text file before and after the work on a task; undefined where it does not exist. */
 export interface FileChange {
@@ -24,7 +24,7 @@ const STARTERS = ['package.json', 'Makefile', 'makefile', 'GNUmakefile', 'justfi
 
 /** The text files that the work up to `commit` has changed, and those that say how tests are started. */
 export async function readChanges(worktree: Worktree, commit: string): Promise<readonly FileChange[]> {
-  const start = await ownStart(worktree, commit);
+  const start = await baselineOf(worktree, commit);
   const plain = ['--no-ext-diff', '--no-textconv', '--no-color', '--no-renames', '--src-prefix=a/', '--dst-prefix=b/'];
   const { stdout } = await gitIn(worktree, ['diff-tree', '-r', '--patch', WHOLE_FILE, ...plain, start, commit], {
     settings: [`core.bigFileThreshold=${MAX_FILE_BYTES}`, 'core.quotePath=false'],

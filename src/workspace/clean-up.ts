@@ -5,28 +5,20 @@ import { ifCode, ifMissing, SwarmError } from '../protocol/errors.ts';
 import { rename, rm, rmdir } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
-import { onlyCopiesIn } from './ignored-files.ts';
-import { hasLanded, isStartingPoint } from './landed.ts';
+import { hasLanded } from './landed.ts';
 import { lockOneOf } from './locks.ts';
-import {
-  commitOf,
-  excludeFile,
-  gitAt,
-  gitFolder,
-  gitIn,
-  idOf,
-  isMergedInto,
-  refName,
-  resultBranch,
-  taskBranch,
-} from './place.ts';
+import { isMergeCheckout } from './merge-checkout.ts';
+import { excludeFile, gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from './place.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from './record.ts';
+import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
+import { taskOf } from './task-start.ts';
+import { type CommitState, hasUnmerged, inspectFolder, judgeTips, type TaskTip } from './task-state.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from './worktree.ts';
 
 /** Worktree and branch of a task, or of the result of a run. */
 export interface WorktreeEntry {
   readonly run: string;
-  /** Null for the result, whose folder is that in which tasks are merged. */
+  /** Null for the result, whose folder is a merge checkout. It has an entry for each one if there are several. */
   readonly task: string | null;
   readonly branch: string;
   /**
@@ -53,15 +45,15 @@ interface Found extends WorktreeEntry {
 /** All runs of a repository, also those whose worktrees are in another folder. Sorted by run and task. */
 export async function listWorktrees(repository: string): Promise<readonly WorktreeEntry[]> {
   const entries: WorktreeEntry[] = [];
-  for (const [run, names] of await namesByRun(repository)) {
-    entries.push(...(await describeRun(repository, run, names)).map(({ record: _, ...entry }) => entry));
+  for (const leftovers of await readLeftovers(repository, await readRunRefs({ repository }))) {
+    entries.push(...(await describeRun(repository, leftovers)).map(({ record: _, ...entry }) => entry));
   }
   return entries;
 }
 
 /** The runs that have a branch or a worktree in a repository, sorted. */
 export async function runsWithLeftovers(repository: string): Promise<readonly string[]> {
-  return [...(await namesByRun(repository)).keys()];
+  return (await readLeftovers(repository, await readRunRefs({ repository }))).map(({ run }) => run);
 }
 
 /** Bytes on disk of worktrees with all that is installed in them. A file with several names counts once. */
@@ -82,14 +74,36 @@ export async function closeWorktree(
   worktree: TaskWorktree,
   { force = false }: { readonly force?: boolean } = {},
 ): Promise<string | undefined> {
-  const { branch, path, place, record } = worktree;
+  const { path, place, record } = worktree;
   try {
-    const { state } = await judgeTask({ ...place, branch, path, record });
-    if (isAtRisk(state) && !force) return `${path} was not removed: ${REASONS[state]}`;
+    const risk = force ? undefined : await riskOf(worktree);
+    if (risk !== undefined) return `${path} was not removed: ${REASONS[risk]}`;
     return await removeFolder(place.repository, record);
   } finally {
     worktree.release();
   }
+}
+
+async function riskOf(worktree: TaskWorktree): Promise<keyof typeof REASONS | undefined> {
+  const { branch, place, record } = worktree;
+  const folder = await inspectFolder(place.repository, worktree);
+  if (folder === 'uncommitted') return folder;
+  const names = [`refs/heads/${branch}`, ...resultRefs(place.run)];
+  const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname) %(objectname)', ...names]);
+  const refs = new Map([...stdout.matchAll(/^(\S+) (\S+)$/gm)].map(([, ref = '', commit = '']) => [ref, commit]));
+  const results = distinct([place.head, ...resultRefs(place.run).map((ref) => refs.get(ref))]);
+  const commits = distinct([refs.get(`refs/heads/${branch}`), folder.head]);
+  const tips = commits.map((commit) => ({ taskId: taskOf(record), commit, record }));
+  return (await hasUnmerged({ ...place, results }, tips)) ? 'unmerged' : undefined;
+}
+
+/** The pinned head comes first, because the branch may not have followed it. */
+function resultRefs(run: string): readonly string[] {
+  return [headRef(run), `refs/heads/${resultBranch(run)}`];
+}
+
+function distinct(commits: readonly (string | undefined)[]): readonly string[] {
+  return [...new Set(commits)].filter((commit) => commit !== undefined);
 }
 
 const REMOVAL_TIMEOUT_MS = 10 * 60_000;
@@ -122,7 +136,11 @@ export interface Cleaned {
   readonly branches: readonly string[];
   /** Runs whose branches stay. */
   readonly keptRuns: readonly KeptRun[];
+  /** Branches with commits that someone else made on a result branch. They stay, also with `force`. */
+  readonly foreignBranches: readonly string[];
 }
+
+type CleanedRun = Omit<Cleaned, 'foreignBranches'>;
 
 export interface KeptRun {
   readonly run: string;
@@ -145,29 +163,34 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     const remedy = 'cancel them first with "raft-manager task cancel", or their run with "raft-manager runs cancel"';
     throw new SwarmError('WRONG_STATE', `unfinished tasks still need the branches of ${only}; ${remedy}`);
   }
-  const all: Cleaned[] = [];
-  for (const [run, names] of await namesByRun(repository)) {
-    if (only !== undefined && run !== only) continue;
-    const entries = await describeRun(repository, run, names);
-    all.push(await cleanRun(repository, { active, entries, force, run, isUnfinished: unfinished.has(run) }));
+  const all: CleanedRun[] = [];
+  const isSelected = (run: string): boolean => only === undefined || run === only;
+  const refsByRun = await readRunRefs({ repository });
+  for (const leftovers of await readLeftovers(repository, refsByRun)) {
+    const { refs, run } = leftovers;
+    if (!isSelected(run)) continue;
+    const entries = await describeRun(repository, leftovers);
+    all.push(await cleanRun(repository, { active, entries, force, refs, run, isUnfinished: unfinished.has(run) }));
   }
   return {
     removed: all.flatMap(({ removed }) => removed),
     kept: all.flatMap(({ kept }) => kept),
     branches: all.flatMap(({ branches }) => branches),
     keptRuns: all.flatMap(({ keptRuns }) => keptRuns),
+    foreignBranches: [...refsByRun].flatMap(([run, refs]) => (isSelected(run) ? foreignBranches(refs) : [])),
   };
 }
 
 interface RunToClean {
   readonly run: string;
   readonly entries: readonly Found[];
+  readonly refs: Refs;
   readonly force: boolean;
   readonly isUnfinished: boolean;
   readonly active: ReadonlySet<string>;
 }
 
-async function cleanRun(repository: string, options: RunToClean): Promise<Cleaned> {
+async function cleanRun(repository: string, options: RunToClean): Promise<CleanedRun> {
   const { active, entries, force, isUnfinished, run } = options;
   const removed: WorktreeEntry[] = [];
   const kept: Cleaned['kept'][number][] = [];
@@ -177,11 +200,16 @@ async function cleanRun(repository: string, options: RunToClean): Promise<Cleane
     if (reason !== undefined) kept.push({ ...entry, reason });
     else if (entry.usedAt !== null) removed.push(entry);
   }
-  const keep = (reason: KeptRun['reason']): Cleaned => ({ removed, kept, branches: [], keptRuns: [{ run, reason }] });
+  const keep = (reason: KeptRun['reason']): CleanedRun => ({
+    removed,
+    kept,
+    branches: [],
+    keptRuns: [{ run, reason }],
+  });
   if (isUnfinished) return keep('unfinished');
   if (!force && entries.some(({ state, task }) => task === null && isAtRisk(state))) return keep('not-landed');
   if (kept.length > 0) return keep('has-work');
-  return { removed, kept, branches: await removeRun(repository, run, entries), keptRuns: [] };
+  return { removed, kept, branches: await removeRun(repository, options), keptRuns: [] };
 }
 
 /** Removes the folder of one entry. Returns why it stays. */
@@ -193,7 +221,7 @@ async function removeOne(
   if (usedBy !== null) return `it is in use by process ${usedBy}`;
   // The folder for merges has no work of its own.
   if (isAtRisk(state) && task !== null && !force) return REASONS[state];
-  if (!existsSync(record)) return undefined;
+  if (!existsSync(recordFile(record))) return undefined;
   const release = await lockOneOf([record], { timeoutMs: 0 });
   try {
     return await removeFolder(repository, record);
@@ -202,72 +230,100 @@ async function removeOne(
   }
 }
 
-/** Removes the branches and records of a run whose folders are gone. Returns the branches. */
-async function removeRun(
-  repository: string,
-  run: string,
-  entries: readonly WorktreeEntry[],
-): Promise<readonly string[]> {
-  const branches: string[] = [];
-  for (const { branch } of entries) {
-    // Exit code 1: it does not exist, or a person has checked it out.
-    const { exitCode } = await gitAt({ repository }, ['branch', '--quiet', '-D', branch], { exitCodes: [1] });
-    if (exitCode === 0) branches.push(branch);
-  }
+/** Removes the refs and records of a run whose folders are gone. Returns the branches. */
+async function removeRun(repository: string, { entries, refs, run }: RunToClean): Promise<readonly string[]> {
+  const branches = await deleteRefs({ repository }, distinct(entries.map(({ branch }) => branch)), refs);
   await rm(join(recordsOf(repository), refName(run)), { recursive: true, force: true });
   return branches;
 }
 
-/** The names of the worktree folders of each run, sorted. Includes those of which only a branch is left. */
-async function namesByRun(repository: string): Promise<ReadonlyMap<string, readonly string[]>> {
-  const keys = new Set<string>();
-  for (const run of (await readdir(recordsOf(repository)).catch(ifMissing)) ?? []) {
-    for (const name of (await readdir(join(recordsOf(repository), run)).catch(ifMissing)) ?? []) {
-      keys.add(`${run}/${name}`);
-    }
-  }
-  const { stdout } = await gitAt({ repository }, ['for-each-ref', '--format=%(refname)', 'refs/heads/raft']);
-  for (const [, run = '', task] of stdout.matchAll(/^refs\/heads\/raft\/([^/\n]+)\/(?:result|task\/([^/\n]+))$/gm)) {
-    keys.add(`${run}/${task ?? MERGE_FOLDER}`);
-  }
-  const names = new Map<string, readonly string[]>();
-  for (const [run = '', name = ''] of [...keys].sort().map((key) => key.split('/'))) {
-    names.set(idOf(run), [...(names.get(idOf(run)) ?? []), name]);
-  }
-  return names;
+interface Leftovers {
+  readonly run: string;
+  /** The names of its worktree folders, sorted. Includes those of which only a ref is left. */
+  readonly names: readonly string[];
+  readonly refs: Refs;
 }
 
-async function describeRun(repository: string, run: string, names: readonly string[]): Promise<readonly Found[]> {
-  const tip = await commitOf({ repository }, `refs/heads/${resultBranch(run)}`);
-  const isLanded = tip === undefined || (await hasLanded({ repository }, tip));
-  const found: Found[] = [];
-  for (const name of names) {
-    const entry = await locate(repository, run, name);
-    if (entry === undefined) continue;
-    if (entry.task === null) {
-      found.push({ ...entry, state: isLanded ? 'merged' : 'unmerged', landed: isLanded });
-      continue;
+/** Sorted by run. */
+async function readLeftovers(repository: string, refsByRun: ReadonlyMap<string, Refs>): Promise<readonly Leftovers[]> {
+  const recorded = (await readdir(recordsOf(repository)).catch(ifMissing)) ?? [];
+  const all: Leftovers[] = [];
+  for (const folder of [...new Set([...recorded, ...[...refsByRun.keys()].map(refName)])].sort()) {
+    const run = idOf(folder);
+    const refs = refsByRun.get(run) ?? new Map<string, string>();
+    const names = new Set(await readdir(join(recordsOf(repository), folder)).catch(ifMissing));
+    for (const ref of refs.keys()) {
+      const task = /^refs\/heads\/raft\/[^/]+\/task\/([^/]+)$/.exec(ref)?.[1];
+      if (task !== undefined) names.add(task);
+      else if (isOfResult(ref, run)) names.add(MERGE_FOLDER);
     }
-    const { state, isOnlyInResult } = await judgeTask({ ...entry, repository });
-    found.push({ ...entry, state, landed: state === 'merged' && (isLanded || !isOnlyInResult) });
+    if (names.size > 0) all.push({ run, names: [...names].sort(), refs });
   }
+  return all;
+}
+
+function isOfResult(ref: string, run: string): boolean {
+  return isPrivate(ref) || ref === `refs/heads/${resultBranch(run)}`;
+}
+
+type Located = Omit<Found, 'state' | 'landed'>;
+
+async function describeRun(repository: string, leftovers: Leftovers): Promise<readonly Found[]> {
+  const { refs, run } = leftovers;
+  const results = distinct(resultRefs(run).map((ref) => refs.get(ref)));
+  let isLanded = true;
+  for (const tip of results) isLanded &&= await hasLanded({ repository }, tip);
+  const entries = await locateAll(repository, leftovers);
+  const uncommitted = new Set<string>();
+  const tips: TaskTip[] = [];
+  for (const { branch, path, record, task } of entries) {
+    if (task === null) continue;
+    const folder = path === null ? { head: undefined } : await inspectFolder(repository, { path, record });
+    if (folder === 'uncommitted') uncommitted.add(task);
+    const commits = folder === 'uncommitted' ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
+    tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
+  }
+  const states = await judgeTips({ repository, root: '', run, results }, tips);
+  const byTask = new Map<string | undefined, readonly CommitState[]>();
+  for (const [at, state] of states.entries())
+    byTask.set(tips[at]?.taskId, [...(byTask.get(tips[at]?.taskId) ?? []), state]);
   // A result to which no task has contributed is still the commit from which the run started.
-  const isEmpty = isLanded && !found.some(({ state, task }) => task !== null && state === 'merged');
-  return found.map((entry) =>
-    isEmpty && entry.task === null ? { ...entry, state: 'unchanged', landed: false } : entry,
-  );
+  const isEmpty = isLanded && !states.some((state) => state === 'in-result' || state === 'landed');
+  const ofResult = isEmpty ? 'unchanged' : isLanded ? 'merged' : 'unmerged';
+  return entries.map((entry) => {
+    if (entry.task === null) return { ...entry, state: ofResult, landed: ofResult === 'merged' };
+    if (uncommitted.has(entry.task)) return { ...entry, state: 'uncommitted', landed: false };
+    return { ...entry, ...summarize(byTask.get(entry.task) ?? [], { isLanded }) };
+  });
 }
 
-async function locate(
-  repository: string,
-  run: string,
-  name: string,
-): Promise<Omit<Found, 'state' | 'landed'> | undefined> {
+/** Combines the states of a task's branch and HEAD. `isLanded` refers to the result. */
+function summarize(
+  states: readonly CommitState[],
+  { isLanded }: { readonly isLanded: boolean },
+): Pick<WorktreeEntry, 'state' | 'landed'> {
+  if (states.includes('unmerged')) return { state: 'unmerged', landed: false };
+  if (states.includes('in-result')) return { state: 'merged', landed: isLanded };
+  return states.includes('landed') ? { state: 'merged', landed: true } : { state: 'unchanged', landed: false };
+}
+
+/** The result has an entry for each merge checkout that has a record, or else one for its refs. */
+async function locateAll(repository: string, { names, refs, run }: Leftovers): Promise<readonly Located[]> {
+  const all: Located[] = [];
+  for (const name of names) all.push(await locate(repository, run, name));
+  const hasCheckout = all.some(({ task, usedAt }) => task === null && usedAt !== null);
+  const hasResult = [...refs.keys()].some((ref) => isOfResult(ref, run));
+  return all.filter(({ branch, task, usedAt }, at) => {
+    if (usedAt !== null) return true;
+    return task === null ? hasResult && !hasCheckout && names[at] === MERGE_FOLDER : refs.has(`refs/heads/${branch}`);
+  });
+}
+
+async function locate(repository: string, run: string, name: string): Promise<Located> {
   const record = join(recordsOf(repository), refName(run), name);
-  const task = name === MERGE_FOLDER ? null : idOf(name);
+  const task = isMergeCheckout(name) ? null : idOf(name);
   const branch = task === null ? resultBranch(run) : taskBranch(run, task);
   const known = await readRecord(record);
-  if (known === undefined && (await commitOf({ repository }, `refs/heads/${branch}`)) === undefined) return undefined;
   const isOwn = known !== undefined && (await isRegistered(record, known));
   const isThere = isOwn
     ? existsSync(known.path)
@@ -275,47 +331,6 @@ async function locate(
   const path = isThere && known !== undefined ? known.path : null;
   const usedBy = (path === null ? undefined : holderOf(record)) ?? null;
   return { run, task, branch, path, usedBy, usedAt: known?.openedAt ?? null, record };
-}
-
-interface Work extends Pick<Found, 'run' | 'branch' | 'path' | 'record'> {
-  readonly repository: string;
-}
-
-interface Verdict {
-  readonly state: WorktreeEntry['state'];
-  /** Whether it has landed then depends on the result. */
-  readonly isOnlyInResult?: boolean;
-}
-
-async function judgeTask({ branch, path, record, repository, run }: Work): Promise<Verdict> {
-  const place = { repository };
-  const isLinked = path !== null && stateOf(path, gitFolder(repository), true) === 'linked';
-  // Git cannot compare a folder that it has forgotten.
-  if (path !== null && existsSync(path) && !isLinked) return { state: 'uncommitted' };
-  const tips = new Set([await commitOf(place, `refs/heads/${branch}`)]);
-  if (isLinked) {
-    const { stdout } = await gitIn({ path, record }, ['status', '--porcelain', '--untracked-files=normal']);
-    if (stdout !== '' || (await onlyCopiesIn({ path, record })).length > 0) return { state: 'uncommitted' };
-    // The agent may have left the branch.
-    tips.add((await gitIn({ path, record }, ['rev-parse', 'HEAD'])).stdout.trim());
-  }
-  return judgeCommits({ repository, run }, tips);
-}
-
-async function judgeCommits(
-  place: Pick<Work, 'repository' | 'run'>,
-  tips: ReadonlySet<string | undefined>,
-): Promise<Verdict> {
-  const result = await commitOf(place, `refs/heads/${resultBranch(place.run)}`);
-  let verdict: Verdict = { state: 'unchanged' };
-  for (const tip of tips) {
-    if (tip === undefined) continue;
-    if (result !== undefined && (await isMergedInto(place, tip, result))) {
-      if (!(await isStartingPoint(place, tip, result))) verdict = { state: 'merged', isOnlyInResult: true };
-    } else if (await hasLanded(place, tip)) verdict = { ...verdict, state: 'merged' };
-    else return { state: 'unmerged' };
-  }
-  return verdict;
 }
 
 /**
@@ -332,7 +347,7 @@ async function removeFolder(repository: string, record: string): Promise<string 
   if (state === 'foreign' && isOwn) return 'it is no longer a worktree of this repository; delete it manually';
   if (state !== 'foreign') {
     const doomed = `${known.path}=removed`;
-    await removeAll([doomed]);
+    if (existsSync(doomed)) await removeAll([doomed]);
     await rename(known.path, doomed).catch(ifMissing);
     await gitAt({ repository }, ['worktree', 'remove', '--force', known.path], { exitCodes: [128] });
     await removeAll([doomed]);

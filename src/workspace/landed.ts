@@ -30,21 +30,12 @@ export async function hasLanded(place: Repository, tip: string): Promise<boolean
 }
 
 /** Whether merging `tip` into `commit` changes no file. Always false before git 2.38, which cannot tell. */
-async function addsNothing(
+export async function addsNothing(
   place: Repository,
   { commit, tip }: { readonly commit: string; readonly tip: string },
 ): Promise<boolean> {
   const merge = await gitAt(place, ['merge-tree', '--write-tree', commit, tip], { exitCodes: [1, 128, 129] });
   return merge.exitCode === 0 && merge.stdout === (await output(place, ['rev-parse', `${commit}^{tree}`]));
-}
-
-/**
- * Whether `tip`, which is in the history of the commit `result`, is a commit from which tasks start. The work of a task
- * is never one: it is the second parent of a merge.
- */
-export async function isStartingPoint(place: Repository, tip: string, result: string): Promise<boolean> {
-  const chain = linesOf(await output(place, ['rev-list', '--first-parent', '--parents', `${tip}..${result}`, '--']));
-  return (chain.at(-1)?.split(' ')[1] ?? result) === tip;
 }
 
 async function output(place: Repository, args: readonly string[]): Promise<string> {

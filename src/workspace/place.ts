@@ -129,6 +129,18 @@ export async function commitOf(
   return exitCode === 0 ? stdout.trim() : undefined;
 }
 
+/**
+ * The latest commit of a run's result: `place.head`, or the result branch unless it could not follow the head.
+ * Undefined if there is neither `place.head` nor a result branch.
+ */
+export async function resultTip(place: Omit<RunPlace, 'root'>): Promise<string | undefined> {
+  if (place.head !== undefined) return place.head;
+  const branch = await commitOf(place, `refs/heads/${resultBranch(place.run)}`);
+  if (branch === undefined) return undefined;
+  const head = await commitOf(place, `${privateRefs(place.run)}behind`);
+  return head === undefined || (await isMergedInto(place, head, branch)) ? branch : head;
+}
+
 /** True if `commit` is in the history of `other`. */
 export async function isMergedInto(
   place: Pick<RunPlace, 'repository'>,

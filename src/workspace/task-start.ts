@@ -1,6 +1,6 @@
 /** Finds the commit that separates a task's own change from the work that it builds on. */
 import { basename } from 'node:path';
-import { commitOf, gitAt, headRef, idOf, type RunPlace, resultBranch, type Worktree } from './place.ts';
+import { gitAt, idOf, type RunPlace, resultTip, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 
 /** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
@@ -36,7 +36,7 @@ export function taskOf(record: string): string {
 /** As `ownStart`, without a worktree. It also works after the task has landed and the run's branches are deleted. */
 export async function findStart(place: RunPlace, work: TaskCommit): Promise<string> {
   const { base, commit, starts = [] } = work;
-  const result = place.head ?? (await resultOrSuccessor(place, commit));
+  const result = (await resultTip(place)) ?? (await successorOf(place, commit));
   const fork = (await gitAt(place, ['merge-base', result, commit])).stdout.trim();
   if (fork === starts[0]) return fork;
   if (fork === commit) return startOfLanded(place, work, result);
@@ -50,11 +50,8 @@ export async function findStart(place: RunPlace, work: TaskCommit): Promise<stri
   return fork;
 }
 
-/** The tip of the result. After it was deleted, a branch that has taken `commit`, or else the user's HEAD. */
-async function resultOrSuccessor(place: RunPlace, commit: string): Promise<string> {
-  const tip =
-    (await commitOf(place, headRef(place.run))) ?? (await commitOf(place, `refs/heads/${resultBranch(place.run)}`));
-  if (tip !== undefined) return tip;
+/** What stands in for a deleted result: a branch of the user that has taken `commit`, or else the user's HEAD. */
+async function successorOf(place: RunPlace, commit: string): Promise<string> {
   const args = ['for-each-ref', '--format=%(refname)', `--contains=${commit}`, 'refs/heads', 'refs/remotes'];
   const names = (await gitAt(place, args)).stdout.split('\n');
   return names.find((name) => name !== '' && !/^refs\/(?:heads|remotes\/[^/]+)\/raft\//.test(name)) ?? 'HEAD';
@@ -64,15 +61,17 @@ async function resultOrSuccessor(place: RunPlace, commit: string): Promise<strin
 async function startOfLanded(place: RunPlace, { commit, taskId }: TaskCommit, result: string): Promise<string> {
   const name = `${place.run}/${taskId}`;
   const merges = await readLog(place, ['--merges', '--ancestry-path', `${commit}..${result}`]);
-  const merge = merges.find(
-    ({ parents, subject, tasks }) =>
-      parents[1] === commit && (tasks.includes(name) || subject.startsWith(`Merge task ${taskId}:`)),
-  );
+  const merge = merges.find((entry) => entry.parents[1] === commit && isLandingOf(entry, place.run, taskId));
   if (merge?.parents[0] !== undefined) {
     return findStart({ ...place, head: merge.parents[0] }, { taskId, commit });
   }
   const [own] = await readLog(place, ['--max-count=1', commit]);
   return (own?.tasks.includes(name) ? own.parents[0] : undefined) ?? commit;
+}
+
+/** Whether a merge commit of the result belongs to this task. Those of earlier releases have no trailer. */
+export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: string): boolean {
+  return tasks.includes(`${run}/${taskId}`) || subject.startsWith(`Merge task ${taskId}:`);
 }
 
 /** Possible starts after `fork` for a task whose record is missing or outdated, latest first. */
@@ -94,7 +93,7 @@ async function startsInHistory(
   return [marked?.id, former];
 }
 
-interface LogEntry {
+export interface LogEntry {
   readonly id: string;
   readonly parents: readonly string[];
   readonly subject: string;
@@ -104,14 +103,15 @@ interface LogEntry {
   readonly starts: readonly string[];
 }
 
-/** The commits that `git rev-list` selects with these arguments. */
+/** The commits that `git rev-list` selects with these arguments. `input` is for `--stdin`. */
 export async function readLog(
   place: Pick<RunPlace, 'repository'>,
   selection: readonly string[],
+  input = '',
 ): Promise<readonly LogEntry[]> {
   const trailers = ['Raft-Task', START_TRAILER].map((key) => `%(trailers:key=${key},valueonly,unfold,separator=%x20)`);
   const format = `--format=${['%H', '%P', ...trailers, '%s'].join('%x00')}`;
-  const { stdout } = await gitAt(place, ['rev-list', format, ...selection, '--']);
+  const { stdout } = await gitAt(place, ['rev-list', format, ...selection, '--'], { input });
   const words = (text = ''): readonly string[] => text.split(' ').filter((word) => word !== '');
   return stdout.split('\n').flatMap((line) => {
     const [id = '', parents, tasks, starts, subject] = line.split('\0');

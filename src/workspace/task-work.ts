@@ -2,15 +2,17 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { cp, makeTemporaryFolder, rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { commitOf, gitAt, gitIn, type RunPlace, refName, startOf, type Worktree } from './place.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { commitOf, gitAt, gitIn, type RunPlace, refName, type Worktree } from './place.ts';
 import { isRegistered, readRecord, recordFolder } from './record.ts';
+import { findStart } from './task-start.ts';
 
 /** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
 export interface LookedAtTask {
   readonly id: string;
   /** Of its latest ended attempt. */
   readonly commit: string | null;
-  readonly worktree: { readonly run: string } | null;
+  readonly worktree: { readonly run: string; readonly base?: string } | null;
 }
 
 /** Where the work of a task in a worktree can be seen. */
@@ -30,15 +32,21 @@ export async function findWork(task: LookedAtTask, repository: string | undefine
   if (place === undefined) return undefined;
   const folder = (await worktreeOf(place, task.id))?.path ?? null;
   const isHere = commit !== null && (await commitOf(place, commit)) !== undefined;
-  return { repository: place.repository, folder, commit, start: isHere ? await startOf(place, commit) : null };
+  return { repository: place.repository, folder, commit, start: isHere ? await startOf(place, task, commit) : null };
 }
 
 function placeOf({ worktree }: LookedAtTask, repository: string | undefined): RunPlace | undefined {
   return worktree === null || repository === undefined ? undefined : { repository, root: '', run: worktree.run };
 }
 
+async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: string): Promise<string> {
+  const taskId = bareId(id);
+  const { base = worktree?.base, starts } = (await readRecord(recordFolder(place, refName(taskId)))) ?? {};
+  return findStart(place, { taskId, commit, starts, base });
+}
+
 async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
-  const record = recordFolder(place, refName(id));
+  const record = recordFolder(place, refName(bareId(id)));
   const stored = await readRecord(record);
   if (stored === undefined || !existsSync(stored.path) || !(await isRegistered(record, stored))) return undefined;
   return { path: stored.path, record };
@@ -71,21 +79,23 @@ export async function readPatch(
   const place = placeOf(task, repository);
   if (place === undefined) return undefined;
   const worktree = await worktreeOf(place, task.id);
-  if (worktree !== undefined) return patchIn(place, worktree, signal);
+  if (worktree !== undefined) {
+    const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+    return patchIn(worktree, await startOf(place, task, tip), signal);
+  }
   const { commit } = task;
   if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
-  const base = await startOf(place, commit);
+  const base = await startOf(place, task, commit);
   const { stdout } = await gitAt(place, [...PATCH, base, commit], { settings: SETTINGS, signal });
   return { base, text: stdout };
 }
 
 /** New files count too. They are noted in a copy of the index, as the agent may use its own at the same moment. */
 async function patchIn(
-  place: RunPlace,
   worktree: Pick<Worktree, 'path' | 'record'>,
+  base: string,
   signal: AbortSignal | undefined,
 ): Promise<Patch> {
-  const base = await startOf(place, (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim());
   const folder = await makeTemporaryFolder();
   try {
     const index = join(folder, 'index');

@@ -87,13 +87,14 @@ const RUN_REASONS: Readonly<Record<KeptRun['reason'], string>> = {
   'has-work': 'some of its work was kept',
 };
 
-function linesOf({ branches, kept, keptRuns, removed }: Cleaned): readonly string[] {
+function linesOf({ branches, foreignBranches, kept, keptRuns, removed }: Cleaned): readonly string[] {
   const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `branch ${branch}`);
   const lines = [
     ...removed.map((entry) => `removed ${nameOf(entry)}`),
     ...branches.map((branch) => `deleted branch ${plain(branch)}`),
     ...kept.map((entry) => `kept ${nameOf(entry)}: ${plain(entry.reason)}`),
     ...keptRuns.map(({ reason, run }) => `kept the branches of ${plain(run)}: ${RUN_REASONS[reason]}`),
+    ...foreignBranches.map((branch) => `kept branch ${plain(branch)}: it has commits that were not made by the run`),
   ];
   return lines.length === 0 ? ['nothing to remove'] : lines;
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { orElse, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
-import { commitOf, gitAt, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
+import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { findRepository, ghErrorOf, type Repository } from '../import/github.ts';
 import { keyIn } from '../import/source.ts';
 import type { Tool } from '../import/tool.ts';
@@ -72,7 +72,7 @@ export interface PullRequest {
 }
 
 /**
- * Pushes the result branch and opens a pull request. If the result contains the work of an open pull request, for
+ * Pushes the head of the result and opens a pull request. If the result contains the work of an open pull request, for
  * example from the same run before it was resumed, that pull request is updated instead.
  *
  * @throws SwarmError if git or `gh` fails.
@@ -82,6 +82,8 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   const repository = await findGithubRepository(gh);
   const { path } = repository;
   const branch = resultBranch(place.run);
+  // The branch may lag behind the head, or have commits that the queue has not verified.
+  const commit = place.head ?? (await commitOf(place, headRef(place.run))) ?? `refs/heads/${branch}`;
   const fields = '--json=number,url,body,headRefName,headRefOid';
   const list = ['pr', 'list', `--repo=${path}`, '--state=open', `--base=${base}`, '--limit=100', fields];
   const text = await run(gh, list);
@@ -93,9 +95,9 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
       ),
     ).data ?? [];
   let open: (typeof found)[number] | undefined;
-  for (const one of found) if (open === undefined && (await isContinued(place, one))) open = one;
+  for (const one of found) if (open === undefined && (await isContinued(place, commit, one))) open = one;
   const head = open?.headRefName ?? branch;
-  const push = ['push', '--quiet', '--no-verify', remote, `refs/heads/${branch}:refs/heads/${head}`];
+  const push = ['push', '--quiet', '--no-verify', remote, `${commit}:refs/heads/${head}`];
   await gitAt(place, push, { environment: credentialEnv() });
   const body = bodyOf({ tasks, verify }, path);
   if (open !== undefined) {
@@ -113,15 +115,16 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   };
 }
 
-/** Whether the head of a pull request is a result branch that this result contains. */
+/** Whether the head of a pull request is a result branch that `commit` contains. */
 async function isContinued(
   place: RunPlace,
+  commit: string,
   { headRefName, headRefOid }: { readonly headRefName: string; readonly headRefOid: string },
 ): Promise<boolean> {
   const result = resultBranch(place.run);
   if (headRefName === result) return true;
   if (!/^raft\/.+\/result$/.test(headRefName) || (await commitOf(place, headRefOid)) === undefined) return false;
-  return isMergedInto(place, headRefOid, `refs/heads/${result}`);
+  return isMergedInto(place, headRefOid, commit);
 }
 
 /** The value of `--head`: the branch, prefixed with the owner if the remote is a fork. */
@@ -178,7 +181,7 @@ export function bodyOf({ tasks, verify }: Work, path: string): string {
     '',
     checks === ''
       ? 'These changes were not verified: no `verify` command was set.'
-      : `Passed for each task and after each merge: ${checks}`,
+      : `Passed on the merged result: ${checks}`,
     ...(excluded.length === 0 ? [] : ['', '### Not included', ...excluded]),
     MARKER,
   ].join('\n');

@@ -119,7 +119,7 @@ test('the text names tasks, proof and issues, and mentions no one', () => {
     '- Reject \\*commas\\*, says @\u200Bann in #\u200B9 (`pack`) Closes #12',
     '- docs',
     '',
-    'Passed for each task and after each merge: `npm test`',
+    'Passed on the merged result: `npm test`',
     '',
     '### Not included',
     '- `red`: parked, tests fail',

@@ -1,0 +1,113 @@
+/** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
+import { existsSync } from 'node:fs';
+import { ifSwarmError } from '../protocol/errors.ts';
+import { onlyCopiesIn } from './ignored-files.ts';
+import { addsNothing, hasLanded } from './landed.ts';
+import { gitAt, gitFolder, gitIn, type RunPlace } from './place.ts';
+import { readRecord } from './record.ts';
+import { findStart, isLandingOf, type LogEntry, readLog } from './task-start.ts';
+import { taskTrailer } from './trailer.ts';
+import { stateOf } from './worktree.ts';
+
+/** A run, and all commits that count as its result: the head, and the result branch where that differs. */
+export interface RunResults extends RunPlace {
+  readonly results: readonly string[];
+}
+
+export interface TaskTip {
+  readonly taskId: string;
+  readonly commit: string;
+  /** Directory of the worktree's record. */
+  readonly record: string;
+}
+
+/**
+ * - `unchanged`: the task has no commits.
+ * - `in-result`: the result has its work.
+ * - `landed`: only a branch of the user has it.
+ * - `unmerged`: neither has it.
+ */
+export type CommitState = 'unchanged' | 'in-result' | 'landed' | 'unmerged';
+
+/** The HEAD of a worktree, which the agent may have moved off the branch; undefined if the directory is gone. */
+export async function inspectFolder(
+  repository: string,
+  folder: { readonly path: string; readonly record: string },
+): Promise<'uncommitted' | { readonly head: string | undefined }> {
+  if (!existsSync(folder.path)) return { head: undefined };
+  // Git cannot compare a directory that it has forgotten.
+  if (stateOf(folder.path, gitFolder(repository), true) !== 'linked') return 'uncommitted';
+  const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=normal'];
+  const { stdout } = await gitIn(folder, args);
+  if (/^[^#\n]/m.test(stdout) || (await onlyCopiesIn(folder)).length > 0) return 'uncommitted';
+  return { head: /^# branch\.oid ([0-9a-f]+)$/m.exec(stdout)?.[1] };
+}
+
+/** The state of each tip, in the same order. Those that a result contains cost a few git processes altogether. */
+export async function judgeTips(place: RunResults, tips: readonly TaskTip[]): Promise<readonly CommitState[]> {
+  const outside = await commitsOutside(place, tips);
+  const inside = tips.filter(({ commit }) => !outside.has(commit));
+  const own = await ownCommits(place, inside);
+  const states: CommitState[] = [];
+  for (const tip of tips) {
+    if (outside.has(tip.commit)) states.push(await judgeOutside(place, tip));
+    else states.push(own.has(tip) ? 'in-result' : 'unchanged');
+  }
+  return states;
+}
+
+/** Whether one of the tips has work that is neither in the result nor in a branch of the user. */
+export async function hasUnmerged(place: RunResults, tips: readonly TaskTip[]): Promise<boolean> {
+  const outside = await commitsOutside(place, tips);
+  for (const tip of tips) if (outside.has(tip.commit) && (await judgeOutside(place, tip)) === 'unmerged') return true;
+  return false;
+}
+
+/** Includes each tip that no result contains. */
+async function commitsOutside(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<string>> {
+  const commits = tips.map(({ commit }) => commit);
+  if (commits.length === 0 || place.results.length === 0) return new Set(commits);
+  const input = linesOf([...commits, ...place.results.map((result) => `^${result}`)]);
+  return new Set((await gitAt(place, ['rev-list', '--stdin'], { input })).stdout.split('\n'));
+}
+
+/** Of tips that a result contains, those that are the work of their task and not merely its start. */
+async function ownCommits(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<TaskTip>> {
+  if (tips.length === 0) return new Set();
+  const log = await readLog(place, ['--no-walk', '--stdin'], linesOf(tips.map(({ commit }) => commit)));
+  const entries = new Map(log.map((entry) => [entry.id, entry]));
+  const own = new Set(
+    tips.filter(({ commit, taskId }) => entries.get(commit)?.tasks.includes(`${place.run}/${taskId}`)),
+  );
+  const others = tips.filter((tip) => !own.has(tip));
+  if (others.length === 0) return own;
+  // The merge of a tip is newer than the common ancestor of all of them.
+  const commits = new Set(others.map(({ commit }) => commit));
+  const oldest = (await gitAt(place, ['merge-base', '--octopus', ...commits], { exitCodes: [1] })).stdout.trim();
+  const merges = await readLog(place, ['--merges', ...place.results, ...(oldest === '' ? [] : [`^${oldest}`])]);
+  const byMerged = new Map<string | undefined, LogEntry[]>();
+  for (const merge of merges) byMerged.set(merge.parents[1], [...(byMerged.get(merge.parents[1]) ?? []), merge]);
+  for (const tip of others) {
+    if (byMerged.get(tip.commit)?.some((merge) => isLandingOf(merge, place.run, tip.taskId))) own.add(tip);
+  }
+  return own;
+}
+
+async function judgeOutside(place: RunResults, { commit, record, taskId }: TaskTip): Promise<CommitState> {
+  const [head] = place.results;
+  if (head !== undefined) {
+    // The task may have started from the user's newer commits, or from a result that was restacked since.
+    const { base, starts } = (await readRecord(record)) ?? {};
+    const start = await findStart({ ...place, head }, { taskId, commit, starts, base }).catch(ifSwarmError);
+    if (start === commit) return 'unchanged';
+    // The branch has not followed when its commits were squashed or restacked.
+    const search = ['rev-list', '--max-count=1', `--grep=^${taskTrailer(place.run, taskId)}$`];
+    const copy = (await gitAt(place, [...search, ...place.results, `^${commit}`, '--'])).stdout.trim();
+    if (copy !== '' && (await addsNothing(place, { commit: copy, tip: commit }))) return 'in-result';
+  }
+  return (await hasLanded(place, commit)) ? 'landed' : 'unmerged';
+}
+
+function linesOf(items: readonly string[]): string {
+  return items.map((item) => `${item}\n`).join('');
+}
