@@ -274,15 +274,7 @@ async function describeRun(repository: string, leftovers: Leftovers): Promise<re
   let isLanded = true;
   for (const tip of results) isLanded &&= await hasLanded({ repository }, tip);
   const entries = await locateAll(repository, leftovers);
-  const uncommitted = new Set<string>();
-  const tips: TaskTip[] = [];
-  for (const { branch, path, record, task } of entries) {
-    if (task === null) continue;
-    const folder = path === null ? { head: undefined } : await inspectFolder(repository, { path, record });
-    if (folder === 'uncommitted') uncommitted.add(task);
-    const commits = folder === 'uncommitted' ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
-    tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
-  }
+  const { tips, uncommitted } = await readTips(repository, entries, refs);
   const states = await judgeTips({ repository, root: '', run, results }, tips);
   const byTask = new Map<string | undefined, readonly CommitState[]>();
   for (const [at, state] of states.entries())
@@ -295,6 +287,20 @@ async function describeRun(repository: string, leftovers: Leftovers): Promise<re
     if (uncommitted.has(entry.task)) return { ...entry, state: 'uncommitted', landed: false };
     return { ...entry, ...summarize(byTask.get(entry.task) ?? [], { isLanded }) };
   });
+}
+
+/** The branch and HEAD of each task, and the tasks that have uncommitted changes instead. */
+async function readTips(repository: string, entries: readonly Located[], refs: Refs) {
+  const uncommitted = new Set<string>();
+  const tips: TaskTip[] = [];
+  for (const { branch, path, record, task } of entries) {
+    if (task === null) continue;
+    const folder = path === null ? { head: undefined } : await inspectFolder(repository, { path, record });
+    if (folder === 'uncommitted') uncommitted.add(task);
+    const commits = folder === 'uncommitted' ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
+    tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
+  }
+  return { tips, uncommitted };
 }
 
 /** Combines the states of a task's branch and HEAD. `isLanded` refers to the result. */
