@@ -88,6 +88,9 @@ export const MAX_FINISHED_TASKS = 10_000;
 /** Output and notes of finished tasks in total: ten thousand complete outputs would exceed the heap. */
 export const MAX_HISTORY_CHARS = 256 * MIB;
 
+/** Longer chains of dependents count as equal in the order of ready tasks, which bounds the cost of a submission. */
+export const MAX_CHAIN_LENGTH = 32;
+
 export const MAX_DEPENDENCIES = 1_000;
 export const MAX_CAPABILITIES = 100;
 export const MAX_ENV_VARIABLES = 64;

@@ -176,6 +176,7 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.saved !== saved) hash.value({ saved });
   if (before?.earlier !== earlier) hash.value({ earlier: earlier?.at(-1) });
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
+  if (before?.chain !== after.chain) hash.value({ chain: after.chain });
   if (before?.stage !== after.stage) hash.value({ stage: after.stage });
   if (before?.merge === after.merge) return;
   const { result, ...merge } = after.merge ?? {};

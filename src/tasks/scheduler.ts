@@ -12,7 +12,7 @@ import { isPrompt, leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from './task
 
 // Planning only reads the state. The coordinator proposes the plan, and `assign` applies it.
 
-/** Ids of the ready tasks of a run, or of those without one, by priority and then order of submission. */
+/** Ids of the ready tasks of a run, or of those without one, best first. */
 export function readyTasks(state: MachineState, at: number, runId?: string): readonly string[] {
   state.index.setClock(at);
   const slots = [...state.index.ready.values()].flatMap((group) => (group.runId === runId ? [...group.slots] : []));

@@ -1,5 +1,6 @@
 import { MAX_LIVE_TASKS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { extendChains } from './chain.ts';
 import { accept, type Change, forgetTask, refuse } from './change.ts';
 import type { CommandOf, Refusal, TaskResult, TaskSpec } from './command.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
@@ -26,6 +27,8 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
     if (replaced.has(spec.id) || blocksDependents(state, spec.id)) updateDependents(change, spec.id);
   }
   const taskIds = tasks.map((spec) => spec.id);
+  // A replaced task keeps its dependents.
+  extendChains(change, [...taskIds, ...[...replaced].flatMap((id) => [...state.index.dependentsOf(id)])]);
   state.submissions.set(key, taskIds);
   return accept({ taskIds, repeated: false });
 }

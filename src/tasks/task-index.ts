@@ -1,4 +1,5 @@
 import { invariant } from '../protocol/errors.ts';
+import { MAX_CHAIN_LENGTH } from '../protocol/limits.ts';
 import type { Priority } from './command.ts';
 import { MergeIndex } from './merge-index.ts';
 import { OrderedSet, type Slot } from './ordered-set.ts';
@@ -256,12 +257,10 @@ const RANK: Readonly<Record<Priority, number>> = { critical: 0, high: 1, medium:
 /** Work that the merge queue has rejected goes ahead of all new tasks. */
 const RETURNED_RANK = -1;
 
-function readySlot(record: TaskRecord): Slot {
-  return {
-    major: record.merge === undefined ? RANK[record.spec.priority] : RETURNED_RANK,
-    minor: record.order,
-    id: record.id,
-  };
+/** By priority, then the longest chain of dependents, then order of submission. */
+function readySlot({ chain = 0, id, merge, order, spec }: TaskRecord): Slot {
+  const rank = RANK[spec.priority] * (MAX_CHAIN_LENGTH + 1) + (MAX_CHAIN_LENGTH - chain);
+  return { major: merge === undefined ? rank : RETURNED_RANK, minor: order, id };
 }
 
 function finishedSlot(record: TaskRecord): Slot {

@@ -137,6 +137,8 @@ export interface TaskRecord {
   /** Of an attempt in a worktree that began at level 6, outside the merge queue. */
   readonly stage?: 'setup' | 'working';
   readonly merge?: MergeRequest;
+  /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
+  readonly chain?: number;
 }
 
 /** One attempt at a task. `null`: not known (yet). */
