@@ -56,10 +56,10 @@ function linesOf(output: string): readonly string[] {
 const IRRELEVANT: readonly RegExp[] = [
   // Passed, skipped and announced tests, whose names may contain any word.
   /^(?:ok\b|[\u2713\u2714\u221a\u2193\u25b6]|PASS(?:ED)?\b|--- (?:PASS|SKIP)|=== (?:RUN|PAUSE|CONT)|# Subtest:)/,
-  /(?:\.\.\.|:) (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b|# (?:TODO|SKIP)\b/,
+  /\.\.\. (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b|# (?:TODO|SKIP)\b/,
   // Totals and progress.
   /^(?:#|\u2139) \w+ [\d.]+$|^1\.\.\d+$|^(?:Ran|running|Found) \d+ |^FAILED \(\w+=\d|^[.FEsx]+$/,
-  /^(?:Tests?|Test Files|Test Suites|test result):? .*\d|^\u276f .*\(\d+ tests?\b|Failed (?:Tests|Suites) \d/,
+  /^(?:Tests|Test Files|Test Suites):? +\d|^test result: |^\u276f .*\(\d+ tests?\b|Failed (?:Tests|Suites) \d/,
   /^\W*\d+ (?:\w+ )?(?:passed|passing|failed|failing|errors?|problems?)\b|^error: '\d+ subtests? failed'/,
   // Stack frames, excerpts of source code, and the commands that npm echoes.
   /^at .*(?::\d+|<anonymous>)\)?(?: \{)?$|^File ".*", line \d|^>? ?\d+ ?\||^> /,
@@ -72,8 +72,11 @@ const FAILURE: readonly RegExp[] = [
   /\bnot found\b|No such file or directory|Permission denied|Segmentation fault/,
 ];
 
+/** What npm, pnpm, yarn and make print after any failure. */
+const WRAPPER = /^npm (?:error|ERR!)|ELIFECYCLE|^error Command failed|^make(?:\[\d+\])?: \*\*\*/;
+
 function reportsFailure(line: string): boolean {
-  return FAILURE.some((pattern) => pattern.test(line));
+  return !WRAPPER.test(line) && FAILURE.some((pattern) => pattern.test(line));
 }
 
 /** What varies between two runs with the same failure. Other numbers stay: `case 1` and `case 2` are different tests. */
@@ -91,7 +94,10 @@ const VARIABLE: readonly (readonly [RegExp, string])[] = [
   // Addresses, hashes and UUIDs.
   [/\b0x[\da-f]{6,}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b[\da-f]{12,}\b/gi, '<id>'],
   // Counts.
-  [/\b\d+ (?:(?:of|out of) \d+ )?(?:previous )?(test|check|error|warning|failure|failed|passed|target)s?\b/g, '$1'],
+  [
+    /(?<!(?:[Tt]est|[Cc]ase|[Cc]heck|[Ss]tep) #?)\b\d+ (?:(?:of|out of) \d+ )?(?:previous )?(test|check|error|warning|failure|failed|passed|target)s?\b/g,
+    '$1',
+  ],
   [/\s+/g, ' '],
 ];
 
