@@ -102,19 +102,20 @@ async function defer(worktree: Worktree, path: string, files: readonly string[],
  * Has the tools regenerate the lock files that `deferLockConflicts` recorded, and stages them. Call it before each commit;
  * if there are none, it starts no process.
  *
- * @returns what the agent must do first. The lock file then stays pending, unless it was regenerated without versions that
- *   the task had chosen, which is reported once.
+ * @returns what the agent must do first. The lock file then stays pending, unless changes of the task could not be
+ *   kept, which is reported once.
  * @throws SwarmError STOPPED after `signal`; DATA_DAMAGED; as `runGit` does.
  */
 export async function regenerateLockFiles(worktree: Worktree, step: ToolStep): Promise<LockFailure | undefined> {
   const all = await readPending(worktree);
   for (const [at, pending] of all.entries()) {
-    const outcome = (await isMerged(worktree, pending)) ? await regenerate(worktree, pending, step) : { lost: [] };
+    const outcome = (await isMerged(worktree, pending)) ? await regenerate(worktree, pending, step) : {};
     if ('reason' in outcome) return outcome;
     await writePending(worktree, all.slice(at + 1));
-    if (outcome.lost.length === 0) continue;
-    const reason = `${pending.path} was regenerated after a merge conflict and no longer has these versions that you chose: ${outcome.lost.join(', ')}. If the task needs them, update them again with the package manager. Do not edit ${pending.path}.`;
-    return { reason, output: '' };
+    if (outcome.missing !== undefined) {
+      const reason = `After a merge conflict, ${pending.path} lacks ${outcome.missing}. If the task needs them, restore them with the package manager. Do not edit ${pending.path}.`;
+      return { reason, output: '' };
+    }
   }
   return undefined;
 }
@@ -126,16 +127,22 @@ interface LockFile {
   readonly tool: LockTool;
 }
 
+/** The lock file is no longer pending. */
+interface Finished {
+  /** The changes of the task that it lacks, for the agent. */
+  readonly missing?: string;
+}
+
 async function regenerate(
   worktree: Worktree,
   { path, blobs, inputs }: Pending,
   step: ToolStep,
-): Promise<LockFailure | { readonly lost: readonly string[] }> {
+): Promise<LockFailure | Finished> {
   const file = join(worktree.path, path);
   const [base, task] = await Promise.all([readBlob(worktree, blobs.base), readBlob(worktree, blobs.task)]);
   const tool = lockToolOf(path, task);
   // The agent may have removed the lock file or its package since.
-  if (tool === undefined || !isFile(file) || !isFile(join(dirname(file), tool.manifest))) return { lost: [] };
+  if (tool === undefined || !isFile(file) || !isFile(join(dirname(file), tool.manifest))) return {};
   const advice = `Do not edit ${path}: it is regenerated before your work is committed.`;
   const marked = await withMarkers(worktree, inputs);
   if (marked.length > 0) {
@@ -145,6 +152,9 @@ async function regenerate(
   // The agent may have run the tool, which is kept. Markers are from a run of this function that was killed.
   const isInterrupted = (await withMarkers(worktree, [path])).length > 0;
   await gitOn(worktree, isInterrupted ? ['checkout', '--quiet'] : ['add', '--force'], path);
+  if (await loadsCode(lock)) {
+    return { missing: `your changes, because ${tool.command[0]} would have to run code from the repository` };
+  }
   const result = await readFile(file, 'utf8');
   let failure: LockFailure | undefined;
   // A tool may be unable to read a conflict, but able to start from the result's side.
@@ -154,7 +164,8 @@ async function regenerate(
       failure = await runTool(lock, step);
       if (failure !== undefined) continue;
       await gitOn(worktree, ['add', '--force'], path);
-      return { lost: lostUpgrades(tool, { base, task, result: await readFile(file, 'utf8') }) };
+      const lost = lostUpgrades(tool, { base, task, result: await readFile(file, 'utf8') });
+      return lost.length === 0 ? {} : { missing: `these versions that you chose: ${lost.join(', ')}` };
     } finally {
       await gitOn(worktree, ['checkout', '--quiet'], path);
     }
@@ -170,7 +181,7 @@ async function regenerate(
 async function mergeSides({ merge }: LockTool, versions: LockVersions, worktree: Worktree): Promise<string> {
   const { base, task, result } = versions;
   if (merge === 'none') return result;
-  if (merge === 'union') return [...new Set(`${result}\n${task}`.split(/\r?\n/))].join('\n').concat('\n');
+  if (merge === 'union') return `${[...new Set(`${result}\n${task}`.match(/.+/g))].sort().join('\n')}\n`;
   if (merge === 'versions') {
     return ['<<<<<<< result', result, '||||||| base', base || '{}', '=======', task, '>>>>>>> task', ''].join('\n');
   }
@@ -190,8 +201,7 @@ async function mergeSides({ merge }: LockTool, versions: LockVersions, worktree:
 /** Runs the tool, and removes the files that it creates. */
 async function runTool(lock: LockFile, step: ToolStep): Promise<LockFailure | undefined> {
   const { worktree, path, tool } = lock;
-  const [program, ...args] = tool.command;
-  if (await loadsCode(lock)) return { reason: `${program} would run plugins from the repository`, output: '' };
+  const [, ...args] = tool.command;
   const before = new Set(await untracked(worktree));
   try {
     const { end, output } = await withScratch((folder) =>
@@ -208,11 +218,11 @@ async function runTool(lock: LockFile, step: ToolStep): Promise<LockFailure | un
 }
 
 async function isInstalled(lock: LockFile, step: ToolStep): Promise<boolean> {
-  const [argument, accepted] = lock.tool.version;
-  // Some tools read the manifest first, which may have conflict markers.
-  const { end, stdout } = await start(lock, [argument], step);
-  if (end.kind === 'could-not-start' || (end.kind === 'exited' && end.exitCode === 127)) return false;
-  return failureOf(end, step.timeoutMs) !== undefined || (accepted?.test(stdout) ?? true);
+  const { command, version } = lock.tool;
+  // Not started unless necessary: pnpm loads the repository's pnpmfile even to print its version.
+  const folders = absolutePath(step.environment.PATH).split(':');
+  if (!folders.some((folder) => existsSync(join(folder, command[0])))) return false;
+  return version === undefined || version.test((await start(lock, ['--version'], step)).stdout);
 }
 
 /** @throws SwarmError STOPPED after `signal`. */
@@ -228,14 +238,12 @@ async function start(
   return result;
 }
 
-/** Tools read their configuration in the directory of the lock file and in those above it. */
-async function loadsCode({ worktree, path, tool }: LockFile): Promise<boolean> {
+/** Searches the whole worktree: tools also read the files of parent directories and of local dependencies. */
+async function loadsCode({ worktree, tool }: LockFile): Promise<boolean> {
   if (tool.loadsCode === undefined) return false;
   const [name, settings] = tool.loadsCode;
-  for (let folder = posix.dirname(path); ; folder = posix.dirname(folder)) {
-    if (settings.test((await readFile(join(worktree.path, folder, name), 'utf8').catch(ifMissing)) ?? '')) return true;
-    if (folder === '.') return false;
-  }
+  const search = ['grep', '--quiet', '--untracked', '--extended-regexp', '-e', settings, '--', `:(glob)**/${name}`];
+  return (await gitIn(worktree, search, { exitCodes: [1] })).exitCode === 0;
 }
 
 /** False if the merge was aborted, or if the task has started again. */

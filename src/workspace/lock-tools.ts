@@ -7,8 +7,8 @@ export interface LockTool {
   /** Option that gets a temporary directory, for a tool that cannot write its lock file without installing. */
   readonly scratchOption?: string;
   readonly environment?: Readonly<Record<string, string>>;
-  /** Argument that prints the version, and the versions that `command` suits. */
-  readonly version: readonly [argument: string, accepted?: RegExp];
+  /** Matches the output of `--version`, for a program whose versions write different formats. */
+  readonly version?: RegExp;
   /** Name of the manifest next to the lock file. */
   readonly manifest: string;
   /** Matches the paths of the files that the tool reads. */
@@ -22,8 +22,8 @@ export interface LockTool {
   readonly pin?: RegExp;
   /** Matches a lock file that only code of the repository or of a package can reproduce. */
   readonly needsCode?: RegExp;
-  /** Name of a configuration file, and the settings in it that load code and cannot be turned off. */
-  readonly loadsCode?: readonly [file: string, settings: RegExp];
+  /** A file name, and a POSIX extended regular expression for settings in it that load code and cannot be turned off. */
+  readonly loadsCode?: readonly [file: string, settings: string];
 }
 
 /** Corepack must neither edit the manifest nor read settings from the repository. */
@@ -33,7 +33,6 @@ const NPM: LockTool = {
   // `--git`: an .npmrc can name any program as git.
   command: ['npm', 'install', '--package-lock-only', '--package-lock', '--ignore-scripts', '--no-audit', '--git=git'],
   environment: { ...COREPACK, npm_config_fund: 'false', npm_config_update_notifier: 'false' },
-  version: ['--version'],
   manifest: 'package.json',
   inputs: /(?:^|\/)(?:package\.json|\.npmrc)$/,
   merge: 'versions',
@@ -41,10 +40,18 @@ const NPM: LockTool = {
 };
 
 const PNPM: LockTool = {
-  command: ['pnpm', 'install', '--lockfile-only', '--no-frozen-lockfile', '--ignore-scripts', '--ignore-pnpmfile'],
-  // Otherwise pnpm downloads and runs the version that the manifest names, from the registry that the repository names.
-  environment: { ...COREPACK, npm_config_manage_package_manager_versions: 'false', pnpm_config_pm_on_fail: 'ignore' },
-  version: ['--version'],
+  command: [
+    'pnpm',
+    'install',
+    '--lockfile-only',
+    '--no-frozen-lockfile',
+    '--ignore-scripts',
+    '--ignore-pnpmfile',
+    // Otherwise pnpm runs the version that the manifest names, from the registry that the repository names.
+    '--config.manage-package-manager-versions=false',
+    '--config.pm-on-fail=ignore',
+  ],
+  environment: COREPACK,
   manifest: 'package.json',
   inputs: /(?:^|\/)(?:package\.json|pnpm-workspace\.yaml|\.npmrc)$/,
   merge: 'hunks',
@@ -54,15 +61,19 @@ const PNPM: LockTool = {
 
 const YARN_PIN = /^"?(?<name>@?[^@\s"]+)@.*:\r?\n {2}version:? "?(?<version>[^"\s]+)/gm;
 
+const YARN_PLUGINS = ['.yarnrc.yml', '^[^#]*plugins["\' ]*:'] as const;
+
 const YARN_CLASSIC: LockTool = {
   command: ['yarn', 'install', '--ignore-scripts', '--ignore-engines', '--non-interactive', '--no-bin-links'],
   scratchOption: '--modules-folder',
   environment: { ...COREPACK, YARN_IGNORE_PATH: '1' },
-  version: ['--version', /^1\./],
+  version: /^1\./,
   manifest: 'package.json',
   inputs: /(?:^|\/)(?:package\.json|\.yarnrc|\.npmrc)$/,
   merge: 'hunks',
   pin: YARN_PIN,
+  // The installed program may be a later version, which loads them even to print its version.
+  loadsCode: YARN_PLUGINS,
 };
 
 const YARN_BERRY: LockTool = {
@@ -74,13 +85,13 @@ const YARN_BERRY: LockTool = {
     YARN_ENABLE_IMMUTABLE_INSTALLS: 'false',
   },
   // `--mode` is new in version 3.
-  version: ['--version', /^(?![012]\.)\d/],
+  version: /^(?![012]\.)\d/,
   manifest: 'package.json',
   inputs: /(?:^|\/)(?:package\.json|\.yarnrc\.yml)$/,
   merge: 'hunks',
   pin: YARN_PIN,
   needsCode: /@exec:/,
-  loadsCode: ['.yarnrc.yml', /\bplugins\b/],
+  loadsCode: YARN_PLUGINS,
 };
 
 const TOML_PIN = /^name = "(?<name>[^"]+)"\r?\nversion = "(?<version>[^"]+)"/gm;
@@ -89,7 +100,6 @@ const CARGO: LockTool = {
   command: ['cargo', 'update', '--workspace'],
   // Cargo asks the compiler for its version, and .cargo/config.toml can name any program as the compiler.
   environment: { CARGO_BUILD_RUSTC: 'rustc', RUSTC_WRAPPER: '', RUSTC_WORKSPACE_WRAPPER: '' },
-  version: ['--version'],
   manifest: 'Cargo.toml',
   inputs: /(?:^|\/)Cargo\.toml$/,
   merge: 'none',
@@ -98,19 +108,21 @@ const CARGO: LockTool = {
 
 const UV: LockTool = {
   command: ['uv', 'lock', '--no-build'],
-  version: ['--version'],
   manifest: 'pyproject.toml',
   inputs: /(?:^|\/)(?:pyproject|uv)\.toml$/,
   merge: 'none',
   pin: TOML_PIN,
+  // With `--no-build`, uv replaces a version that has no wheel with another, and still builds the project itself.
+  needsCode: /^sdist = .*\r?\n(?!wheels)|^source = \{ git /m,
+  loadsCode: ['pyproject.toml', '^[^#]*dynamic["\' ]*='],
 };
 
 const GO: LockTool = {
   command: ['go', 'mod', 'tidy'],
-  version: ['version'],
   manifest: 'go.mod',
   inputs: /(?:^|\/)go\.(?:mod|work)$|\.go$/,
-  merge: 'union',
+  // The versions are in go.mod, and `tidy` restores every checksum. It would not sort a union that is complete.
+  merge: 'none',
 };
 
 const TOOLS: ReadonlyMap<string, LockTool> = new Map([
@@ -121,7 +133,7 @@ const TOOLS: ReadonlyMap<string, LockTool> = new Map([
   ['Cargo.lock', CARGO],
   ['uv.lock', UV],
   ['go.sum', GO],
-  ['go.work.sum', { ...GO, command: ['go', 'list', '-m', 'all'], manifest: 'go.work' }],
+  ['go.work.sum', { ...GO, command: ['go', 'list', '-m', 'all'], manifest: 'go.work', merge: 'union' }],
 ]);
 
 /** True if the file at `path` is a lock file of a supported package manager. */
