@@ -35,11 +35,11 @@ export function resultBranch(run: string): string {
 
 /** The private ref that pins the head of a run's result. It is ahead of the result branch if that could not follow. */
 export function headRef(run: string): string {
-  return `${privateRefs(run)}head`;
+  return `${privatePrefix(run)}head`;
 }
 
 /** The prefix of a run's refs that are not branches. */
-export function privateRefs(run: string): string {
+export function privatePrefix(run: string): string {
   return `refs/raft-manager/${refName(run)}/`;
 }
 
@@ -137,7 +137,7 @@ export async function resultTip(place: Omit<RunPlace, 'root'>): Promise<string |
   if (place.head !== undefined) return place.head;
   const branch = await commitOf(place, `refs/heads/${resultBranch(place.run)}`);
   if (branch === undefined) return undefined;
-  const head = await commitOf(place, `${privateRefs(place.run)}behind`);
+  const head = await commitOf(place, `${privatePrefix(place.run)}behind`);
   return head === undefined || (await isMergedInto(place, head, branch)) ? branch : head;
 }
 

@@ -16,7 +16,6 @@ import {
   type RunPlace,
   refName,
   resultBranch,
-  startOf,
   taskBranch,
   type Worktree,
 } from './place.ts';
@@ -29,11 +28,12 @@ import {
   type WorktreeRecord,
   writeRecord,
 } from './record.ts';
+import { ownStart } from './task-start.ts';
 
 /** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
   readonly branch: string;
-  /** Commit at which the branch has left `result`. */
+  /** The `ownStart` of its HEAD when it was opened. */
   readonly start: string;
   /** True if its files were checked out just now; false if an earlier attempt worked in it. */
   readonly isNew: boolean;
@@ -88,7 +88,7 @@ export async function openWorktree(
   const worktree = await openFolder(place, { name: refName(taskId), branch, onLocked, signal });
   try {
     const head = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-    return { ...worktree, branch, start: await startOf(place, head) };
+    return { ...worktree, branch, start: await ownStart(worktree, head) };
   } catch (error) {
     worktree.release();
     throw error;

@@ -89,6 +89,18 @@ test('a second run that begins with the work of the first continues its pull req
   expect(tipOf('raft/r1/result')).toBe(repository.git('rev-parse', 'raft/r2/result'));
 });
 
+test('the head is pushed, and not the foreign commits of the result branch', async () => {
+  const { gh, repository, tipOf } = await withRemote();
+  const plan = await planPullRequest(gh, repository.top);
+  await merge(repository, 'one');
+  const head = repository.git('rev-parse', 'raft/r1/result');
+  repository.git('update-ref', 'refs/raft-manager/r1/head', head);
+  repository.git('checkout', '--quiet', 'raft/r1/result');
+  repository.commit({ 'foreign.txt': '' });
+  await openPullRequest(gh, { place: repository.place, plan, tasks: [MERGED], verify: [] });
+  expect(tipOf('raft/r1/result')).toBe(head);
+});
+
 const failing =
   (exitCode: number | undefined, stderr = ''): Tool =>
   async () => ({ exitCode, stdout: '', stderr });
