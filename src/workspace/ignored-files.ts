@@ -6,13 +6,15 @@ import { gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { isNeverCommitted } from './worktree.ts';
 
+type Folder = Pick<Worktree, 'path' | 'record'>;
+
 /** A folder with more files is listed as one entry. */
 const MAX_FILES_OF_FOLDER = 10;
 /** Larger files are compared by size only. */
 const MAX_COMPARED_BYTES = 1024 * 1024;
 
 /** Paths that git does not track, which after a commit are the ignored ones. A folder is one entry, and ends with `/`. */
-export async function untrackedIn(worktree: Worktree): Promise<readonly string[]> {
+export async function untrackedIn(worktree: Folder): Promise<readonly string[]> {
   const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--others', '--directory']);
   return stdout.split('\0').filter((path) => path !== '');
 }
@@ -21,7 +23,7 @@ export async function untrackedIn(worktree: Worktree): Promise<readonly string[]
  * The untracked paths of a task's worktree that `clean` lacks, or has with other content: what `verify` saw in the worktree
  * only. Installed packages and caches come last.
  */
-export async function missingFrom(clean: Worktree, worktree: Worktree): Promise<readonly string[]> {
+export async function missingFrom(clean: Folder, worktree: Folder): Promise<readonly string[]> {
   const folders = { own: worktree.path, clean: clean.path };
   const found: string[] = [];
   for (const entry of await untrackedIn(worktree))
@@ -73,6 +75,14 @@ export async function keptPaths({ record }: Pick<Worktree, 'record'>): Promise<r
  */
 export async function keepFor({ record }: Pick<Worktree, 'record'>, paths: readonly string[]): Promise<void> {
   await changeRecord(record, { kept: [...new Set(paths)].filter((path) => !isNeverCommitted(path)) });
+}
+
+/** What a clean checkout has after `verify` has passed is committed or generated, so it is no reason to keep a worktree. */
+export async function narrowKept(worktree: Folder, clean: Folder): Promise<void> {
+  const kept = await keptPaths(worktree);
+  if (kept.length === 0) return;
+  const isRelated = (path: string): boolean => kept.some((one) => one.startsWith(path) || path.startsWith(one));
+  await keepFor(worktree, (await missingFrom(clean, worktree)).filter(isRelated));
 }
 
 /** Those of `keptPaths` that still hold a file which is not committed. */

@@ -45,7 +45,8 @@ async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: 
   return findStart(place, { taskId, commit, starts, base });
 }
 
-async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
+/** The worktree of a task, without locking it; undefined if this machine has none. `id` is the bare id. */
+export async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
   const record = recordFolder(place, refName(bareId(id)));
   const stored = await readRecord(record);
   if (stored === undefined || !existsSync(stored.path) || !(await isRegistered(record, stored))) return undefined;

@@ -17,6 +17,7 @@ import { CommandSession } from '../client/session.ts';
 import type { Blobs } from '../data-dir/blob-store.ts';
 import type { AddressBook, InstanceRegistry } from '../data-dir/endpoints.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { MergeSettings } from '../merge-queue/keeper.ts';
 import type { AttemptRunner } from '../worker/attempt.ts';
 import { openAttempt } from '../worker/attempt-context.ts';
 import { Worker } from '../worker/worker.ts';
@@ -49,6 +50,8 @@ export interface InstanceOptions extends ClientSurroundings {
   readonly folder: SwarmFolder;
   readonly machine: TaskMachine;
   readonly runAttempt: AttemptRunner;
+  /** Absent: it never holds a merge queue. */
+  readonly merging?: MergeSettings;
   /** Name of the instance in its folder; the member id may differ. */
   readonly name: NodeId;
   readonly addresses: Pick<AddressBook, keyof AddressBook>;

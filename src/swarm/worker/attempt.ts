@@ -20,6 +20,7 @@ import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
+import type { LocalQueues } from '../merge-queue/queue-log.ts';
 import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
@@ -59,6 +60,7 @@ interface Attempt {
   /** Aborted with reason `lost` (cancelled, expired, taken over) or `stopping`. */
   readonly signal: AbortSignal;
   readonly context: AttemptContext;
+  readonly queues: Pick<LocalQueues, 'logOf'>;
 }
 
 /** Runs one attempt from pre hook to post hook. Never throws. */

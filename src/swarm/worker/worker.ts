@@ -19,6 +19,8 @@ import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task.ts';
 import { withUnpriced } from '../../tasks/usage.ts';
 import { retry, tolerate } from '../client/retry.ts';
 import type { CommandSession } from '../client/session.ts';
+import { type MergeSettings, QueueKeeper } from '../merge-queue/keeper.ts';
+import { concernsQueues, LocalQueues } from '../merge-queue/queue-log.ts';
 import type { AttemptEnd, AttemptRunner } from './attempt.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import { type HeldLease, LeaseRenewer } from './lease-renewer.ts';
@@ -41,6 +43,8 @@ export interface WorkerOptions {
   readonly session: Pick<CommandSession, 'execute'>;
   readonly runAttempt: AttemptRunner;
   openAttempt(task: TaskFence): AttemptContext;
+  /** Absent: it never holds a merge queue. */
+  readonly merging?: MergeSettings | undefined;
   /** Writes to the operator's log. */
   onTrouble(error: unknown): void;
   /** Default: that of the process. */
@@ -73,6 +77,8 @@ export class Worker {
   readonly #options: WorkerOptions;
   readonly #clock: Clock;
   readonly #leases: LeaseRenewer;
+  readonly #queues: LocalQueues;
+  readonly #keeper: QueueKeeper | undefined;
   readonly #running = new Set<RunningAttempt>();
   /** `withdrawn`: it starts nothing, and keeps the attempts that run. */
   #phase: 'joining' | 'working' | 'withdrawn' | 'leaving' = 'joining';
@@ -93,6 +99,10 @@ export class Worker {
       },
       onTrouble: (error) => this.#onRefused(error),
     });
+    const queues = new LocalQueues(options.machine, options.session);
+    const isWorking = (): boolean => options.capacity > 0 && this.#phase === 'working';
+    this.#queues = queues;
+    this.#keeper = options.merging && new QueueKeeper({ ...options, ...options.merging, isWorking, queues });
   }
 
   /** Registers this instance, which releases what its earlier process held. Also ends when the node stops. */
@@ -125,6 +135,8 @@ export class Worker {
   }
 
   onApplied(events: readonly TaskEvent[]): void {
+    const isQueueChanged = concernsQueues(events);
+    if (isQueueChanged) this.#queues.onChanged();
     for (const event of events) {
       if (event.type === 'instance') this.#onInstance(event.instanceId);
       if (event.type === 'level') this.#onLevel();
@@ -132,6 +144,7 @@ export class Worker {
       if (event.type === 'task') this.#onTask(event.taskId);
       if (this.#isGrant(event)) this.#leases.schedule();
     }
+    if (isQueueChanged || events.some(({ type }) => type === 'instance')) this.#keeper?.look();
   }
 
   #isGrant(event: TaskEvent): boolean {
@@ -143,11 +156,13 @@ export class Worker {
   /** A snapshot replaced the state, so events of the assignments in between are missing. */
   onRestored(): void {
     const { machine, instanceId } = this.#options;
+    this.#queues.onChanged();
     this.#onInstance(instanceId);
     this.#onLevel();
     const touched = [...this.#running].map(({ taskId }) => taskId);
     for (const taskId of [...touched, ...machine.heldBy(instanceId)]) this.#onTask(taskId);
     this.#leases.schedule();
+    this.#keeper?.look();
   }
 
   /**
@@ -189,7 +204,7 @@ export class Worker {
     this.#leases.stop();
     const running = [...this.#running];
     for (const { abort } of running) abort.abort(reason);
-    await Promise.all(running.map(({ finished }) => finished));
+    await Promise.all([...running.map(({ finished }) => finished), this.#keeper?.stop()]);
   }
 
   /**
@@ -261,7 +276,7 @@ export class Worker {
     const held = { taskId: record.id, fence };
     if (state === 'unconfirmed') await session.execute({ kind: 'start', ...held });
     const context = openAttempt(held);
-    const end = await runAttempt({ record, fence, signal, context });
+    const end = await runAttempt({ record, fence, signal, context, queues: this.#queues });
     await this.#report(held, end, signal);
   }
 

@@ -1,0 +1,99 @@
+/** One batch on its way through stacking and verification. */
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Batch } from '../../tasks/merge-policy.ts';
+import type { RequestView } from '../../tasks/queue-view.ts';
+import { lineOf } from './back-off.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+
+/** `error`: no work is to blame. `empty`: nothing could be stacked. */
+type BuildEnd = CheckOutcome | { readonly kind: 'error'; readonly error: unknown } | { readonly kind: 'empty' };
+
+interface BuildOrder {
+  readonly workspace: MergeWorkspace;
+  readonly parent: string;
+  readonly batch: Batch;
+  readonly signal: AbortSignal;
+}
+
+export class Build {
+  readonly batch: Batch;
+  readonly parent: string;
+  #candidate: Candidate | undefined;
+  #end: BuildEnd | undefined;
+  #done: Promise<void> = Promise.resolve();
+  readonly #workspace: MergeWorkspace;
+  readonly #abort = new AbortController();
+  readonly #signal: AbortSignal;
+
+  constructor({ batch, parent, signal, workspace }: BuildOrder) {
+    this.batch = batch;
+    this.parent = parent;
+    this.#workspace = workspace;
+    this.#signal = AbortSignal.any([signal, this.#abort.signal]);
+  }
+
+  /** Undefined if stacking has failed. */
+  get candidate(): Candidate | undefined {
+    return this.#candidate;
+  }
+
+  /** The parent of the next build. */
+  get commit(): string {
+    return this.#candidate?.commit ?? this.parent;
+  }
+
+  /** The requests that the outcome is about. */
+  get stacked(): readonly RequestView[] {
+    const stacked = this.#candidate && new Set(this.#candidate.stacked.map(({ taskId }) => taskId));
+    return this.batch.requests.filter(({ taskId }) => stacked?.has(taskId) ?? true);
+  }
+
+  /** Undefined while it is verified. */
+  get end(): BuildEnd | undefined {
+    return this.#end;
+  }
+
+  /** Resolves when `end` is known. Never rejects. */
+  get done(): Promise<void> {
+    return this.#done;
+  }
+
+  /** Never rejects: an error is the end of the build. */
+  async stack(): Promise<void> {
+    const { batch, parent } = this;
+    try {
+      this.#candidate = await this.#workspace.stack({ batch, parent, signal: this.#signal });
+      if (this.#candidate.stacked.length === 0 && this.#candidate.conflicts.length > 0) this.#finish({ kind: 'empty' });
+    } catch (error) {
+      this.#finish(this.#endOf(error));
+    }
+  }
+
+  /** Starts the verification, unless the build has already ended. */
+  verify(onOutput: (text: string) => void): void {
+    if (this.#candidate === undefined || this.#end !== undefined) return;
+    this.#done = this.#candidate.verify({ signal: this.#signal, onOutput }).then(
+      (outcome) => this.#finish(outcome),
+      (error: unknown) => this.#finish(this.#endOf(error)),
+    );
+  }
+
+  /** Ends its commands, and frees its checkout. */
+  async abort(): Promise<void> {
+    this.#abort.abort();
+    await this.#done;
+    this.#candidate?.release();
+  }
+
+  #finish(end: BuildEnd): void {
+    this.#end = end;
+    this.#candidate?.release();
+  }
+
+  /** Work that git cannot merge or check out must not block the queue, so it fails like work that does not pass. */
+  #endOf(error: unknown): BuildEnd {
+    const isBlameless = this.batch.requests.length === 0 || this.#signal.aborted || this.#workspace.isTransient(error);
+    if (isBlameless || !(error instanceof SwarmError)) return { kind: 'error', error };
+    return { kind: 'failed', failure: { code: 'MERGE_FAILED', reason: lineOf(error), output: '' } };
+  }
+}

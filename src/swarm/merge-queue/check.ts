@@ -1,0 +1,45 @@
+/** Runs the `setup` and `verify` of a task, and describes their failures. */
+import { present } from '../../protocol/present.ts';
+import type { Failure } from '../../tasks/merge-policy.ts';
+import type { Worktree } from '../../workspace/place.ts';
+import { runSetup, runVerify, STEP_TIMEOUT_MS, type StepResult } from '../../workspace/step.ts';
+import { firstLine, outputTail } from '../worker/worktree-feedback.ts';
+import type { CheckOutcome } from './port.ts';
+
+export interface CheckOptions {
+  readonly environment: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+  onOutput(text: string): void;
+}
+
+/** Runs `setup` if the worktree needs it, and returns its failure. @throws the reason of `signal`. */
+export async function checkSetup(
+  worktree: Worktree,
+  command: string,
+  options: CheckOptions,
+): Promise<Failure | undefined> {
+  const result = await runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS });
+  options.signal.throwIfAborted();
+  return failureOf(result, { code: 'SETUP_FAILED', command });
+}
+
+/** `jobs`: maximum concurrent runs on this machine. @throws the reason of `signal`. */
+export async function checkVerify(
+  worktree: Worktree,
+  command: string,
+  { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
+): Promise<CheckOutcome> {
+  options.onOutput(`verify: ${command}\n`);
+  const result = await runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) });
+  options.signal.throwIfAborted();
+  const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
+  return failure === undefined ? { kind: 'passed', output: outputTail(result.output) } : { kind: 'failed', failure };
+}
+
+function failureOf(
+  { kind, output, reason = kind }: StepResult,
+  { code, command }: Pick<Failure, 'code'> & { readonly command: string },
+): Failure | undefined {
+  if (kind === 'passed') return undefined;
+  return { code, reason: `"${firstLine(command)}" failed: ${firstLine(reason)}`, output: outputTail(output) };
+}

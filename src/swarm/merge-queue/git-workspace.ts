@@ -1,0 +1,169 @@
+/** The repository of a merge queue on this machine. */
+import { type Environment, lackingVariable } from '../../hooks/environment.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import type { Batch } from '../../tasks/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
+import { bareId } from '../../tasks/task-id.ts';
+import { clip } from '../../tasks/text.ts';
+import { makeClean } from '../../workspace/clean-checkout.ts';
+import { missingFrom, narrowKept } from '../../workspace/ignored-files.ts';
+import { isTransient } from '../../workspace/infrastructure.ts';
+import { openCheckout } from '../../workspace/merge-checkout.ts';
+import type { RunPlace, Worktree } from '../../workspace/place.ts';
+import { dropStaging, fetchCommits, followHead, followTasks, pinCandidate } from '../../workspace/result-branch.ts';
+import { stackWork, updateResult } from '../../workspace/stack.ts';
+import { worktreeOf } from '../../workspace/task-work.ts';
+import { taskEnvironment } from '../worker/task-environment.ts';
+import { checkSetup, checkVerify } from './check.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+
+export interface GitWorkspaceOptions {
+  /** Called when the repository is first needed, and again after an error. */
+  place(): Promise<RunPlace>;
+  /** The environment of this process. Commands get the same part of it as the task's own. */
+  readonly environment: Environment;
+  /** The variables that describe the holder and the swarm, such as `AGENT_ID`. */
+  variables(task: CheckedTask): Readonly<Record<string, string>>;
+  /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
+  readonly verifyJobs?: number | undefined;
+  /** For decisions without tasks. Default: the remote of the tasks in the queue. */
+  readonly remote?: string | undefined;
+}
+
+type Stacked = Omit<Candidate, 'release' | 'verify'>;
+type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
+
+/** Ignored paths that a rejection names. */
+const MAX_IGNORED = 200;
+
+export class GitWorkspace implements MergeWorkspace {
+  readonly isTransient = isTransient;
+  readonly #options: GitWorkspaceOptions;
+  #place: RunPlace | undefined;
+  /** Set once something is pinned. */
+  #pinned: { readonly remote: string | undefined } | undefined;
+
+  constructor(options: GitWorkspaceOptions) {
+    this.#options = options;
+  }
+
+  whyUnable({ envFrom = [] }: CheckedTask): string | undefined {
+    return lackingVariable(this.#options.environment, envFrom);
+  }
+
+  async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
+    const place = { ...(await this.#open()), head: parent };
+    const { onto = parent, requests, task } = batch;
+    const commits = [parent, onto, ...requests.map(({ work }) => work.commit)];
+    await fetchCommits(place, commits, { remote: task.worktree.remote, signal });
+    const checkout = await openCheckout(place, { signal });
+    try {
+      const stacked = await stack(checkout, batch, { parent, signal });
+      const verify: Candidate['verify'] = (options) => this.#verify(checkout, { ...stacked, task }, options);
+      return { ...stacked, verify, release: () => checkout.release() };
+    } catch (error) {
+      checkout.release();
+      throw error;
+    }
+  }
+
+  async #verify(
+    checkout: Worktree,
+    { commit, stacked, task }: Stacked & Pick<Batch, 'task'>,
+    options: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const { environment: own, variables, verifyJobs: jobs } = this.#options;
+    const { setup, verify } = task.worktree;
+    if (verify === undefined) return { kind: 'passed', output: '' };
+    await makeClean(checkout, commit, options);
+    const environment = {
+      ...taskEnvironment(task, own, checkout),
+      ...variables(task),
+      TASK_ID: bareId(task.taskId),
+      TASK_IDS: stacked.map(({ taskId }) => bareId(taskId)).join(' '),
+      TASK_ATTEMPT: String(task.attempts),
+      FENCE: String(task.lease?.fence ?? 0),
+    };
+    const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, { ...options, environment });
+    const outcome: CheckOutcome =
+      failure === undefined
+        ? await checkVerify(checkout, verify, { ...options, environment, jobs })
+        : { kind: 'failed', failure };
+    return compareWithWorktrees(checkout, stacked, outcome);
+  }
+
+  async pin(commit: string, { fence, signal, task }: Options<'pin'>): Promise<void> {
+    const { remote } = task.worktree;
+    this.#pinned = { remote: remote ?? this.#pinned?.remote };
+    await pinCandidate(await this.#open(), { commit, fence, remote, signal });
+  }
+
+  async follow(
+    { decision, head, replaced, requests }: QueueView,
+    options: Options<'follow'>,
+  ): Promise<string | undefined> {
+    const place = await this.#open();
+    const remote = this.#options.remote ?? requests.find(({ worktree }) => worktree.remote)?.worktree.remote;
+    const shared = { remote, signal: options.signal };
+    this.#pinned ??= { remote };
+    await fetchCommits(place, [head], shared);
+    const notice = await followHead(place, { ...options, head, previous: replaced, remote });
+    const moves = decision?.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) })) ?? [];
+    await followTasks(place, moves, shared);
+    return notice;
+  }
+
+  async unpin(fence: number): Promise<void> {
+    if (this.#pinned !== undefined) await dropStaging(await this.#open(), { fence, ...this.#pinned });
+  }
+
+  async #open(): Promise<RunPlace> {
+    this.#place ??= await this.#options.place();
+    return this.#place;
+  }
+}
+
+async function stack(
+  checkout: Worktree,
+  { onto, requests, task }: Batch,
+  { parent, signal }: { readonly parent: string; readonly signal: AbortSignal },
+): Promise<Stacked> {
+  const { history, remote } = task.worktree;
+  const nothing = { commit: parent, stacked: [], conflicts: [], rewritten: [] };
+  if (requests.length === 0) {
+    const update = onto && (await updateResult(checkout, { head: parent, onto, history, remote, signal }));
+    if (!update) return nothing;
+    if (update.kind === 'updated') return { ...nothing, commit: update.commit, rewritten: update.rewritten };
+    return { ...nothing, conflicts: [{ taskId: task.taskId, files: update.files }] };
+  }
+  const ids = new Map(requests.map(({ taskId }) => [bareId(taskId), taskId]));
+  const named = <T extends { readonly taskId: string }>(one: T): T => ({ ...one, taskId: ids.get(one.taskId) ?? '' });
+  const work = requests.map((request) => ({ ...request.work, taskId: bareId(request.taskId) }));
+  const { conflicts, stacked, ...rest } = await stackWork(checkout, work, { parent, history, remote, signal });
+  return { ...rest, stacked: stacked.map(named), conflicts: conflicts.map(named) };
+}
+
+/**
+ * A task that fails alone may depend on ignored files of its worktree, so the failure names them. After a pass, what the
+ * clean checkout has too is no reason to keep a worktree.
+ */
+async function compareWithWorktrees(
+  clean: Worktree,
+  stacked: Stacked['stacked'],
+  outcome: CheckOutcome,
+): Promise<CheckOutcome> {
+  if (outcome.kind === 'failed' && stacked.length > 1) return outcome;
+  for (const { taskId } of stacked) {
+    const worktree = await worktreeOf(clean.place, bareId(taskId));
+    if (worktree === undefined) continue;
+    if (outcome.kind === 'failed') {
+      const ignored = (await missingFrom(clean, worktree)).slice(0, MAX_IGNORED);
+      return {
+        ...outcome,
+        failure: { ...outcome.failure, ignored: ignored.map((path) => clip(path, MAX_LINE_CHARS)) },
+      };
+    }
+    await narrowKept(worktree, clean);
+  }
+  return outcome;
+}

@@ -1,0 +1,69 @@
+/** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
+import type { ResultValues, TaskCommand } from '../../tasks/command.ts';
+import type { Batch, Failure } from '../../tasks/merge-policy.ts';
+import type { Rewrite } from '../../tasks/queue-command.ts';
+import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
+import type { ExecuteOptions } from '../port.ts';
+
+export interface QueueReading {
+  /** Undefined if the queue does not exist. */
+  readonly view: QueueView | undefined;
+  /** Resolves when the queue may differ from `view`, or `signal` is aborted. */
+  changed(signal: AbortSignal): Promise<void>;
+}
+
+/** One queue in the log. */
+export interface QueueLog {
+  readonly name: string;
+  /** May lag behind the log, but includes the effect of every command that `execute` has returned. */
+  read(): Promise<QueueReading>;
+  execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]>;
+}
+
+/** `output`: the end of the output of `verify`. */
+export type CheckOutcome =
+  | { readonly kind: 'passed'; readonly output: string }
+  | { readonly kind: 'failed'; readonly failure: Failure };
+
+/** Work that is stacked on a parent. Task ids are those of the log. */
+export interface Candidate {
+  /** The parent if nothing was stacked. */
+  readonly commit: string;
+  /** In the order of the batch. `commit`: the task's commit that the candidate contains. */
+  readonly stacked: readonly { readonly taskId: string; readonly commit: string }[];
+  /** Work that was left out. Without requests, the one entry means that the parent conflicts with `Batch.onto`. */
+  readonly conflicts: readonly { readonly taskId: string; readonly files: readonly string[] }[];
+  /** Commits of the result that the candidate replaces. */
+  readonly rewritten: readonly Rewrite[];
+  /** Runs `setup` and `verify` in a clean checkout. Passes immediately without a `verify`. At most once. */
+  verify(options: { readonly signal: AbortSignal; onOutput(text: string): void }): Promise<CheckOutcome>;
+  /** Frees its checkout. Repeatable. */
+  release(): void;
+}
+
+/** The repository of a queue on one machine. Operational errors are `SwarmError`s, after which a call can be repeated. */
+export interface MergeWorkspace {
+  /** Why this machine cannot verify the task; undefined if it can. */
+  whyUnable(task: CheckedTask): string | undefined;
+  /** True if waiting may resolve the error, so that no work is to blame for it. */
+  isTransient(error: unknown): boolean;
+  /** Moves no ref. The caller must `release` the candidate. */
+  stack(order: { readonly parent: string; readonly batch: Batch; readonly signal: AbortSignal }): Promise<Candidate>;
+  /** Makes a candidate durable, and available to any later holder. */
+  pin(
+    commit: string,
+    options: { readonly fence: number; readonly task: CheckedTask; readonly signal: AbortSignal },
+  ): Promise<void>;
+  /**
+   * Moves the result branch to the head, and the branches of the tasks of its decision. Harmless if `view` is outdated.
+   * `confirm` throws unless the caller still holds the queue.
+   *
+   * @returns a notice for the user if the result branch could not simply follow.
+   */
+  follow(
+    view: QueueView,
+    options: { readonly signal: AbortSignal; confirm(): Promise<void> },
+  ): Promise<string | undefined>;
+  /** Removes the pins up to this fence. Only when no decision is pending. */
+  unpin(fence: number): Promise<void>;
+}
