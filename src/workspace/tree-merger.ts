@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { SwarmError } from '../protocol/errors.ts';
+import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { mkdir, rm } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf } from '../shell/git.ts';
 import { gitIn, type Worktree } from './place.ts';
@@ -111,7 +111,14 @@ export class TreeMerger {
     }
     // With `--no-commit`, git merges into the index and ignores HEAD.
     const pick = ['cherry-pick', '--no-commit', ...(await this.#strategyOptions()), change];
-    return this.#mergeWith(pick, { ours, base, theirs });
+    const sides = { ours, base, theirs };
+    try {
+      return await this.#mergeWith(pick, sides);
+    } catch (error) {
+      // The strategy of git before 2.34 cannot write a file whose line endings contradict its attributes.
+      if (!messageOf(error).includes('add_cacheinfo')) throw error;
+      return this.#mergeWith([...pick, '--strategy-option=renormalize'], sides);
+    }
   }
 
   /**
