@@ -6,8 +6,6 @@ import { lockError, oneLine } from './infrastructure.ts';
 import { gitAt, gitFolder, type RunPlace, refName } from './place.ts';
 import type { OpenOptions } from './worktree.ts';
 
-export { privatePrefix } from './place.ts';
-
 /** Git holds the lock of a ref for milliseconds, so an older one belongs to a process that was killed. */
 const STALE_LOCK_MS = 60_000;
 /** How long git waits for another process that updates the same ref. */
@@ -30,6 +28,11 @@ export interface RefUpdate {
 /** Prefix of a run's branches, both locally and in the remote. */
 export function branchPrefix(run: string): string {
   return `refs/heads/raft/${refName(run)}/`;
+}
+
+/** Prefix of a run's local refs that are not branches. */
+export function privatePrefix(run: string): string {
+  return `refs/raft-manager/${refName(run)}/`;
 }
 
 /** The local refs with these full names or prefixes, by full name. */
