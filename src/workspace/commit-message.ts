@@ -24,7 +24,7 @@ const PROPOSAL = /^[\s>#-]{0,8}([*_`]{0,3})COMMIT([*_`]{0,3}):(.*)$/;
 const PROPOSAL_END = /^\s*```|^\W{0,8}NO CHANGES\W{0,8}:/;
 
 /** `text` without escape sequences and hidden characters, with `\n` as the only line break. */
-export function withoutControls(text: string): string {
+function withoutControls(text: string): string {
   return stripVTControlCharacters(text)
     .replace(/\r\n?|[\u2028\u2029]/g, '\n')
     .replace(HIDDEN, '');
