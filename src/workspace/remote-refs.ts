@@ -80,7 +80,8 @@ export async function pushRefs(
     if (answer.exitCode === 0) continue;
     const rejected = answer.stdout.split('\n').filter((line) => line.startsWith('!'));
     // The client checks a lease against the advertised value, and the remote checks again under the lock.
-    const races = answer.output.match(/but expected|reference already exists/g)?.length ?? 0;
+    // Its error names the ref. The status is no help: recent releases report a lock file as "reference already exists".
+    const races = answer.output.match(/cannot lock ref .*(?:but expected|reference already exists)/g)?.length ?? 0;
     const others = rejected.filter((line) => !line.endsWith('(stale info)'));
     if (rejected.length === 0 || others.length > races) throw await failureOf(place, answer, options);
     isComplete = false;

@@ -37,7 +37,7 @@ const SCRATCH_IDENTITY = {
  * No hook runs. The caller must `close` it.
  *
  * `git merge-tree` needs git 2.40 for this. Instead, merges use a separate index and an empty working tree: git treats
- * missing files as unchanged, reads attributes from the index, and writes only the files that a merge changes.
+ * missing files as unchanged, and writes only the files that a merge changes.
  */
 export class TreeMerger {
   readonly #checkout: Worktree;
@@ -175,6 +175,8 @@ export class TreeMerger {
     await this.close();
     await mkdir(join(this.#scratch, 'files'), { recursive: true, mode: 0o700 });
     await this.#inScratch(['read-tree', tree]);
+    // They select merge drivers, and recent releases of git do not read them from the index. Exit code 1: there are none.
+    await this.#inScratch(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], { exitCodes: [1] });
   }
 
   #inScratch(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
