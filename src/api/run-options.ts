@@ -50,6 +50,8 @@ const SCHEMAS = {
     workspace: z.enum(['shared', 'worktree']),
     setup: text.max(limits.MAX_WORK_CHARS),
     verify: text.max(limits.MAX_WORK_CHARS),
+    history: z.enum(['linear', 'merge']),
+    batch: z.int().min(1).max(limits.MAX_MERGE_BATCH),
     into: text,
     pr: z.boolean(),
     remote: text,
@@ -87,14 +89,14 @@ function textOf({ tasks, ...defaults }: TaskPlan): string {
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, into, leaseMs, maxTurns, model, pr, remote, workers } = options;
-  const { retries, setup, verify, verifyJobs, workspace } = options;
+  const { batch, history, retries, setup, verify, verifyJobs, workspace } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
     ...present({ agents, into, maxTurns, model, remote, retries, setup, verify, verifyJobs, workspace }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ lease: leaseMs, pr: pr === true ? pr : undefined }),
+    ...present({ batch, history, lease: leaseMs, pr: pr === true ? pr : undefined }),
   };
 }
 

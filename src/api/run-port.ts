@@ -32,7 +32,7 @@ export interface OpenRunOptions extends ProjectOptions {
   readonly detach?: boolean;
 }
 
-/** `retries`, `workspace`, `setup`, `verify` and `into` replace those at the top of the plan. */
+/** `retries`, `workspace`, `setup`, `verify`, `into`, `history` and `batch` replace those at the top of the plan. */
 export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */
   readonly name?: string;

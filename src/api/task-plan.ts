@@ -47,4 +47,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly retries?: number;
   /** The branch to merge the result into when all tasks are completed. */
   readonly into?: string;
+  /** `linear`: the result has one commit per task. `merge`: each task's commits and a merge commit. Default: `linear`. */
+  readonly history?: 'linear' | 'merge';
+  /** Maximum number of tasks that are verified together, 1 to 100. With 1, every commit of the result is verified. */
+  readonly batch?: number;
 }

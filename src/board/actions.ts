@@ -78,14 +78,15 @@ export async function addTask({ context }: Actor, run: ShownRun, body: unknown):
   const latest = await latestWorktree(run);
   const task = { ...present({ id: given.title && idFor(given.title) }), ...placed(given, latest) };
   const remote = given.workspace === 'worktree' ? latest?.remote : undefined;
-  return submitTasks(context, { tasks: [task], ...present({ remote, run: runId ?? undefined }) });
+  return submitTasks(context, { tasks: [task], renewsBase: true, ...present({ remote, run: runId ?? undefined }) });
 }
 
 function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask {
   if ((task.workspace ?? task.worktree) !== undefined) return task;
   if (latest === undefined) return { ...task, workspace: 'shared' };
   const { setup, verify, ...rest } = task;
-  return { ...rest, worktree: { ...latest, ...present({ setup, verify }) } };
+  const { reverts: _reverts, ...inherited } = latest;
+  return { ...rest, worktree: { ...inherited, ...present({ setup, verify }) } };
 }
 
 /** Derives a task id, which also names the task's branch: `fix-the-login-3f9a` for "Fix the login!". */

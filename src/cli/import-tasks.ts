@@ -61,13 +61,13 @@ function importFrom(source: Source, options: ImportOptions): Promise<void> {
 }
 
 async function writeTaskFile(source: Source, options: ImportOptions): Promise<void> {
-  const { dryRun, print, setup, to: path = 'plan.yaml', verify, workspace } = options;
+  const { batch, dryRun, history, print, setup, to: path = 'plan.yaml', verify, workspace } = options;
   const mode = print ? 'preview' : dryRun ? 'dry-run' : 'write';
   const result = await importToFile(source, {
     cwd: process.cwd(),
     path,
     mode,
-    defaults: present({ setup, verify, workspace }),
+    defaults: present({ batch, history, setup, verify, workspace }),
   });
   warnAll(result.warnings);
   if (print && !dryRun) {
@@ -82,7 +82,7 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
 }
 
 async function submit(source: Source, options: ImportOptions): Promise<void> {
-  const { dryRun, json, prune, run, setup, verify, workspace } = options;
+  const { batch, dryRun, history, json, prune, run, setup, verify, workspace } = options;
   const willFollow = options.writeBack === true && !dryRun;
   const stop = new AbortController();
   let interrupts: Interrupts | undefined;
@@ -100,7 +100,7 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
     }
   };
   const follow = willFollow ? { signal: stop.signal, onWritten: json ? () => undefined : printLine } : undefined;
-  const request = { onImported, ...present({ dryRun, follow, prune, run, setup, verify, workspace }) };
+  const request = { onImported, ...present({ batch, dryRun, follow, history, prune, run, setup, verify, workspace }) };
   const { followed, ...imported } = await importTasks(await submitContext(options), source, request).finally(() =>
     interrupts?.close(),
   );

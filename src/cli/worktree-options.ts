@@ -1,7 +1,7 @@
 /** The flags of `WorktreeOptions`. */
 import { type Command, Option } from 'commander';
-import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
-import { WORKSPACES } from '../swarm/task-file/fields.ts';
+import { MAX_MERGE_BATCH, MAX_VERIFY_JOBS } from '../protocol/limits.ts';
+import { HISTORIES, WORKSPACES } from '../swarm/task-file/fields.ts';
 import { parseInteger } from './options.ts';
 
 /** Adds the flags that set defaults for tasks. */
@@ -13,7 +13,15 @@ export function withSteps(command: Command): Command {
       ),
     )
     .option('--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"')
-    .option('--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"');
+    .option('--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"')
+    .addOption(
+      new Option('--history <style>', 'one commit per task (linear, the default), or merge commits').choices(HISTORIES),
+    )
+    .option(
+      '--batch <n>',
+      'maximum number of tasks to verify together; 1 verifies every commit',
+      parseInteger(1, MAX_MERGE_BATCH),
+    );
 }
 
 /** Adds the flags of `withSteps`, and those that apply to a whole run. */

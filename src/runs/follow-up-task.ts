@@ -2,7 +2,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_WORK_CHARS } from '../protocol/limits.ts';
 import { plain } from '../shell/plain-text.ts';
-import type { TaskSpec } from '../tasks/command.ts';
+import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
 import { isFinished, isPrompt, type TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip, withoutMiddle } from '../tasks/text.ts';
@@ -46,7 +46,12 @@ export function followUpSpec(
     ...(task.output.trim() === '' ? [] : [`Its result was:\n${quoted(task.output)}`]),
   ].join('\n\n');
   const title = clip(plain(request.split('\n', 1)[0] ?? ''), MAX_TITLE_CHARS).trim() || id;
-  return { ...settings, id, title, prompt, dependsOn: [], continues: history };
+  const worktree = spec.worktree && { worktree: withoutRevert(spec.worktree) };
+  return { ...settings, ...worktree, id, title, prompt, dependsOn: [], continues: history };
+}
+
+function withoutRevert({ reverts: _reverts, ...worktree }: WorktreeSpec): WorktreeSpec {
+  return worktree;
 }
 
 /** `api-follow-up`, `api-follow-up-2`, …: the first that is not `taken`, and not the id of the task itself. */

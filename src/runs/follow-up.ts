@@ -73,6 +73,7 @@ export async function followUp(context: RunContext, request: FollowUpRequest): P
 async function addTask(context: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<FollowUp> {
   const request = {
     tasks: [await placed(context, spec, run)],
+    renewsBase: true,
     ...present({ run: run?.key, remote: spec.worktree?.remote }),
   };
   const { runId, taskIds, warnings } = await submitTasks(context, request);

@@ -64,7 +64,13 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   const origin = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
   const name = runName(origin.name, new Date());
   const parsed = parseTaskFile(origin.name, origin.text, besides);
-  const { taskFile, base, into, worktrees } = await planWorktrees(parsed, { cwd, agents, name, options, warn });
+  const { taskFile, base, into, merging, worktrees } = await planWorktrees(parsed, {
+    cwd,
+    agents,
+    name,
+    options,
+    warn,
+  });
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   if (!isEmbedded) checkWork(taskFile, await workforceFrom(options));
@@ -80,7 +86,7 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   checkCapabilities(taskFile, await capabilitiesOf(roster));
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
-  const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, worktrees }) };
+  const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, merging, worktrees }) };
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
 }
 

@@ -10,7 +10,8 @@ import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import { readRunOrder, runFolderOf } from '../swarm/data-dir/run-folder.ts';
-import { checkVariables, checkWork, inWorktrees, readTaskFile } from '../swarm/task-file/task-file.ts';
+import { mergeOptionsOf } from '../swarm/task-file/fields.ts';
+import { checkVariables, checkWork, inWorktrees, readTaskFile, type TaskFile } from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { type Catalog, type RunEntry, withCatalog } from './catalog.ts';
@@ -124,12 +125,29 @@ async function withEdits(
   }
   const read = await readTaskFile(file, settings.besides);
   const remote = settings.worktrees?.remote;
-  const taskFile = base === undefined ? read : inWorktrees(read, { run: name, base, ...present({ remote }) });
+  const merging = mergingAfter(read, settings, warn);
+  const taskFile =
+    base === undefined ? read : inWorktrees(read, { run: name, base, ...present({ remote }), ...merging.effective });
   if (workforce !== undefined) checkWork(taskFile, workforce);
   checkVariables(taskFile, environment);
   const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
-  return { ...run, settings: { ...settings, defaults: read.defaults }, changed, tasks };
+  return { ...run, settings: { ...settings, defaults: read.defaults, merging }, changed, tasks };
+}
+
+/** An edit of `batch` applies, but a result keeps the `history` that it started with. */
+function mergingAfter(
+  file: TaskFile,
+  { merging }: RunSettings,
+  warn: RunContext['warn'],
+): NonNullable<RunSettings['merging']> {
+  const given = merging?.given ?? {};
+  const history = merging?.effective.history;
+  const wanted = { ...mergeOptionsOf(file), ...given };
+  if ((wanted.history ?? 'linear') !== (history ?? 'linear')) {
+    warn(`ignoring the change of \`history\`: the run keeps \`history: ${history ?? 'linear'}\``);
+  }
+  return { given, effective: present({ history, batch: wanted.batch }) };
 }
 
 async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {

@@ -17,6 +17,11 @@ const defaults = z.object({
   workspace: z.exactOptional(z.enum(['shared', 'worktree'])),
 });
 
+const merging = z.object({
+  history: z.exactOptional(z.enum(['linear', 'merge'])),
+  batch: z.exactOptional(z.int()),
+});
+
 const schema = z.object({
   roster: z.unknown(),
   /** The `runs` directory of the project that stored them. */
@@ -25,6 +30,8 @@ const schema = z.object({
   besides: z.object({ given: defaults, otherwise: defaults }),
   /** `besides` combined with the keys of the task file, for tasks that are added later. Absent in runs of older releases. */
   defaults: z.exactOptional(defaults),
+  /** `history` and `batch` as options have `given` them, and as they apply to the run's tasks. Absent if none is set. */
+  merging: z.exactOptional(z.object({ given: merging, effective: merging })),
   /** A function executes its tasks, so only a program can resume it. */
   isEmbedded: z.exactOptional(z.literal(true)),
   /** As in `RunPlan`. */
@@ -35,6 +42,8 @@ const schema = z.object({
       repository: z.string(),
       /** The parent directory of the worktrees. */
       root: z.string(),
+      /** The branch that was checked out when the run started. */
+      branch: z.exactOptional(z.string()),
       /** The git remote through which machines share the branches. */
       remote: z.exactOptional(z.string()),
       /** Present if the result is delivered as a pull request. */

@@ -10,6 +10,7 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
+import { mergeOptionsOf } from '../swarm/task-file/fields.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
@@ -19,7 +20,7 @@ import { warningsAbout } from './submit-warnings.ts';
 import { defaultsOf, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees } from './worktree-plan.ts';
 
-/** `workspace`, `setup` and `verify` apply to new tasks, and to those of earlier imports that are not completed. */
+/** The keys of `WorkspaceChoice` apply to new tasks, and to those of earlier imports that are not completed. */
 export interface ImportRequest extends WorkspaceChoice {
   /** As for `submitTasks`. */
   readonly run?: string;
@@ -134,11 +135,12 @@ async function placementOf(
   const usual: WorkspaceChoice = inherited ? { ...inherited, workspace: 'worktree' } : defaultsOf(target, context);
   const { setup, verify, workspace } = { ...usual, ...present(request) };
   const isChosen = workspace !== undefined;
-  const given = present({ setup: request.setup, verify: request.verify });
+  const merging = mergeOptionsOf(request);
+  const given = present({ setup: request.setup, verify: request.verify, ...merging });
   if (workspace !== 'worktree') checkNoWorktrees(given);
   const branches =
     workspace === 'worktree'
-      ? await planBranches(target, { ...context, tasks: [], ...present({ dryRun: request.dryRun }) })
+      ? await planBranches(target, { ...context, merging, tasks: [], ...present({ dryRun: request.dryRun }) })
       : undefined;
   const ofNew = branches && { ...branches.place, ...present({ setup, verify }) };
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {

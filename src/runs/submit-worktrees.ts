@@ -1,25 +1,27 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
+import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import type { TaskDefaults } from '../swarm/task-file/fields.ts';
+import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
+import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
+import { currentBranch, moveTakenResult } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
+import { recordOrigin } from '../workspace/later-base.ts';
 import { resultBranch } from '../workspace/place.ts';
-import { pushResult } from '../workspace/remote.ts';
+import { fetchRun, pushResult } from '../workspace/remote.ts';
 import { settingsOf } from './settings.ts';
+import { type Branches, joinResult, joinRun } from './submit-base.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
-import { planSingleWorktree, runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
-
-export interface Branches {
-  readonly place: Pick<WorktreeSpec, 'base' | 'remote' | 'run'>;
-  /** What the user should know about the repository, such as uncommitted changes. */
-  readonly notes: readonly string[];
-}
+import { runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
 
 interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
   readonly tasks: readonly UnplacedTask[];
+  readonly merging: MergeOptions;
   /** The name of the task file, if the tasks are from one. */
   readonly file?: string;
+  /** That of an earlier task, whose result the tasks join. */
+  readonly joined?: WorktreeSpec;
   readonly remote?: string;
   /** Leaves the repository unchanged. Not for a `file`. */
   readonly dryRun?: boolean;
@@ -34,41 +36,77 @@ export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'pr
 
 /**
  * Tasks of a run use its branches. In the default run a file gets a result branch of its own, unless it continues the
- * work of earlier tasks, and all other tasks share one.
+ * work of earlier tasks, and all other tasks share one. See `joinRun` and `joinResult` for the base.
  *
- * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
+ * @throws SwarmError BAD_INPUT if worktrees cannot be created, or the result has another `history`; DISK_FULL;
+ *   LEVEL_TOO_LOW for `history` or `batch` in a swarm without merge queues.
  */
 export async function planBranches(target: Target, request: BranchRequest): Promise<Branches> {
   const { run } = target;
-  if (run !== undefined && run.base !== null) {
-    const { remote = settingsOf(request.project, run).worktrees?.remote } = request;
-    return { place: { run: run.id, base: run.base, ...present({ remote }) }, notes: [] };
+  const { dryRun, joined, merging, project, remote = joined?.remote } = request;
+  if (run !== undefined && run.base !== null && (joined?.run ?? run.id) === run.id) {
+    return joinRun({ ...run, base: run.base }, settingsOf(project, run), { dryRun, merging, remote });
   }
   const { notes, place } = await planOutsideRuns(target, request);
-  if (run === undefined) return { notes, place };
+  if (run === undefined || joined !== undefined) return { notes, place };
   const branch = resultBranch(place.run);
   const note = `run ${run.id} was started without worktrees, so it will not land this work; when the tasks have completed, run: git merge ${branch}`;
   return { place, notes: [...notes, note] };
 }
 
-async function planOutsideRuns(target: Target, { cwd, dryRun, file, remote, tasks }: BranchRequest): Promise<Branches> {
-  if (dryRun) return { place: { run: SINGLE_TASKS, base: (await checkRepository(cwd)).base }, notes: [] };
-  if (file === undefined) return { place: await planSingleWorktree(cwd, present({ remote })), notes: [] };
-  const continued = await worktreeOfDependency(target, tasks);
-  if (continued === undefined) return planFileBranches(cwd, { file, remote });
-  const { base, run } = continued;
-  return { place: { run, base, ...present({ remote: remote ?? continued.remote }) }, notes: [] };
+async function planOutsideRuns(target: Target, request: BranchRequest): Promise<Branches> {
+  const { cwd, dryRun, file, joined, merging, tasks } = request;
+  const { level } = await target.client.query({ kind: 'overview' });
+  if (level < QUEUE_LEVEL) checkNoMergeOptions(merging, level);
+  const earlier = joined ?? (file === undefined ? undefined : await worktreeOfDependency(target, tasks));
+  if (file !== undefined && earlier === undefined) return planFileBranches(file, request);
+  const { remote = earlier?.remote } = request;
+  if (level < QUEUE_LEVEL) return planWithoutQueue(cwd, { dryRun, earlier, remote });
+  const { base, repository, root } = await checkRepository(cwd);
+  const latest = { commit: base, branch: await currentBranch({ repository }) };
+  const place = { repository, root, run: earlier?.run ?? SINGLE_TASKS };
+  return joinResult(target, place, { dryRun, earlier, latest, merging, remote });
 }
 
-async function planFileBranches(
+function checkNoMergeOptions(merging: MergeOptions, level: number): void {
+  const [key] = Object.keys(merging);
+  if (key === undefined) return;
+  const message = `\`${key}\` requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members, or omit it`;
+  throw new SwarmError('LEVEL_TOO_LOW', message);
+}
+
+/** Below `QUEUE_LEVEL` a task cannot bring a newer base, so the shared result is reset to HEAD once HEAD contains it. */
+async function planWithoutQueue(
   cwd: string,
-  { file, remote }: { readonly file: string; readonly remote: string | undefined },
+  {
+    dryRun,
+    earlier,
+    remote,
+  }: {
+    readonly dryRun: boolean | undefined;
+    readonly earlier: WorktreeSpec | undefined;
+    readonly remote: string | undefined;
+  },
 ): Promise<Branches> {
+  if (earlier !== undefined)
+    return { place: { run: earlier.run, base: earlier.base, ...present({ remote }) }, notes: [] };
+  const { base, repository, root } = await checkRepository(cwd);
+  const place = { repository, root, run: SINGLE_TASKS };
+  if (!dryRun) {
+    if (remote !== undefined) await fetchRun(place, remote);
+    await moveTakenResult(place, base);
+    if (remote !== undefined) await pushResult(place, remote, { commit: base });
+  }
+  return { place: { run: SINGLE_TASKS, base, ...present({ remote }) }, notes: [] };
+}
+
+async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<Branches> {
   // The second worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, { count: 2 });
-  const run = await unusedRunName(repository, runName(file, new Date()));
-  if (remote !== undefined) await pushResult({ repository, root, run }, remote, { commit: base });
-  return { place: { run, base, ...present({ remote }) }, notes };
+  const place = { repository, root, run: await unusedRunName(repository, runName(file, new Date())) };
+  if (remote !== undefined) await pushResult(place, remote, { commit: base });
+  await recordOrigin(place, { commit: base, branch: await currentBranch(place) });
+  return { place: { run: place.run, base, ...present({ remote }), ...merging }, notes };
 }
 
 /** A task sees the changes of its dependencies only if both are merged into the same result branch. */

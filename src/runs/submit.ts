@@ -4,9 +4,9 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { isLarge, keyOf } from '../swarm/client/large-submission.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
-import type { Besides } from '../swarm/task-file/fields.ts';
+import { type Besides, type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
 import { type InlineTask, readInlineTasks, type UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
-import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
+import type { SubmitCommand, TaskSpec, WorktreeSpec } from '../tasks/command.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { TaskDetail } from '../tasks/task.ts';
@@ -21,12 +21,14 @@ type TaskSource = { readonly path: string } | { readonly name: string; readonly 
 
 export interface SubmitRequest
   extends TargetChoice,
-    Pick<WorktreeOptions, 'remote' | 'setup' | 'verify' | 'workspace'> {
+    Pick<WorktreeOptions, 'batch' | 'history' | 'remote' | 'setup' | 'verify' | 'workspace'> {
   /** `workspace`, `setup`, `verify` and `retries` of the request apply to tasks without their own. */
   readonly tasks: readonly InlineTask[] | TaskSource;
   readonly retries?: number;
   /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
   readonly key?: string;
+  /** An inline task with a `worktree` joins that result as a new task would, so its base and `history` are chosen again. */
+  readonly renewsBase?: boolean;
   /** Also return the `records` of the tasks, at the cost of a query each. */
   readonly withRecords?: boolean;
 }
@@ -80,7 +82,7 @@ function withRunOfIds(request: SubmitRequest): SubmitRequest {
   return { ...request, tasks, ...present({ run }) };
 }
 
-interface ReadTasks {
+interface ReadTasks extends MergeOptions {
   readonly tasks: readonly UnplacedTask[];
   /** The name of the task file, if there is one; also `into`. */
   readonly file?: string;
@@ -97,8 +99,8 @@ async function openTasks(source: SubmitRequest['tasks']): Promise<Reader> {
   const { parseTaskFile, readTaskText } = await import('../swarm/task-file/task-file.ts');
   const { name, text } = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
   return (besides) => {
-    const { into, origin } = parseTaskFile(name, text, besides);
-    return { tasks: origin.tasks, file: name, ...present({ into }) };
+    const { batch, history, into, origin } = parseTaskFile(name, text, besides);
+    return { tasks: origin.tasks, file: name, ...present({ batch, history, into }) };
   };
 }
 
@@ -122,13 +124,17 @@ async function submitTo(
 ): Promise<Submission> {
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
-  const { file, into, tasks } = readFor(read, request, { otherwise: defaultsOf(target, context), known });
-  const branches = tasks.some(({ steps }) => steps !== undefined)
-    ? await planBranches(target, { ...context, tasks, ...present({ file, remote: request.remote }) })
-    : undefined;
-  const specs = tasks.map(({ spec, steps }) =>
-    branches === undefined || steps === undefined ? spec : { ...spec, worktree: { ...branches.place, ...steps } },
-  );
+  const { file, into, tasks, ...keys } = readFor(read, request, { otherwise: defaultsOf(target, context), known });
+  const merging = { ...keys, ...mergeOptionsOf(request) };
+  const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
+  const branches =
+    joined !== undefined || tasks.some(({ steps }) => steps !== undefined)
+      ? await planBranches(target, { ...context, merging, tasks, ...present({ file, joined, remote: request.remote }) })
+      : undefined;
+  const specs = tasks.map(({ spec, steps }) => {
+    const own = steps ?? (joined && spec.worktree && stepsOf(spec.worktree));
+    return branches === undefined || own === undefined ? spec : { ...spec, worktree: { ...branches.place, ...own } };
+  });
   const command = commandOf(specs, request.key);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
@@ -146,6 +152,10 @@ async function submitTo(
   };
   const records = request.withRecords ? await Promise.all(taskIds.map(recordInLog)) : undefined;
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
+}
+
+function stepsOf({ reverts, setup, verify }: WorktreeSpec): Pick<WorktreeSpec, 'reverts' | 'setup' | 'verify'> {
+  return present({ setup, verify, reverts });
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

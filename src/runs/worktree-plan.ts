@@ -4,17 +4,15 @@ import { toolNamed } from '../integrations/import/tool.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import type { TaskDefaults, Workspace } from '../swarm/task-file/fields.ts';
+import { type MergeOptions, mergeOptionsOf, type TaskDefaults, type Workspace } from '../swarm/task-file/fields.ts';
 import type { TaskFile } from '../swarm/task-file/task-file.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
-import { checkBranchName, moveTakenResult } from '../workspace/branches.ts';
+import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
-import { fetchRun, pushResult } from '../workspace/remote.ts';
 import type { RunSettings } from './settings.ts';
 
 /** Each option has the name of its command-line flag. */
-export interface WorktreeOptions {
+export interface WorktreeOptions extends MergeOptions {
   /** `workspace`, `setup` and `verify` are defaults for tasks that do not set them. */
   readonly workspace?: Workspace;
   readonly setup?: string;
@@ -48,7 +46,9 @@ export function taskDefaults(options: WorktreeOptions & { readonly retries?: num
 
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const unused = (['pr', 'verify', 'setup', 'into', 'remote'] as const).find((name) => options[name] !== undefined);
+  const unused = (['pr', 'verify', 'setup', 'into', 'remote', 'history', 'batch'] as const).find(
+    (name) => options[name] !== undefined,
+  );
   if (unused === undefined) return;
   throw new SwarmError('BAD_INPUT', `--${unused} requires tasks that run in worktrees; add --workspace worktree`);
 }
@@ -62,7 +62,10 @@ export async function planWorktrees(
   file: TaskFile,
   { agents, cwd, name: run, options, warn }: WorktreeRequest,
 ): Promise<
-  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<RunSettings, 'worktrees'>
+  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<
+    RunSettings,
+    'merging' | 'worktrees'
+  >
 > {
   const { inWorktrees, needsWorktrees } = await import('../swarm/task-file/task-file.ts');
   if (!needsWorktrees(file)) {
@@ -79,32 +82,19 @@ export async function planWorktrees(
   const into = options.into ?? file.into;
   if (into !== undefined) await checkBranchName({ repository }, into);
   const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
+  const given = mergeOptionsOf(options);
+  const effective = { ...mergeOptionsOf(file), ...given };
+  const branch = await currentBranch({ repository });
   return {
-    taskFile: inWorktrees(file, { run, base, ...present({ remote }) }),
+    taskFile: inWorktrees(file, { run, base, ...present({ remote }), ...effective }),
     base,
-    worktrees: { repository, root, ...present({ pullRequest, remote }) },
-    ...present({ into }),
+    worktrees: { repository, root, ...present({ branch, pullRequest, remote }) },
+    ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
 }
 
 /** Tasks that are added one at a time are merged into `raft/tasks/result`. */
 export const SINGLE_TASKS = 'tasks';
-
-/**
- * Assigns a branch to a task that is added without a file. Such tasks share a result branch, which is reset to HEAD once it
- * has been merged.
- *
- * @throws SwarmError BAD_INPUT if worktrees cannot be created; DISK_FULL.
- */
-export async function planSingleWorktree(cwd: string, options: WorktreeOptions): Promise<WorktreeSpec> {
-  const { remote, setup, verify } = options;
-  const { base, repository, root } = await checkRepository(cwd);
-  const place = { repository, root, run: SINGLE_TASKS };
-  if (remote !== undefined) await fetchRun(place, remote);
-  await moveTakenResult(place, base);
-  if (remote !== undefined) await pushResult(place, remote, { commit: base });
-  return { run: SINGLE_TASKS, base, ...present({ remote, setup, verify }) };
-}
 
 /** Checks that a pull request can be opened before any agent starts. @throws SwarmError BAD_INPUT */
 export async function findPullRequestTarget(

@@ -13,15 +13,22 @@ const CANDIDATES_PER_END = 10;
 /** A forge whose clock is behind may date its commit before the work. */
 const CLOCK_SKEW_SECONDS = 3_600;
 
-/** Whether a branch of the user contains the commit `tip` or, after a squash or a rebase, all of its changes. */
-export async function hasLanded(place: Repository, tip: string): Promise<boolean> {
-  const own = [tip, '--not', ...USER_BRANCHES];
+/**
+ * Whether a branch of the user contains the commit `tip` or, after a squash or a rebase, all of its changes. `targets`:
+ * the commits to search instead of the user's branches.
+ */
+export async function hasLanded(
+  place: Repository,
+  tip: string,
+  targets: readonly string[] = USER_BRANCHES,
+): Promise<boolean> {
+  const own = [tip, '--not', ...targets];
   const [committedAt = ''] = linesOf(await output(place, ['log', '-1', '--format=%ct', ...own, '--']));
   if (committedAt === '') return true;
   const names = await output(place, ['log', '--format=', '--name-only', '--no-renames', '-z', ...own, '--']);
   const paths = [...new Set(names.split('\0'))].filter((path) => path !== '').slice(0, MAX_PATHS);
   const since = `--max-age=${Math.max(0, Number(committedAt) - CLOCK_SKEW_SECONDS)}`;
-  const later = ['--literal-pathspecs', 'rev-list', '--reverse', since, ...USER_BRANCHES, `^${tip}`, '--', ...paths];
+  const later = ['--literal-pathspecs', 'rev-list', '--reverse', since, ...targets, `^${tip}`, '--', ...paths];
   const commits = linesOf(await output(place, later));
   for (const commit of new Set([...commits.slice(0, CANDIDATES_PER_END), ...commits.slice(-CANDIDATES_PER_END)])) {
     if (await addsNothing(place, { commit, tip })) return true;

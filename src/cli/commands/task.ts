@@ -107,7 +107,7 @@ interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions>
 }
 
 async function addTask(name: string | undefined, options: AddOptions): Promise<void> {
-  const { file, key, remote, retries, setup, verify, workspace } = options;
+  const { batch, file, history, key, remote, retries, setup, verify, workspace } = options;
   if (file !== undefined && name !== undefined) {
     throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
@@ -115,6 +115,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
   const request = {
     tasks,
     ...present({ run: options.in, withRecords: options.json, key, remote, retries, setup, verify, workspace }),
+    ...present({ history, batch }),
   };
   const { submitTasks } = await import('../../runs/submit.ts');
   const submission = await submitTasks(await submitContext(options), request);

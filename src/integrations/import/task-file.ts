@@ -1,7 +1,7 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
 import { invariant, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { TaskDefaults } from '../../swarm/task-file/fields.ts';
+import type { MergeOptions, TaskDefaults } from '../../swarm/task-file/fields.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
@@ -18,7 +18,7 @@ interface TaskFileOptions {
 }
 
 /** The workspace that the user has asked for. */
-export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'>;
+export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'> & MergeOptions;
 
 /**
  * Writes the items of a source into a task file for `raft-manager run`. `before` is the text of the existing file,
@@ -60,17 +60,17 @@ export function intoTaskFile(
 }
 
 /** New keys go before the task list, where a reader sees them. */
-function setDefaults(document: Document, { setup, verify, workspace }: WorkspaceChoice): void {
+function setDefaults(document: Document, { batch, history, setup, verify, workspace }: WorkspaceChoice): void {
   const { contents: root } = document;
   invariant(isMap(root), 'a valid task file is a map');
-  for (const [key, value] of Object.entries(present({ workspace, setup, verify }))) {
+  for (const [key, value] of Object.entries(present({ workspace, setup, verify, history, batch }))) {
     const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');
     if (root.has(key)) root.set(key, value);
     else root.items.splice(list, 0, document.createPair(key, value));
   }
-  if (root.get('workspace') === 'worktree' || (setup ?? verify) === undefined) return;
-  const flag = verify === undefined ? '--setup' : '--verify';
-  throw new SwarmError('BAD_INPUT', `${flag} requires tasks that run in worktrees; add --workspace worktree`);
+  const [flag] = Object.keys(present({ verify, setup, history, batch }));
+  if (root.get('workspace') === 'worktree' || flag === undefined) return;
+  throw new SwarmError('BAD_INPUT', `--${flag} requires tasks that run in worktrees; add --workspace worktree`);
 }
 
 function newDocument(inWorktrees: boolean): Document {

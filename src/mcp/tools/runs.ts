@@ -1,9 +1,10 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
+import { MAX_LOCAL_INSTANCES, MAX_MERGE_BATCH } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { RunService } from '../../runs/service.ts';
 import { plainLines } from '../../shell/plain-text.ts';
+import { HISTORIES } from '../../swarm/task-file/fields.ts';
 import type { Decision } from '../../tasks/decision.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';
@@ -58,6 +59,8 @@ export const runControlTools: readonly Tool[] = [
       name: z.string().optional(),
       ...stepsShape,
       into: z.string().optional().describe('branch to land on when all tasks complete'),
+      history: z.enum(HISTORIES).optional(),
+      batch: z.int().min(1).max(MAX_MERGE_BATCH).optional(),
       agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
       maxCostUsd: z.number().positive().optional(),
     }),

@@ -4,7 +4,7 @@ import { parseDuration } from '../../protocol/duration.ts';
 import { isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { PRIORITIES, type Priority, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';
+import { PRIORITIES, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 
@@ -37,6 +37,16 @@ export const WORKSPACES = ['shared', 'worktree'] as const;
 
 export type Workspace = (typeof WORKSPACES)[number];
 
+export const HISTORIES = ['linear', 'merge'] as const;
+
+/** How the merge queue adds work to a result. These keys apply to the whole result, so a task cannot set them. */
+export type MergeOptions = Pick<WorktreeSpec, 'batch' | 'history'>;
+
+/** Only the keys of `MergeOptions` that are set. */
+export function mergeOptionsOf({ batch, history }: MergeOptions = {}): MergeOptions {
+  return present({ history, batch });
+}
+
 const TASK_KEYS = [
   'id',
   'title',
@@ -59,7 +69,7 @@ const TASK_KEYS = [
   'verify',
 ];
 
-const FILE_KEYS = ['tasks', 'retries', 'workspace', 'setup', 'verify', 'into'];
+const FILE_KEYS = ['tasks', 'retries', 'workspace', 'setup', 'verify', 'into', 'history', 'batch'];
 
 /** Names of these keys in other tools. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
@@ -86,7 +96,7 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   branch: 'into',
 };
 
-interface FileContent {
+interface FileContent extends MergeOptions {
   readonly tasks: readonly PlacedTask[];
   /** The branch that takes the merged work at the end. */
   readonly into?: string;
@@ -111,12 +121,14 @@ export function readContent(root: YamlValue, problems: Problem[], { given, other
   if (entries === undefined) return { tasks: [] };
   const defaults = { ...otherwise, ...readDefaults(entries, problems), ...given };
   const into = readText(entries, { key: 'into', max: limits.MAX_LINE_CHARS }, problems);
+  const history = readChoice(entries, { key: 'history', choices: HISTORIES }, problems);
+  const batch = readInteger(entries, { key: 'batch', min: 1, max: limits.MAX_MERGE_BATCH }, problems);
   const tasks = readTasks(root, { entries, defaults }, problems);
-  const idle = entries.get('verify') ?? entries.get('setup') ?? entries.get('into');
+  const idle = ['verify', 'setup', 'into', 'history', 'batch'].map((key) => entries.get(key)).find(Boolean);
   if (idle !== undefined && tasks.length > 0 && tasks.every(({ steps }) => steps === undefined)) {
     problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   }
-  return { tasks, defaults, ...present({ into }) };
+  return { tasks, defaults, ...present({ into, history, batch }) };
 }
 
 function readTasks(
@@ -163,7 +175,7 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
     prompt,
     run,
     requires: requires.map(({ text }) => text),
-    priority: readPriority(entries, problems),
+    priority: readChoice(entries, { key: 'priority', choices: PRIORITIES }, problems) ?? 'normal',
     dependsOn: dependsOn.map(({ text }) => text),
     timeoutMs,
     retries,
@@ -188,22 +200,25 @@ function needsWorktree(key: string): string {
 function readDefaults(entries: YamlEntries, problems: Problem[]): TaskDefaults {
   return present({
     retries: readInteger(entries, { key: 'retries', min: 0, max: limits.MAX_ATTEMPTS - 1 }, problems),
-    workspace: readWorkspace(entries, problems),
+    workspace: readChoice(entries, { key: 'workspace', choices: WORKSPACES }, problems),
     setup: readText(entries, { key: 'setup', max: limits.MAX_WORK_CHARS }, problems),
     verify: readText(entries, { key: 'verify', max: limits.MAX_WORK_CHARS }, problems),
   });
 }
 
-function readWorkspace(entries: YamlEntries, problems: Problem[]): Workspace | undefined {
-  const entry = entries.get('workspace');
+function readChoice<T extends string>(
+  entries: YamlEntries,
+  { key, choices }: { readonly key: string; readonly choices: readonly T[] },
+  problems: Problem[],
+): T | undefined {
+  const entry = entries.get(key);
   if (entry === undefined) return undefined;
   const text = entry.value.kind === 'scalar' ? entry.value.text : '';
-  const workspace = WORKSPACES.find((name) => name === text);
-  if (workspace === undefined) {
-    const message = `unknown workspace ${quoted(text)}; ${suggestion(text, WORKSPACES)}`;
-    problems.push({ at: entry.value.at, message });
+  const choice = choices.find((name) => name === text);
+  if (choice === undefined) {
+    problems.push({ at: entry.value.at, message: `unknown ${key} ${quoted(text)}; ${suggestion(text, choices)}` });
   }
-  return workspace;
+  return choice;
 }
 
 function nameOf(id: Placed): string {
@@ -278,18 +293,6 @@ function readNames(
 }
 
 const MAX_NAME_CHARS = 128;
-
-function readPriority(entries: YamlEntries, problems: Problem[]): Priority {
-  const entry = entries.get('priority');
-  if (entry === undefined) return 'normal';
-  const text = entry.value.kind === 'scalar' ? entry.value.text : '';
-  const priority = PRIORITIES.find((name) => name === text);
-  if (priority === undefined) {
-    const message = `unknown priority ${quoted(text)}; ${suggestion(text, PRIORITIES)}`;
-    problems.push({ at: entry.value.at, message });
-  }
-  return priority ?? 'normal';
-}
 
 function readTimeout(entries: YamlEntries, problems: Problem[]): number | undefined {
   const entry = entries.get('timeout');
@@ -395,6 +398,11 @@ function entriesOf(
   }
   for (const { key, keyAt } of whileFew(problems, value.entries.values())) {
     if (keys.includes(key)) continue;
+    if (keys === TASK_KEYS && (key === 'history' || key === 'batch')) {
+      const message = `\`${key}\` applies to the whole result, not to one task; set it at the top level, beside \`tasks\``;
+      problems.push({ at: keyAt, message });
+      continue;
+    }
     const meant = OTHER_NAMES[key];
     const hint = meant !== undefined && keys.includes(meant) ? `did you mean ${quoted(meant)}?` : suggestion(key, keys);
     problems.push({ at: keyAt, message: `unknown key ${quoted(key)} in ${what}; ${hint}` });

@@ -7,10 +7,17 @@ import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
-import { type Besides, type Placed, type PlacedTask, readContent, type TaskDefaults } from './fields.ts';
+import {
+  type Besides,
+  type MergeOptions,
+  type Placed,
+  type PlacedTask,
+  readContent,
+  type TaskDefaults,
+} from './fields.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 
-export interface TaskFile {
+export interface TaskFile extends MergeOptions {
   readonly tasks: readonly TaskSpec[];
   /** The branch that takes the merged work of tasks in worktrees. */
   readonly into?: string;
@@ -82,7 +89,10 @@ export function needsWorktrees({ origin }: TaskFile): boolean {
 }
 
 /** The same tasks, with their branches and the commit at which they begin. */
-export function inWorktrees(file: TaskFile, place: Pick<WorktreeSpec, 'run' | 'base' | 'remote'>): TaskFile {
+export function inWorktrees(
+  file: TaskFile,
+  place: Pick<WorktreeSpec, 'run' | 'base' | 'remote'> & MergeOptions,
+): TaskFile {
   const tasks = file.origin.tasks.map((task): PlacedTask => {
     if (task.steps === undefined) return task;
     return { ...task, spec: { ...task.spec, worktree: { ...place, ...task.steps } } };

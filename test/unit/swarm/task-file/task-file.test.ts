@@ -153,7 +153,7 @@ describe('the shape of the file', () => {
       why: 'something else at the top',
       text: 'version: 1\ntasks: [{id: a, run: x}]',
       told: [
-        '1:1: unknown key `version` in a task file; valid choices: `tasks`, `retries`, `workspace`, `setup`, `verify`, `into`',
+        '1:1: unknown key `version` in a task file; valid choices: `tasks`, `retries`, `workspace`, `setup`, `verify`, `into`, `history`, `batch`',
       ],
     },
     {
@@ -165,6 +165,24 @@ describe('the shape of the file', () => {
       why: 'a proof that no task would get',
       text: 'verify: npm test\ntasks: [{id: a, run: x}]',
       told: ['1:1: `verify` applies only to tasks that run in a worktree; add `workspace: worktree`'],
+    },
+    {
+      why: 'an unknown history and a batch of zero',
+      text: 'workspace: worktree\nhistory: liner\nbatch: 0\ntasks: [{id: a, run: x}]',
+      told: [
+        '2:10: unknown history `liner`; did you mean `linear`?',
+        '3:8: `batch` must be an integer from 1 to 100, got `0`',
+      ],
+    },
+    {
+      why: 'a batch without worktrees',
+      text: 'batch: 1\ntasks: [{id: a, run: x}]',
+      told: ['1:1: `batch` applies only to tasks that run in a worktree; add `workspace: worktree`'],
+    },
+    {
+      why: 'a history for one task',
+      text: 'workspace: worktree\ntasks: [{id: a, run: x, history: merge}]',
+      told: ['2:25: `history` applies to the whole result, not to one task; set it at the top level, beside `tasks`'],
     },
     {
       why: 'a task that is none',
