@@ -5,9 +5,11 @@ import { dirname, join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { ensureResult } from '../../../src/workspace/check.ts';
 import { type CommitOutcome, commitTask } from '../../../src/workspace/commit.ts';
-import { mergeTask, publishMerge } from '../../../src/workspace/merge.ts';
-import type { RunPlace } from '../../../src/workspace/place.ts';
-import { taskOf } from '../../../src/workspace/task-start.ts';
+import { mergeTask } from '../../../src/workspace/merge.ts';
+import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
+import { commitOf, gitAt, type RunPlace, resultBranch } from '../../../src/workspace/place.ts';
+import { stackWork } from '../../../src/workspace/stack.ts';
+import { ownStart, taskOf } from '../../../src/workspace/task-start.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 
 /** A repository with one commit, and a place for the worktrees of a run beside it. */
@@ -109,6 +111,12 @@ export async function finish(
 ): Promise<TaskWorktree> {
   const worktree = await openWorktree(place, taskId);
   write(worktree.path, files);
-  await publishMerge(place, await merged(place, taskId, await committed(worktree)));
+  const commit = await committed(worktree);
+  const result = `refs/heads/${resultBranch(place.run)}`;
+  const checkout = await openCheckout(place);
+  const work = { taskId, commit, start: await ownStart(worktree, commit) };
+  const stack = await stackWork(checkout, [work], { parent: (await commitOf(place, result)) ?? '', history: 'merge' });
+  checkout.release();
+  await gitAt(place, ['update-ref', result, stack.commit]);
   return worktree;
 }

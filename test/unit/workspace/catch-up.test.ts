@@ -4,7 +4,9 @@ import { expect, test } from 'vitest';
 import { beginAgain, catchUpWithHead, openConflicts } from '../../../src/workspace/catch-up.ts';
 import { readChanges } from '../../../src/workspace/changes.ts';
 import { readDiffstat } from '../../../src/workspace/diffstat.ts';
+import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
 import { changeRecord, recordFile } from '../../../src/workspace/record.ts';
+import { stackWork } from '../../../src/workspace/stack.ts';
 import { ownStart } from '../../../src/workspace/task-start.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 import { commitIn, land, restack } from '../../support/workspace/landing.ts';
@@ -195,6 +197,26 @@ test.each([
   expect(['own.txt', 'b.txt', 'user.txt'].map(exists)).toEqual([false, true, hasBase]);
   expect(inside('status', '--porcelain', '--branch')).toBe(`## ${worktree.branch}`);
   expect(await ownPaths(head)).toEqual([]);
+});
+
+test.each([
+  { why: 'merge cleanly', line: 'three', history: 'linear' },
+  { why: 'merge cleanly', line: 'three', history: 'merge' },
+  { why: 'conflict', line: 'one', history: 'linear' },
+  { why: 'conflict', line: 'one', history: 'merge' },
+] as const)('the queue lands the work when head and base $why: $history history', async ({ history, line }) => {
+  const { repository, head, worktree } = await runningTask();
+  const { git, place } = repository;
+  const base = repository.commit({ 'a.txt': LINES.replace(line, 'user'), 'user.txt': '' });
+  await catchUpWithHead(worktree, { head, base });
+  write(worktree.path, { 'a.txt': 'resolved\n', 'own.txt': '' });
+  const commit = await committed(worktree);
+  const work = { taskId: 't', commit, start: await ownStart(worktree, commit), onto: base };
+  const stack = await stackWork(await openCheckout(place), [work], { parent: head, history });
+  expect(git('diff', stack.commit, commit)).toBe('');
+  const start = await ownStart(at(worktree, stack.commit), stack.stacked[0]?.commit ?? '');
+  expect(git('diff', '--name-only', start, commit)).toContain('own.txt');
+  expect(git('diff', '--name-only', start, commit)).not.toContain('first');
 });
 
 test('a crash while head and base are merged is undone by the next attempt', async () => {
