@@ -99,6 +99,7 @@ export type {
 export { type HookOccasion, runHooks } from './swarm/worker/hook-policy.ts';
 export type { TaskEvent } from './tasks/change.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from './tasks/command.ts';
+export type { QueueJson, QueueView } from './tasks/queue-view.ts';
 export type { RunState } from './tasks/run.ts';
-export type { TaskDetail, TaskJson, TaskState } from './tasks/task.ts';
+export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task.ts';
 export type { Usage } from './tasks/usage.ts';

@@ -13,7 +13,8 @@ type Options<Method extends 'add' | 'events' | 'land' | 'result' | 'resume'> = N
 
 export function summaryOf(run: RunJson): RunSummary {
   const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
-  return { id, state, file, counts, usage, budget, paused, base, branch, into, result, createdAt, endedAt };
+  const { queue = null } = run;
+  return { id, state, file, counts, usage, budget, paused, base, branch, queue, into, result, createdAt, endedAt };
 }
 
 /** See `Run`. */

@@ -73,6 +73,7 @@ export type RunSummary = Pick<
   | 'id'
   | 'into'
   | 'paused'
+  | 'queue'
   | 'result'
   | 'state'
   | 'usage'
@@ -96,6 +97,10 @@ export type RunProgress =
   | { readonly type: 'run'; readonly run: RunSummary }
   /** A task was added, or has a new state. */
   | { readonly type: 'task'; readonly task: TaskJson }
+  /** A task has a new `phase`, `reason` or `commit`, in the same state. */
+  | { readonly type: 'phase'; readonly task: TaskJson }
+  /** From the merge queue, for the user: a failing base, a flaky test, or foreign commits. */
+  | { readonly type: 'notice'; readonly text: string }
   /** Live output of a running task: at most 4 KiB a second, and incomplete. */
   | { readonly type: 'output'; readonly taskId: string; readonly text: string };
 

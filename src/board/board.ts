@@ -5,6 +5,8 @@ import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.t
 import { isRetriable } from '../swarm/client/retry.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
+import { queueProblems, queueSummary } from '../tasks/queue-text.ts';
+import type { QueueJson } from '../tasks/queue-view.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { countsText, type TaskJson } from '../tasks/task.ts';
 import { Cards, costOf } from './cards.ts';
@@ -49,6 +51,7 @@ const INITIAL_FOOT: Omit<Foot, 'runId' | 'swarm'> = {
   costUsd: null,
   costIsPartial: false,
   holds: [],
+  queues: [],
   isConnected: true,
   ended: null,
 };
@@ -190,8 +193,8 @@ export class Board {
     const tasks = await live.query({ kind: 'tasks' });
     this.cards.replace(tasks, reservations, appliedIndex);
     this.#setFoot({ isConnected: true });
-    for (const { activity, id, state } of this.cards.all()) {
-      if (state === 'running' && activity === null)
+    for (const { activity, column, id, reason, state } of this.cards.all()) {
+      if (state === 'running' && column === 'at-work' && reason === '' && activity === null)
         this.cards.recordOutput(id, await readLatest(live, id, appliedIndex));
     }
   }
@@ -210,7 +213,10 @@ export class Board {
     if (!isConnected) return;
     const overview = await live.query({ kind: 'overview' });
     const holds = (overview.holds ?? []).map(({ account, reason, until }) => ({ account, until, reason }));
-    this.#setFoot({ ...footFieldsOf(overview), holds });
+    // The overview of the default run has the queues of all runs.
+    const others = new Set(this.#foot.runs.map(({ id }) => id).filter((id) => id !== this.#options.runId));
+    const queues = (overview.queues ?? []).filter(({ name }) => !others.has(name)).map(footQueueOf);
+    this.#setFoot({ ...footFieldsOf(overview), holds, queues });
   }
 
   #setFoot(changes: Partial<Foot>): void {
@@ -273,7 +279,7 @@ export function isTransient(error: unknown): boolean {
   return isRetriable(error) || hasCode(error, 'STOPPED', 'NOT_RUNNING', 'UNKNOWN_RUN') || isCode(error, 'ENOENT');
 }
 
-const DISCONNECTED: Partial<Foot> = { coordinator: null, members: [], holds: [], isConnected: false };
+const DISCONNECTED: Partial<Foot> = { coordinator: null, members: [], holds: [], queues: [], isConnected: false };
 
 const NEXT_STEPS: Readonly<Record<Exclude<RunJson['state'], 'running'>, string>> = {
   'needs-review': '; a decision on a task resumes it',
@@ -294,7 +300,11 @@ function outcomeOf({ counts, result, state }: RunJson): string | null {
 }
 
 /** Events that affect the footer. */
-const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused', 'resumed']);
+const FOOT_EVENTS: ReadonlySet<string> = new Set(['account', 'budget', 'paused', 'queue', 'resumed']);
+
+function footQueueOf(queue: QueueJson): Foot['queues'][number] {
+  return { name: queue.name, summary: queueSummary(queue), problems: queueProblems(queue) };
+}
 
 function footFieldsOf({ budget, paused, usage }: Pick<Overview, 'budget' | 'paused' | 'usage'>): Partial<Foot> {
   const { costIsPartial, costUsd } = costOf(usage);

@@ -3,6 +3,7 @@ import type { Notice, ReservationJson } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/decision.ts';
 import { MERGE } from '../tasks/glob.ts';
+import { isMerging } from '../tasks/queue-text.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../tasks/task.ts';
 import { tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
 import { findWork } from '../workspace/task-work.ts';
@@ -15,7 +16,8 @@ type SwarmKind = 'run' | 'service';
 /** The inputs of a card that are not part of the task record. */
 interface CardContext {
   readonly kind: SwarmKind;
-  readonly isMerging: boolean;
+  /** Below log level 6, where there is no merge queue, that is how a task merges. */
+  readonly hasMergeLock: boolean;
   /** The task's latest output line. */
   readonly activity: string | null;
   readonly waitsFor: readonly string[];
@@ -25,10 +27,11 @@ interface CardContext {
 /** A task without its large fields, which the board does not cache. */
 export type CachedTask = Omit<TaskJson, 'output' | 'hooks' | 'notes' | 'history'>;
 
-export function columnOf(task: CachedTask, { isMerging, kind }: Pick<CardContext, 'isMerging' | 'kind'>): Column {
+export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardContext, 'hasMergeLock' | 'kind'>): Column {
   if (waitsForPerson(task, kind)) return 'needs-you';
   if (isFinished(task.state)) return 'done';
-  if (task.state === 'assigned' || task.state === 'running') return isMerging ? 'merging' : 'at-work';
+  if (isMerging(task)) return 'merging';
+  if (task.state === 'assigned' || task.state === 'running') return hasMergeLock ? 'merging' : 'at-work';
   return 'ready';
 }
 
@@ -70,9 +73,10 @@ export function cardOf(task: CachedTask, context: CardContext): Card {
     title: task.title,
     column,
     state: task.state,
+    phase: task.phase ?? null,
     reason: task.reason,
     code: task.code,
-    activity: isRunning ? activity : null,
+    activity: isRunning && task.phase !== 'queued-for-merge' ? activity : null,
     agent: task.agent,
     attempt: task.attempts,
     priority: priority === 'normal' ? 'medium' : priority,
@@ -244,7 +248,7 @@ export class Cards {
   #cardOf(task: CachedTask): Card {
     const card = cardOf(task, {
       kind: this.#isOver ? 'service' : this.#kind,
-      isMerging: [...this.#merging.values()].includes(task.id),
+      hasMergeLock: [...this.#merging.values()].includes(task.id),
       activity: this.#activity.get(task.id) ?? null,
       waitsFor: isFinished(task.state) ? [] : task.dependsOn.filter((id) => this.#isOpen(id)),
       changes: this.#changes.get(task.id) ?? 0,
@@ -289,6 +293,9 @@ export class Cards {
           this.#activity.delete(event.taskId);
         }
         return;
+      // The output of the previous phase would hide the new phase or reason.
+      case 'phase':
+        return void this.#activity.delete(event.taskId);
       case 'output':
         return this.recordOutput(event.taskId, event.text);
       case 'task-forgotten':

@@ -56,11 +56,13 @@ export interface Card {
   readonly column: Column;
   /** The task state: queued, assigned, running, completed, failed, cancelled, blocked or parked. */
   readonly state: string;
+  /** What a task in progress is doing; null for all others. */
+  readonly phase: 'setup' | 'working' | 'queued-for-merge' | 'verifying' | null;
   /** Why the task is in this column, for display: its question, what blocks it, or its outcome. Often empty. */
   readonly reason: string;
   /** Machine-readable outcome of the latest attempt, such as `VERIFY_FAILED`. */
   readonly code: string | null;
-  /** The latest output line, such as `→ Bash: npm test`; null unless an agent is running the task. */
+  /** The latest output line, such as `→ Bash: npm test`; null unless the task is running or being verified. */
   readonly activity: string | null;
   readonly agent: string | null;
   /** The number of attempts, including the current one. */
@@ -121,6 +123,8 @@ export interface Foot {
   readonly costIsPartial: boolean;
   /** Paused accounts, for example after a usage limit. `until` is in epoch ms. */
   readonly holds: readonly { readonly account: string; readonly until: number; readonly reason: string }[];
+  /** The merge queues that are in use, for display. `problems`: a failing base, and why the queue cannot progress. */
+  readonly queues: readonly { readonly name: string; readonly summary: string; readonly problems: readonly string[] }[];
   /** False while no node is reachable. The cards then show the last known state. */
   readonly isConnected: boolean;
   /** The outcome of a run that has stopped or ended, for display; null while it is running. */

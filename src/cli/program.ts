@@ -104,7 +104,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
   },
   'why-slow': {
     summary: 'show what tasks are waiting for, and find slow agents, nodes, disks and hooks',
-    takes: '[options]',
+    takes: '[options] [task]',
     load: async () => (await import('./commands/why-slow.ts')).defineWhySlow,
   },
   bench: {

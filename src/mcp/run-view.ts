@@ -1,9 +1,12 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
+import { present } from '../protocol/present.ts';
 import { choicesOf, waitsForPerson } from '../tasks/decision.ts';
+import { isQueueNotable, stateAndPhase } from '../tasks/queue-text.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { countsText, type TaskJson } from '../tasks/task.ts';
 import { asData, clip } from '../tasks/text.ts';
 import { costText, isNothing } from '../tasks/usage.ts';
+import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
 
 /** These keep a result small enough for a model's context. */
@@ -33,13 +36,18 @@ export function runAnswer({ cursor, run, tasks }: RunSnapshot, warnings: readonl
   const shown = tasks.toSorted((a, b) => Number(needsReview(b)) - Number(needsReview(a))).slice(0, MAX_TASKS);
   const rows = shown.map((task) => taskRow(run, task, needsReview(task) ? choicesOf(task) : []));
   const next = nextStep(run, { cursor, pending: rows.find(({ choices }) => choices !== undefined)?.taskId });
+  const queue = isQueueNotable(run.queue) ? run.queue : undefined;
   const lines = [
     headOf(run),
-    ...rows.map(({ taskId, state, ...rest }) => `${taskId} ${state}: ${asData(rest)}`),
+    ...(queue === undefined ? [] : [queueText(queue)]),
+    ...rows.map(
+      ({ taskId, state, phase = null, ...rest }) => `${taskId} ${stateAndPhase({ state, phase })}: ${asData(rest)}`,
+    ),
     ...(tasks.length > rows.length ? [`and ${tasks.length - rows.length} more tasks; see task_list`] : []),
     `Next: ${next}`,
   ];
-  return withWarnings({ data: { ...rowOf(run), tasks: rows, cursor, next }, text: lines.join('\n') }, warnings);
+  const data = { ...rowOf(run), ...present({ queue: queue && queueRow(queue) }), tasks: rows, cursor, next };
+  return withWarnings({ data, text: lines.join('\n') }, warnings);
 }
 
 export function withWarnings<Data>({ data, text }: Answer<Data>, warnings: readonly string[]): Answer<Data> {
@@ -68,7 +76,14 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
   const review = choices.length === 0 ? {} : { choices, output: tail };
   const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
-  return { taskId: `${run.id}/${id}`, state, ...details, choices: undefined, ...review };
+  return {
+    taskId: `${run.id}/${id}`,
+    state,
+    ...present({ phase: task.phase ?? undefined }),
+    ...details,
+    choices: undefined,
+    ...review,
+  };
 }
 
 function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: string | undefined }): string {

@@ -3,6 +3,7 @@ import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Brief } from '../swarm/worker/brief.ts';
 import { countsText } from '../tasks/task.ts';
 import { asData } from '../tasks/text.ts';
+import { queueRow, queueText } from './queue-view.ts';
 import type { Session } from './session.ts';
 
 /** Keeps the result small enough for a model's context. */
@@ -28,7 +29,7 @@ export async function statusOf(session: Session): Promise<Status> {
   const head = { swarm, me: session.name ?? null, coordinator, term, quorum, nodes: state };
   if (brief === undefined)
     return { ...head, text: `no quorum: ${nodesText(clusterStatus)}; no changes can be committed` };
-  const { counts, held, paused, ready, reservations } = brief;
+  const { counts, held, paused, queues = [], ready, reservations } = brief;
   return {
     ...head,
     paused,
@@ -36,7 +37,8 @@ export async function statusOf(session: Session): Promise<Status> {
     held: held.map(({ id, fence, title }) => ({ taskId: id, fence, title })),
     ready,
     reservations: reservations.slice(-MAX_RESERVATIONS_SHOWN),
-    text: textOf(clusterStatus, brief),
+    ...(queues.length === 0 ? {} : { queues: queues.map(queueRow) }),
+    text: [textOf(clusterStatus, brief), ...queues.map(queueText)].join('; '),
   };
 }
 

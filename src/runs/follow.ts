@@ -5,6 +5,7 @@ import type { Notice } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import type { RunFence } from '../tasks/command.ts';
 import { canProgress, isActive } from '../tasks/completion.ts';
+import type { QueueJson } from '../tasks/queue-view.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import type { RunListener } from './events.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from './leadership.ts';
@@ -16,7 +17,7 @@ interface FollowerOptions {
   /** The key of the run. */
   readonly key: string;
   readonly onEvent: RunListener;
-  readonly notifier?: Pick<Notifier, 'onAccount' | 'onTasks'> | undefined;
+  readonly notifier?: Pick<Notifier, 'onAccount' | 'onBaseFailure' | 'onTasks'> | undefined;
   /** Whether a user can log in while the run waits. Otherwise the run ends when an expired login blocks all tasks. */
   readonly isAttended?: boolean;
 }
@@ -36,6 +37,9 @@ export class RunFollower {
   readonly #workers = new Set<string>();
   /** Task updates received while the latest query of the task list is pending. */
   #received: TaskJson[] | undefined;
+  /** The notices of the merge queue that were reported, or that precede this execution. */
+  readonly #queueNotices = new Set<string>();
+  #hasReadQueue = false;
   #held: RunFence | undefined;
   #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
   #resolveSettled: () => void = () => undefined;
@@ -125,6 +129,9 @@ export class RunFollower {
   #onEvent(event: TaskEvent): void {
     if (event.type === 'budget') this.#isExhausted = event.exhausted !== undefined;
     if (event.type === 'run' && event.change !== 'running' && event.change !== 'landed') this.#settle();
+    if (event.type === 'queue' && event.notice !== undefined) this.#queueNotices.add(event.notice);
+    if (event.type === 'queue' && event.baseFailure !== undefined)
+      this.#options.notifier?.onBaseFailure(event.baseFailure);
     if (event.type !== 'account') return;
     this.#options.notifier?.onAccount(event.account, event.hold);
     // Other accounts may continue. If none does, only a user can unblock the run.
@@ -153,8 +160,21 @@ export class RunFollower {
     // Notices that arrive before the list are newer than it.
     const tasks = [...listed, ...received];
     onEvent({ type: 'tasks', tasks, holds });
+    this.#catchUpWithQueue(run?.queue);
     if (run?.state !== 'running') this.#settle();
     this.#update(tasks);
+  }
+
+  /** Reports the notices that were missed while the connection was down. */
+  #catchUpWithQueue(queue: QueueJson | null | undefined): void {
+    const missed = (queue?.notices ?? []).filter((notice) => !this.#queueNotices.has(notice));
+    for (const notice of missed) this.#queueNotices.add(notice);
+    const isFirst = !this.#hasReadQueue;
+    this.#hasReadQueue = true;
+    if (isFirst || queue == null || missed.length === 0) return;
+    const events = missed.map((notice) => ({ type: 'queue', queue: queue.name, notice }) as const);
+    this.#options.onEvent({ type: 'notice', notice: { type: 'applied', index: 0, events, tasks: [] } });
+    if (queue.baseFailure !== null) this.#options.notifier?.onBaseFailure(queue.baseFailure);
   }
 
   #update(tasks: readonly TaskJson[]): void {

@@ -16,6 +16,8 @@ import { waitForRun } from './wait.ts';
 export type RunChange =
   | { readonly type: 'run'; readonly run: RunJson }
   | { readonly type: 'task'; readonly task: TaskJson }
+  | { readonly type: 'phase'; readonly task: TaskJson }
+  | { readonly type: 'notice'; readonly text: string }
   | { readonly type: 'output'; readonly taskId: string; readonly text: string };
 
 /** Resolves when the run is not running, or `signal` is aborted. @throws SwarmError UNKNOWN_RUN */
@@ -108,10 +110,16 @@ class Seen {
   inNotice(notice: Notice): readonly RunChange[] {
     if (notice.type !== 'applied' || notice.index <= this.#index) return [];
     this.#index = notice.index;
-    const output = notice.events.flatMap((event): RunChange[] => {
-      const isNew = event.type === 'output' && notice.index > (this.#tasks.get(event.taskId) ?? 0);
-      return isNew ? [{ type: 'output', taskId: event.taskId, text: event.text }] : [];
+    const isNew = (taskId: string): boolean => notice.index > (this.#tasks.get(taskId) ?? 0);
+    const texts = notice.events.flatMap((event): RunChange[] => {
+      if (event.type === 'queue' && event.notice !== undefined) return [{ type: 'notice', text: event.notice }];
+      return event.type === 'output' && isNew(event.taskId)
+        ? [{ type: 'output', taskId: event.taskId, text: event.text }]
+        : [];
     });
-    return [...output, ...this.inTasks(notice.tasks)];
+    const changed = this.inTasks(notice.tasks);
+    const moved = new Set(notice.events.flatMap((event) => (event.type === 'phase' ? event.taskId : [])));
+    const phases = notice.tasks.filter(({ id }) => isNew(id) && moved.delete(id));
+    return [...texts, ...changed, ...phases.map((task): RunChange => ({ type: 'phase', task }))];
   }
 }

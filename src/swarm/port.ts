@@ -48,7 +48,7 @@ export interface Overview extends Pick<SwarmGlance, 'paused' | 'counts' | 'usage
   };
   /** Accounts of executors that cannot work now: a usage limit, or a login. Absent in older releases. */
   readonly holds?: readonly (AccountHold & { readonly account: string })[];
-  /** The merge queues that have a holder or a request. Absent before level 6. */
+  /** The merge queues that have a holder, a request or a failing base. Absent before level 6. */
   readonly queues?: readonly QueueJson[];
   /** The command level that every member understands. */
   readonly level: number;

@@ -42,8 +42,8 @@ export type TaskEvent =
   | { readonly type: 'note'; readonly taskId: string; readonly agent: string; readonly text: string }
   /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
   | { readonly type: 'phase'; readonly taskId: string; readonly phase: WorkPhase | null }
-  /** A merge queue has changed. `notice`: something that the user should know now. */
-  | { readonly type: 'queue'; readonly queue: string; readonly notice?: string }
+  /** A merge queue has changed. `notice`: something that the user should know now. `baseFailure`: its head has begun to fail so. */
+  | { readonly type: 'queue'; readonly queue: string; readonly notice?: string; readonly baseFailure?: string }
   /** Its priority was changed. */
   | { readonly type: 'prioritized'; readonly taskId: string }
   /** An attempt completed a turn. */
@@ -221,11 +221,13 @@ export function putQueue(
 ): void {
   const notice = changed?.notice === undefined ? undefined : clip(changed.notice, MAX_NOTE_CHARS);
   const { decision, notices, ...rest } = queue;
-  if (state.queues.get(queue.name)?.decision !== decision) hash.value({ decision });
+  const before = state.queues.get(queue.name);
+  const baseFailure = before?.failure === queue.failure ? undefined : queue.failure;
+  if (before?.decision !== decision) hash.value({ decision });
   hash.value({ ...rest, notice });
   const kept = notice === undefined ? notices : [...notices, notice].slice(-MAX_QUEUE_NOTICES);
   state.queues.set(queue.name, { ...queue, notices: kept });
-  if (changed !== undefined) events.push({ type: 'queue', queue: queue.name, ...present({ notice }) });
+  if (changed !== undefined) events.push({ type: 'queue', queue: queue.name, ...present({ notice, baseFailure }) });
 }
 
 export function dropQueue({ state, hash, events }: Change, name: string): void {

@@ -149,11 +149,12 @@ export class TaskMachine {
     return [...this.#state.index.merges.queues()];
   }
 
-  /** The queues that have a holder or a request. */
+  /** The queues that have a holder or a request, or whose base fails while they have work left. */
   describeQueues(): readonly QueueJson[] {
     const { index, queues } = this.#state;
+    const isBusy = ({ lease, name }: QueueRecord) => lease !== undefined || index.merges.requestsIn(name).size > 0;
     return [...queues.values()]
-      .filter(({ lease, name }) => lease !== undefined || index.merges.requestsIn(name).size > 0)
+      .filter((queue) => isBusy(queue) || (queue.failure !== undefined && index.merges.unfinishedIn(queue.name) > 0))
       .map((queue) => toQueueJson(this.#state, queue));
   }
 

@@ -85,10 +85,11 @@ function checkedTask(record: TaskRecord): readonly CheckedTask[] {
   return worktree === undefined ? [] : [{ taskId, attempts, env, worktree, ...present({ envFrom, lease, runId }) }];
 }
 
-export function toQueueJson(state: MachineState, queue: QueueRecord): QueueJson {
+/** `shown`: how task ids appear. */
+export function toQueueJson(state: MachineState, queue: QueueRecord, shown = (id: string): string => id): QueueJson {
   const requesters = requestersOf(state, queue.name);
   const having = (...statuses: readonly RequestStatus[]): readonly string[] =>
-    requesters.filter(({ merge }) => statuses.includes(merge.status)).map(({ id }) => id);
+    requesters.filter(({ merge }) => statuses.includes(merge.status)).map(({ id }) => shown(id));
   return {
     name: queue.name,
     head: queue.head,

@@ -8,6 +8,7 @@ import { type QueueJson, toQueueJson } from './queue-view.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { MachineState } from './state.ts';
 import { isSettled, type StateCounts, type TaskRecord, toJson } from './task.ts';
+import { bareId } from './task-id.ts';
 import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from './usage.ts';
 
 /** First level with runs. */
@@ -39,7 +40,7 @@ export interface RunJson {
   readonly base: string | null;
   /** The result branch. It is deleted once it has landed. */
   readonly branch: string | null;
-  /** Its merge queue; null until a task has started in a worktree. Absent in archives of earlier releases. */
+  /** Its merge queue, with bare task ids; null until a task has started in a worktree. Absent in archives of earlier releases. */
   readonly queue?: QueueJson | null;
   /** The branch that the result is to be merged into. */
   readonly into: string | null;
@@ -122,7 +123,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     paused: run.paused ?? null,
     base: plan.base ?? null,
     branch: plan.base === undefined ? null : `raft/${run.id}/result`,
-    queue: queue === undefined ? null : toQueueJson(state, queue),
+    queue: queue === undefined ? null : toQueueJson(state, queue, bareId),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
     createdAt: run.createdAt,

@@ -35,8 +35,8 @@ const texts = new WeakMap<Card, string>();
 function textOf(card: Card): string {
   const known = texts.get(card);
   if (known !== undefined) return known;
-  const { agent, branch, code, id, priority, reason, state, title } = card;
-  const text = [id, title, agent, branch, code, reason, state, priority].join('\n').toLowerCase();
+  const { agent, branch, code, id, phase, priority, reason, state, title } = card;
+  const text = [id, title, agent, branch, code, reason, state, phase, priority].join('\n').toLowerCase();
   texts.set(card, text);
   return text;
 }

@@ -20,9 +20,15 @@ export function clock(at: number, now: number): string {
   return `${date.getDate()} ${MONTHS[date.getMonth()]} ${time}`;
 }
 
-/** The line below a card's title: the agent's activity, what the task waits for, or the reason for its state. */
+const PHASES = { setup: 'setup', 'queued-for-merge': 'queued for merge', verifying: 'verifying' } as const;
+
+/** The line below a card's title: its phase, the agent's activity, what the task waits for, or the reason for its state. */
 export function statusText(card: Card, now: number): string {
-  const { activity, column, reason, state, waitsFor, waitsUntil } = card;
+  const { activity, column, phase, reason, state, waitsFor, waitsUntil } = card;
+  if (phase !== null && phase !== 'working') {
+    const detail = reason || activity;
+    return detail === null ? PHASES[phase] : `${PHASES[phase]} · ${detail}`;
+  }
   if (activity !== null) return activity;
   if (column === 'needs-you' && reason === '')
     return state === 'failed' ? 'The task failed.' : 'The task needs review.';

@@ -172,7 +172,7 @@ function Disconnected({ since }: { since: number }): JSX.Element {
 }
 
 function SwarmState({ line }: { line: Foot }): JSX.Element {
-  const { coordinator, ended, holds, isConnected, members } = line;
+  const { coordinator, ended, holds, isConnected, members, queues } = line;
   if (ended !== null) return <span>The run is not running.</span>;
   if (currentRun.value?.state === 'stopped') return <span>No swarm is running.</span>;
   if (!isConnected) return <span class="lost">All nodes are unreachable. Showing the last known state.</span>;
@@ -189,6 +189,11 @@ function SwarmState({ line }: { line: Foot }): JSX.Element {
       {holds.map(({ account, reason, until }) => (
         <span class="lost" key={account}>
           {visible(`${account} is paused until ${clock(until, now.peek())}: ${reason}`)}
+        </span>
+      ))}
+      {queues.map(({ name, problems, summary }) => (
+        <span class={problems.length === 0 ? '' : 'lost'} key={name}>
+          {visible([`Merge queue${queues.length > 1 ? ` ${name}` : ''}: ${summary}`, ...problems].join(' · '))}
         </span>
       ))}
     </>

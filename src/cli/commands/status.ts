@@ -17,10 +17,11 @@ import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { clusterStatusOf, folderOfSwarm, printLine, printResult, tableOptions, withClient } from '../reach.ts';
 import { readContext } from '../run-context.ts';
+import { queueLines } from '../view/queue.ts';
 import { runTable } from '../view/runs.ts';
-import { briefLine, changedLines, statusLines, wordLines } from '../view/status.ts';
+import { briefLine, changedLines, queuesOf, statusLines, wordLines } from '../view/status.ts';
 
-/** Shows nodes, roles, lag, task counts and runs. */
+/** Shows nodes, roles, lag, task counts, runs and merge queues. */
 export function defineStatus(command: Command): void {
   command
     .addOption(new Option('--brief', 'print a one-line quorum summary').conflicts(['json', 'watch']))
@@ -50,6 +51,7 @@ const BLACKBOARD_TIMEOUT_MS = 1_000;
 const UNKNOWN = { overview: undefined, blackboard: undefined, runId: undefined };
 
 const MAX_ENDED_SHOWN = 5;
+const MAX_NOTICES_SHOWN = 3;
 
 async function executeStatus(options: StatusOptions): Promise<void> {
   const folder = await folderOfSwarm(options).catch(async (error: unknown) => {
@@ -148,9 +150,10 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
 
 function linesOf(look: Look, { verbose }: ShowOptions): readonly string[] {
   const { blackboard, clusterStatus, isIdle, overview, runId, runs = [] } = look;
-  if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs)];
+  const queues = queuesOf(look).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
+  if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs), ...queues];
   const lines = statusLines(clusterStatus, overview, { runId, verbose, ...tableOptions() });
-  return [...lines, ...runLines(runs), ...wordLines(blackboard)];
+  return [...lines, ...runLines(runs), ...queues, ...wordLines(blackboard)];
 }
 
 function runLines(runs: readonly RunJson[]): readonly string[] {
@@ -172,5 +175,7 @@ function showOnce(look: Look, options: ShowOptions): void {
   const { runId = null, runs = null } = look;
   // The key is the name that the run's tasks and its report have for the swarm.
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
-  printResult(options, { ...result, swarm, run: runId, runs: runs?.map(publicRun) }, () => linesOf(look, options));
+  printResult(options, { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look) }, () =>
+    linesOf(look, options),
+  );
 }

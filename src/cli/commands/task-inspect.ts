@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { findTask, listTasks } from '../../runs/task-access.ts';
+import { stateAndPhase } from '../../tasks/queue-text.ts';
 import { TASK_STATES, type TaskJson } from '../../tasks/task.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
@@ -38,7 +39,7 @@ export function inspectCommands(): Command[] {
 
 const COLUMNS: readonly Column<TaskJson>[] = [
   { title: 'TASK', value: ({ id }) => id, least: 12 },
-  { title: 'STATE', value: ({ state }) => state },
+  { title: 'STATE', value: stateAndPhase },
   { title: 'PRIORITY', value: ({ priority }) => priority },
   { title: 'AGENT', value: ({ agent }) => agent ?? '-', least: 8 },
   { title: 'FENCE', value: ({ fence }) => String(fence ?? '-'), align: 'right' },
@@ -46,10 +47,14 @@ const COLUMNS: readonly Column<TaskJson>[] = [
   { title: 'TITLE', value: ({ title }) => title, least: 10 },
 ];
 
+/** Shown if a task in progress is delayed, or its work was rejected. */
+const REASON: Column<TaskJson> = { title: 'REASON', value: ({ reason }) => reason, least: 12 };
+
 async function printTasks(options: RunChoice & { readonly state?: readonly string[] }): Promise<void> {
   const tasks = await listTasks(readContext(options), options);
   const wanted = tasks.filter(({ state }) => options.state?.includes(state) ?? true);
-  printResult(options, wanted, () => tableLines(wanted, COLUMNS));
+  const isDelayed = wanted.some(({ phase, reason }) => phase != null && reason !== '');
+  printResult(options, wanted, () => tableLines(wanted, isDelayed ? [...COLUMNS, REASON] : COLUMNS));
 }
 
 /** Limit for each output when printing to a terminal. */

@@ -5,6 +5,7 @@ import { waitForRun } from '../../runs/wait.ts';
 import { ClusterClient } from '../../swarm/client/client.ts';
 import { recordOf } from '../../swarm/client/task-requests.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
+import type { Notice } from '../../swarm/port.ts';
 import { allCompleted } from '../../tasks/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
@@ -78,7 +79,7 @@ interface Watched {
 type End = TaskJson | 'stopped' | 'interrupted';
 
 async function follow({ folder, id, runId, untilStop }: Watched, options: RunChoice): Promise<End> {
-  const progress = new RunProgress({ swarm: '', startedAt: Date.now() });
+  const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: id === undefined ? 'merge' : 'all' });
   let resolve: (end: End) => void = () => undefined;
   let fail: (error: unknown) => void = () => undefined;
   const ended = new Promise<End>((...settle) => {
@@ -99,16 +100,19 @@ async function follow({ folder, id, runId, untilStop }: Watched, options: RunCho
     timeoutMs: options.timeout,
     onNotice(notice) {
       if (over.signal.aborted) return;
-      for (const event of progress.take(notice)) {
-        if (id === undefined || ('taskId' in event && event.taskId === id)) print(event, options);
-      }
+      const events = id === undefined ? progress.take(notice) : eventsOfTask(progress, notice, id);
+      for (const event of events) print(event, options);
       if (notice.type === 'applied') endIfSettled(notice.tasks.find((task) => task.id === id));
     },
     // The task may have finished while this client was disconnected; its record shows that.
     onRelinked() {
       if (id === undefined) return;
       recordOf(client, id).then((task) => {
-        if (!over.signal.aborted) printEnd(task, options);
+        if (over.signal.aborted) return;
+        // A task that is verifying or delayed says so immediately.
+        for (const event of progress.take({ type: 'applied', index: 0, events: [], tasks: [task] }))
+          print(event, options);
+        printEnd(task, options);
         endIfSettled(task);
       }, fail);
     },
@@ -129,6 +133,13 @@ async function follow({ folder, id, runId, untilStop }: Watched, options: RunCho
     clearInterval(heartbeat);
     await client.close();
   }
+}
+
+/** The other tasks of its batch are left out first, so that each event names this task. */
+function eventsOfTask(progress: RunProgress, notice: Notice, id: string): readonly ProgressEvent[] {
+  if (notice.type !== 'applied') return [];
+  const events = notice.events.filter((event) => 'taskId' in event && event.taskId === id);
+  return progress.take({ ...notice, events, tasks: notice.tasks.filter((task) => task.id === id) });
 }
 
 /** Also notices a host that has died, which leaves no entry in the log. */

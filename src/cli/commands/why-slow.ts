@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { durationText } from '../../protocol/duration.ts';
+import { plain } from '../../shell/plain-text.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import type { SlowPart } from '../../siblings/performance-benchmarker/slow-parts.ts';
 import type { Wait, WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';
@@ -9,7 +10,7 @@ import type { Column } from '../view/table.ts';
 
 /** Says what tasks wait for, and which part is slow. */
 export function defineWhySlow(command: Command): void {
-  command.addHelpText(
+  command.argument('[task]', 'explain only what this task waits for').addHelpText(
     'after',
     `
 Read-only. Each instance collects measurements for one second.`,
@@ -17,11 +18,11 @@ Read-only. Each instance collects measurements for one second.`,
   withReach(command, 'raft-manager why-slow').action(explain);
 }
 
-async function explain(options: ReachOptions): Promise<void> {
+async function explain(taskId: string | undefined, options: ReachOptions): Promise<void> {
   const found = await withSwarm(options, (client) =>
-    performanceBenchmarker(client, { timeoutMs: options.timeout }).whySlow(),
+    performanceBenchmarker(client, { timeoutMs: options.timeout }).whySlow(undefined, { taskId }),
   );
-  printResult(options, found, () => linesOf(found));
+  printResult(options, found, () => (taskId === undefined ? linesOf(found) : taskLines(taskId, found)));
 }
 
 /** More would not fit on one screen. */
@@ -54,6 +55,13 @@ function linesOf({ slow, waiting, working }: WhySlow): readonly string[] {
     ...section(slow, PARTS),
     ...(slow.length === 0 ? ['no agent, node, disk or hook is slower than the others'] : []),
   ];
+}
+
+/** Not a table, which would truncate the reason. */
+function taskLines(taskId: string, { waiting: [wait], working }: WhySlow): readonly string[] {
+  if (wait === undefined)
+    return [plain(`${taskId} ${working > 0 ? 'is running' : 'has ended'}, and waits for nothing`)];
+  return [`${taskId} waits for: ${wait.what}`, `suggestion: ${wait.advice}`].map(plain);
 }
 
 function section<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): readonly string[] {

@@ -30,8 +30,12 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
   const screen = quiet ? undefined : openScreen(progress);
   let statusTimer: NodeJS.Timeout | undefined;
   const show = (events: readonly ProgressEvent[]): void => {
-    if (screen !== undefined) screen.changed();
-    else if (!quiet) for (const event of events) process.stdout.write(`${runLine(event)}\n`);
+    if (screen === undefined && !quiet) {
+      for (const event of events) process.stdout.write(`${runLine(event)}\n`);
+      return;
+    }
+    for (const event of events) if (event.type === 'queue') showWarning(event.notice);
+    screen?.changed();
   };
   const showWarning = (text: string | undefined): void => {
     if (text === undefined) return;

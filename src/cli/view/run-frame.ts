@@ -4,6 +4,8 @@ import { elapsed } from '../../protocol/duration.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import type { FrameSize } from './live-screen.ts';
+import { idsText } from './queue.ts';
+import { outputLabel } from './run-lines.ts';
 import type { RunView } from './run-progress.ts';
 import { cut, type Paint, pad, paintLine, type Span, width } from './table.ts';
 
@@ -22,7 +24,7 @@ const MAX_BAR_COLUMNS = 40;
  */
 export function runFrame(view: RunView, size: FrameSize, paint: Paint): string[] {
   const holds = view.holds.slice(0, MAX_HOLDS).map((text): readonly Span[] => [{ text, style: 'yellow' }]);
-  const head = [headLine(view), progressLine(view, size.columns), nodesLine(view), ...holds];
+  const head = [headLine(view), progressLine(view, size.columns), nodesLine(view), ...holds, ...mergeLines(view)];
   const room = Math.max(0, size.rows - 1 - head.length);
   const running = runningLines(view, Math.min(MAX_RUNNING, room));
   const output = outputLines(view, Math.min(MAX_OUTPUT, room - running.length - 1));
@@ -49,13 +51,15 @@ function headLine({ swarm, coordinator, term, elections, elapsedMs, phase, usage
   ];
 }
 
-function progressLine({ counts }: RunView, columns: number): readonly Span[] {
+function progressLine({ counts, merging }: RunView, columns: number): readonly Span[] {
   const { completed } = counts;
   const bad = counts.failed + counts.cancelled + counts.blocked + counts.parked;
   const waiting = counts.queued + counts.assigned;
-  const total = completed + bad + waiting + counts.running;
+  const inQueue = merging === undefined ? 0 : merging.verifying.length + merging.waiting.length;
+  const total = completed + bad + waiting + counts.running + inQueue;
   const numbers: Span[] = [`${completed}/${total} done`];
   if (counts.running > 0) numbers.push(` · ${counts.running} running`);
+  if (inQueue > 0) numbers.push(` · ${inQueue} merging`);
   if (waiting > 0) numbers.push(` · ${waiting} waiting`);
   for (const state of ['failed', 'blocked', 'parked', 'cancelled'] as const) {
     if (counts[state] > 0) numbers.push(' · ', { text: `${counts[state]} ${state}`, style: 'red' });
@@ -87,15 +91,27 @@ function nodesLine({ nodes }: RunView): readonly Span[] {
   });
 }
 
+function mergeLines({ merging }: RunView): readonly (readonly Span[])[] {
+  if (merging === undefined) return [];
+  const { reason, verifying, waiting } = merging;
+  const parts = [
+    ...(verifying.length === 0 ? [] : [`verifying ${idsText(verifying)}`]),
+    ...(waiting.length === 0 ? [] : [`waiting ${idsText(waiting)}`]),
+  ];
+  const line: readonly Span[] = [{ text: 'merge queue: ', style: 'dim' }, plain(parts.join(' · '))];
+  return reason === '' ? [line] : [line, [{ text: `delayed: ${plain(reason)}`, style: 'yellow' }]];
+}
+
 function runningLines({ running }: RunView, room: number): readonly (readonly Span[])[] {
   const shown = running.length <= room ? running : running.slice(0, Math.max(0, room - 1));
   const rows = shown.map((task) => ({ ...task, id: plain(task.taskId), agent: plain(task.agent) }));
   const idWidth = Math.min(28, Math.max(0, ...rows.map(({ id }) => width(id))));
   const agentWidth = Math.min(20, Math.max(0, ...rows.map(({ agent }) => width(agent))));
-  const lines = rows.map(({ id, agent, title, elapsedMs }): readonly Span[] => [
+  const lines = rows.map(({ id, agent, title, elapsedMs, remark }): readonly Span[] => [
     { text: '▸ ', style: 'cyan' },
     pad(id, idWidth),
     { text: `  ${pad(agent, agentWidth)}  ${pad(elapsed(elapsedMs), 7, 'right')}`, style: 'dim' },
+    remark === undefined ? '' : { text: `  [${plain(remark)}]`, style: 'yellow' },
     title === id ? '' : `  ${plain(title)}`,
   ]);
   const hidden = running.length - shown.length;
@@ -107,9 +123,9 @@ function outputLines({ output }: RunView, room: number): readonly (readonly Span
   const shown = output.slice(-room);
   return [
     [''],
-    ...shown.map(({ taskId, text }): readonly Span[] => [
-      { text: `${cut(plain(taskId), 28)} │ `, style: 'dim' },
-      plain(text),
+    ...shown.map((line): readonly Span[] => [
+      { text: `${cut(outputLabel(line), 28)} │ `, style: 'dim' },
+      plain(line.text),
     ]),
   ];
 }

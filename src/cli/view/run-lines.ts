@@ -1,5 +1,7 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { plain } from '../../shell/plain-text.ts';
+import type { Batched } from './phase-events.ts';
+import { idsText } from './queue.ts';
 import type { ProgressEvent } from './run-progress.ts';
 
 /** One event as one line without colours, for logs, pipes and CI. */
@@ -12,7 +14,16 @@ export function runLine(event: ProgressEvent): string {
         ? `joined     ${plain(event.id)} is ready`
         : `left       ${plain(event.id)} is no longer available`;
     case 'output':
-      return `output     ${plain(event.taskId)} ${event.source} | ${plain(event.text)}`;
+      return `output     ${outputLabel(event)} ${event.source} | ${plain(event.text)}`;
+    case 'phase':
+      return event.phase === 'queued-for-merge'
+        ? `queued     ${namesOf(event)} for merge`
+        : `${event.phase.padEnd(10)} ${namesOf(event)}`;
+    case 'rejected':
+    case 'delayed':
+      return `${event.type.padEnd(10)} ${namesOf(event)}: ${plain(event.reason)}`;
+    case 'queue':
+      return `queue      ${plain(event.notice)}`;
     case 'paused':
       return `paused     no new assignments: ${plain(event.reason)}`;
     case 'budget':
@@ -28,6 +39,15 @@ export function runLine(event: ProgressEvent): string {
     default:
       return taskLine(event);
   }
+}
+
+function namesOf({ batch, taskId }: Batched): string {
+  return plain(idsText(batch ?? [taskId]));
+}
+
+/** `parser`, or `parser+3` for the output of a batch of four. */
+export function outputLabel({ batch, taskId }: Batched): string {
+  return `${plain(taskId)}${batch === undefined ? '' : `+${batch.length - 1}`}`;
 }
 
 type TaskProgress = Extract<ProgressEvent, { readonly title: string }>;

@@ -1,16 +1,18 @@
+import { present } from '../../protocol/present.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
 import { countStates, sumUsage } from '../../runs/report.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
+import { isMerging } from '../../tasks/queue-text.ts';
 import { waitsForSubmission } from '../../tasks/submission-gate.ts';
 import type { TaskJson, TaskState } from '../../tasks/task.ts';
 import type { Usage } from '../../tasks/usage.ts';
+import { type Batched, batched, type PhaseDetail, type PhaseEvent, PhaseEvents } from './phase-events.ts';
 import { lastLines } from './table.ts';
 
-interface OutputLine {
-  readonly taskId: string;
+interface OutputLine extends Batched {
   readonly source: 'pre' | 'run' | 'post';
   readonly text: string;
 }
@@ -34,7 +36,15 @@ export interface RunView extends Leadership {
   readonly usage: Usage;
   /** One line for each account that is temporarily unavailable. */
   readonly holds: readonly string[];
-  readonly running: readonly (NamedTask & { readonly elapsedMs: number })[];
+  /** The tasks that agents work on. `remark`: the phase or the reason for a delay, if there is one to show. */
+  readonly running: readonly (NamedTask & { readonly elapsedMs: number; readonly remark?: string })[];
+  /** The tasks in the merge queue, which `counts` does not include. Absent if there are none. */
+  readonly merging?: {
+    readonly verifying: readonly string[];
+    readonly waiting: readonly string[];
+    /** Why the queue cannot progress; empty if it can. */
+    readonly reason: string;
+  };
   /** The most recent output lines, oldest first. */
   readonly output: readonly OutputLine[];
   readonly elapsedMs: number;
@@ -56,6 +66,9 @@ export type ProgressEvent =
       readonly reason: string;
     })
   | ({ readonly type: 'output' } & OutputLine)
+  | PhaseEvent
+  /** Something about a merge queue that the user should know now. */
+  | { readonly type: 'queue'; readonly queue: string; readonly notice: string }
   | { readonly type: 'node'; readonly id: string; readonly change: 'registered' | 'gone' }
   | { readonly type: 'paused'; readonly reason: string }
   /** The budget is exhausted and scheduling stops, or, if `exhausted` is undefined, scheduling resumes. */
@@ -80,6 +93,8 @@ export interface RunOrigin {
   readonly withDefaultRetries?: ReadonlySet<string>;
   /** Wall clock in ms. */
   readonly now?: () => number;
+  /** Default: `merge`. */
+  readonly phases?: PhaseDetail;
 }
 
 /** Builds the view of a run from the notices of the log. */
@@ -88,6 +103,7 @@ export class RunProgress {
   readonly #startedAt: number;
   readonly #now: () => number;
   readonly #tasks = new Map<string, TaskJson>();
+  readonly #phaseEvents: PhaseEvents;
   #leadership = NO_LEADERSHIP;
   #nodes: RunView['nodes'] = [];
   #output: readonly OutputLine[] = [];
@@ -99,7 +115,8 @@ export class RunProgress {
   #withDefaultRetries: ReadonlySet<string>;
 
   /** All times are wall clock in ms, like those of the task records. */
-  constructor({ swarm, startedAt, now = Date.now, withDefaultRetries = new Set() }: RunOrigin) {
+  constructor({ swarm, startedAt, now = Date.now, phases = 'merge', withDefaultRetries = new Set() }: RunOrigin) {
+    this.#phaseEvents = new PhaseEvents(phases);
     this.#now = now;
     this.#withDefaultRetries = withDefaultRetries;
     this.#swarm = swarm;
@@ -110,8 +127,10 @@ export class RunProgress {
   take(notice: Notice): readonly ProgressEvent[] {
     if (notice.type === 'role') return this.#onRole(notice);
     if (notice.type === 'restored') return [];
+    const phases = this.#phaseEvents.take(notice.tasks, this.#tasks);
     for (const task of notice.tasks) this.#tasks.set(task.id, task);
-    const events = notice.events.flatMap((event) => this.#eventsOf(event));
+    const output = this.#onOutput(notice.events.filter((event) => event.type === 'output'));
+    const events = [...notice.events.flatMap((event) => this.#eventsOf(event)), ...phases, ...output];
     const printed = events.filter((event) => event.type === 'output');
     this.#output = [...this.#output, ...printed].slice(-KEPT_LINES);
     return events;
@@ -142,20 +161,23 @@ export class RunProgress {
   }
 
   view(now: number): RunView {
-    const running = this.tasks.filter(({ state }) => state === 'running');
+    const others = this.tasks.filter((task) => !isMerging(task));
+    const running = others.filter(({ state }) => state === 'running');
     return {
       swarm: this.#swarm,
       ...this.#leadership,
       nodes: this.#nodes,
-      counts: countStates(this.tasks),
+      counts: countStates(others),
       usage: sumUsage(this.tasks),
       holds: holdLines([...this.#holds.values()], now),
-      running: running.map(({ id, title, agent, startedAt }) => ({
+      running: running.map(({ id, title, agent, phase, reason, startedAt }) => ({
         taskId: id,
         title,
         agent: agent ?? '',
         elapsedMs: Math.max(0, now - (startedAt ?? now)),
+        ...present({ remark: phase == null ? undefined : reason || (phase === 'setup' ? phase : undefined) }),
       })),
+      ...present({ merging: mergingOf(this.tasks.filter(isMerging)) }),
       output: this.#output,
       elapsedMs: now - this.#startedAt,
       phase: this.#phase,
@@ -173,8 +195,8 @@ export class RunProgress {
     switch (event.type) {
       case 'task':
         return this.#onTask(event);
-      case 'output':
-        return this.#onOutput(event);
+      case 'queue':
+        return event.notice === undefined ? [] : [{ type: 'queue', queue: event.queue, notice: event.notice }];
       case 'budget':
         return [{ type: 'budget', exhausted: event.exhausted }];
       case 'task-forgotten':
@@ -202,9 +224,12 @@ export class RunProgress {
 
   /** The events of a task's state change, without the output lines that were printed while the attempt ran. */
   #onTask(event: TaskChange): readonly ProgressEvent[] {
+    const task = this.#tasks.get(event.taskId);
+    // Work in the merge queue outlives its attempt.
+    if (event.to === 'queued' && task !== undefined && isMerging(task)) return [];
     const printedLines = this.#printedLines.get(event.taskId);
     this.#printedLines.delete(event.taskId);
-    return taskEvents(event, this.#tasks.get(event.taskId))
+    return taskEvents(event, task)
       .filter(
         (progress) =>
           progress.type !== 'output' || progress.source !== 'run' || printedLines?.has(progress.text) !== true,
@@ -213,19 +238,33 @@ export class RunProgress {
   }
 
   /** Mentions `--retries 0` at the first retry by default, because a retried script may repeat its side effects. */
-  #addRetryHint(event: Extract<ProgressEvent, { readonly reason: string; readonly taskId: string }>): ProgressEvent {
+  #addRetryHint(event: Extract<ProgressEvent, { readonly reason: string; readonly title: string }>): ProgressEvent {
     if (!this.#withDefaultRetries.has(event.taskId)) return event;
     this.#withDefaultRetries = new Set();
     return { ...event, reason: `${event.reason} (disable retries with --retries 0)` };
   }
 
-  #onOutput({ taskId, text }: Extract<TaskEvent, { readonly type: 'output' }>): readonly ProgressEvent[] {
-    const printedLines = this.#printedLines.get(taskId) ?? new Set();
-    this.#printedLines.set(taskId, printedLines);
-    const lines = plainLines(text).filter((line) => line.trim() !== '');
-    for (const line of lines) printedLines.add(line);
-    return lines.map((line) => ({ type: 'output', taskId, source: 'run', text: line }));
+  /** The log repeats the output of a batch for each of its tasks. It is printed once. */
+  #onOutput(events: readonly Extract<TaskEvent, { readonly type: 'output' }>[]): readonly ProgressEvent[] {
+    return [...new Set(events.map(({ text }) => text))].flatMap((text) => {
+      const ids = events.filter((event) => event.text === text).map(({ taskId }) => taskId);
+      const lines = plainLines(text).filter((line) => line.trim() !== '');
+      for (const id of ids) {
+        const printedLines = this.#printedLines.get(id) ?? new Set();
+        this.#printedLines.set(id, printedLines);
+        for (const line of lines) printedLines.add(line);
+      }
+      return lines.map((line): ProgressEvent => ({ type: 'output', ...batched(ids), source: 'run', text: line }));
+    });
   }
+}
+
+function mergingOf(tasks: readonly TaskJson[]): RunView['merging'] {
+  if (tasks.length === 0) return undefined;
+  const idsIn = (phase: TaskJson['phase']): readonly string[] =>
+    tasks.filter((task) => task.phase === phase).map(({ id }) => id);
+  const reason = tasks.find((task) => task.reason !== '')?.reason ?? '';
+  return { verifying: idsIn('verifying'), waiting: idsIn('queued-for-merge'), reason };
 }
 
 /** The events for a finished task whose final state change was not reported when it happened. */
@@ -238,7 +277,8 @@ export function endEvents(task: TaskJson): readonly ProgressEvent[] {
 /** The output of an attempt is printed before its result. */
 function taskEvents(change: TaskChange, task: TaskJson | undefined): readonly ProgressEvent[] {
   const event = taskEvent(change, task);
-  const hasEnded = change.from === 'running' && change.to !== 'running' && task !== undefined;
+  const hasEnded =
+    task !== undefined && (change.to === 'completed' || (change.from === 'running' && change.to !== 'running'));
   return [...(hasEnded ? outputOf(task) : []), ...(event === undefined ? [] : [event])];
 }
 

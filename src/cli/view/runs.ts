@@ -6,9 +6,11 @@ import { finalState } from '../../runs/report.ts';
 import type { RunPreview } from '../../runs/service.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
+import { isQueueNotable, stateAndPhase } from '../../tasks/queue-text.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run.ts';
 import { countsText } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
+import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
 import { type Column, type Style, type TableOptions, table } from './table.ts';
 import { section } from './task-record.ts';
@@ -64,6 +66,7 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
   return [
     ...facts,
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...(isQueueNotable(run.queue) ? queueLines(run.queue) : []),
     ...nextLines(nextSteps(run, hasWork), options),
   ];
 }
@@ -104,7 +107,11 @@ function taskColumns({ branch, state: runState }: RunJson): readonly Column<Task
   ];
   return [
     { title: 'TASK', value: ({ id }) => id, least: 12 },
-    { title: 'STATE', value: ({ state }) => (runState === 'running' ? state : finalState(state)) },
+    {
+      title: 'STATE',
+      value: (task) =>
+        runState === 'running' || task.state === 'queued' ? stateAndPhase(task) : finalState(task.state),
+    },
     ...(branch === null ? [] : git),
     { title: 'COST', value: ({ usage }) => (usage === null ? '-' : costText(usage)), align: 'right' },
     { title: 'SUMMARY', value: ({ summary }) => summary, least: 12 },

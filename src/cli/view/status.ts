@@ -6,7 +6,9 @@ import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.
 import { holdLines } from '../../swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
 import type { Overview } from '../../swarm/port.ts';
-import type { RunJson } from '../../tasks/run.ts';
+import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../tasks/queue-text.ts';
+import type { QueueJson } from '../../tasks/queue-view.ts';
+import { hasEnded, type RunJson } from '../../tasks/run.ts';
 import { countsText, type TaskJson } from '../../tasks/task.ts';
 import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/usage.ts';
 import { type Column, type TableOptions, table } from './table.ts';
@@ -128,8 +130,15 @@ function taskText(overview: Pick<Overview, 'counts'> | undefined): string {
 /** The state of a swarm at one moment. */
 export interface Look {
   readonly clusterStatus: ClusterStatus;
-  readonly overview: Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds'> | undefined;
-  readonly runs?: readonly Pick<RunJson, 'id' | 'state'>[] | undefined;
+  readonly overview: Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'queues'> | undefined;
+  readonly runs?: readonly Pick<RunJson, 'id' | 'queue' | 'state'>[] | undefined;
+}
+
+/** The merge queues that are in use. Those of runs are known without a swarm too, and have bare task ids. */
+export function queuesOf({ overview, runs = [] }: Omit<Look, 'clusterStatus'>): readonly QueueJson[] {
+  const ofRuns = runs.flatMap(({ queue, state }) => (queue == null || hasEnded(state) ? [] : [queue]));
+  const others = (overview?.queues ?? []).filter(({ name }) => !ofRuns.some((queue) => queue.name === name));
+  return [...others, ...ofRuns].filter((queue) => !isQueueIdle(queue));
 }
 
 /** The facts whose changes `status --watch` prints, by subject. Log positions change all the time and are left out. */
@@ -157,8 +166,13 @@ function factsOf({ clusterStatus, overview, runs = [] }: Look): Facts {
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
     ['tasks', taskText(overview)],
     ...runs.map(({ id, state }) => [`run ${id}`, state] as const),
+    ...queuesOf({ overview, runs }).map((queue) => [`merge queue ${queue.name}`, queueText(queue)] as const),
     ...nodes.map((node) => [node.id, nodeText(node)] as const),
   ]);
+}
+
+function queueText(queue: QueueJson): string {
+  return plain([queueSummary(queue), ...queueProblems(queue)].join('; '));
 }
 
 function votersText(configuration: Configuration): string {
@@ -201,10 +215,9 @@ function noteLines({ notes }: BlackboardJson): readonly string[] {
 }
 
 /** Formats a task's state: `queued: exit code 1; next attempt in 40 s`. `now` is the wall-clock time in ms. */
-export function stateWords(
-  { notBefore, reason, state }: Pick<TaskJson, 'notBefore' | 'reason' | 'state'>,
-  now: number,
-): string {
+export function stateWords(task: Pick<TaskJson, 'notBefore' | 'phase' | 'reason' | 'state'>, now: number): string {
+  const { notBefore, reason } = task;
+  const state = stateAndPhase(task);
   const waitMs = (notBefore ?? 0) - now;
   const next = waitMs > 0 ? `next attempt in ${Math.ceil(waitMs / 1_000)} s` : '';
   const why = [reason, next].filter((text) => text !== '').join('; ');

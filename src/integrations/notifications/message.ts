@@ -12,6 +12,8 @@ export type Notification =
       readonly reason: string;
     }
   | ({ readonly type: 'account-waits'; readonly account: string } & AccountHold)
+  /** The result of the run fails `verify` without any new work. */
+  | { readonly type: 'base-fails'; readonly reason: string }
   | { readonly type: 'run-ended'; readonly summary: string };
 
 /** The body of a webhook request. */
@@ -29,6 +31,7 @@ export function messageFor(run: string, events: readonly Notification[], now: nu
   const nameOf = accountNames(events.flatMap((event) => (event.type === 'account-waits' ? event.account : [])));
   const lines = events.map((event) => {
     if (event.type === 'account-waits') return holdWords(nameOf(event.account), event, now);
+    if (event.type === 'base-fails') return `the base fails without any new work: ${plain(event.reason)}`;
     if (event.type === 'run-ended') return `run finished: ${event.summary}`;
     return `${event.task} needs review: ${plain(event.reason)}`;
   });

@@ -15,6 +15,7 @@ export class Notifier {
   readonly #warn: (line: string) => void;
   readonly #startedAt: number;
   readonly #reported = new Set<string>();
+  readonly #baseFailures = new Set<string>();
   readonly #holds = new Map<string, AccountHold>();
   #pending: Notification[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -54,6 +55,13 @@ export class Notifier {
     else this.#holds.set(account, hold);
     if (hold === undefined || (known !== undefined && isSame(known, hold))) return;
     this.#add({ type: 'account-waits', account, ...hold });
+  }
+
+  /** Each reason is reported once. */
+  onBaseFailure(reason: string): void {
+    if (this.#baseFailures.has(reason)) return;
+    this.#baseFailures.add(reason);
+    this.#add({ type: 'base-fails', reason });
   }
 
   /** Resolves when all messages are sent. Without a `summary`, pending events are discarded. */

@@ -7,6 +7,7 @@ import type { ClaimContext } from '../../runs/claim-worktree.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import type { TaskFence } from '../../tasks/command.ts';
+import { stateAndPhase } from '../../tasks/queue-text.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { asData } from '../../tasks/text.ts';
 import { LEASE_MS, type Session } from '../session.ts';
@@ -114,16 +115,17 @@ export const taskTools: readonly Tool[] = [
 /** Only the end of the output is returned. The resource swarm://tasks/ID contains all of it. */
 const MAX_OUTPUT_SHOWN = 8_000;
 
-function rowOf({ id, title, state, agent, fence, attempts, reason }: TaskJson) {
-  return { taskId: id, title, state, agent, fence, attempts, reason };
+function rowOf({ id, title, state, phase, agent, fence, attempts, reason }: TaskJson) {
+  return { taskId: id, title, state, ...present({ phase: phase ?? undefined }), agent, fence, attempts, reason };
 }
 
 function lineOf(task: TaskJson): string {
   return task.reason === '' ? headOf(task) : `${headOf(task)} (${asData(task.reason)})`;
 }
 
-function headOf({ id, state, agent }: TaskJson): string {
-  return `${id} ${state}${agent === null || state === 'queued' ? '' : ` by ${agent}`}`;
+function headOf(task: TaskJson): string {
+  const { id, state, agent } = task;
+  return `${id} ${stateAndPhase(task)}${agent === null || state === 'queued' ? '' : ` by ${agent}`}`;
 }
 
 function detailOf(task: TaskDetail) {

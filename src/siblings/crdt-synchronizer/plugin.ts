@@ -8,6 +8,7 @@ import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { InstancePlugin, PluginFactory, PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { checkDocuments } from '../../swarm/server/roles.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
+import { isInQueue } from '../../tasks/queue-record.ts';
 import type { LinkRole } from '../../transport/port.ts';
 import type { OwnStatus } from './blackboard.ts';
 import { type BlackboardJson, type CheckpointedJson, parseClientRequest } from './operation.ts';
@@ -191,7 +192,7 @@ export class CrdtPlugin implements InstancePlugin {
       term,
       leader: leaderId ?? null,
       applied: appliedIndex,
-      working: [...machine.heldBy(id)],
+      working: [...machine.heldBy(id)].filter((taskId) => !isInQueue(machine.tasks.get(taskId)?.merge)),
     };
   }
 }

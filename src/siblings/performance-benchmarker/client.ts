@@ -1,4 +1,5 @@
 import type { Millis } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
 import { retry } from '../../swarm/client/retry.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { Swarm } from '../../swarm/port.ts';
@@ -10,9 +11,12 @@ import type { WhySlow } from './why-slow.ts';
 export interface PerformanceBenchmarker {
   /**
    * What tasks wait for, and which agents, nodes, disks and hooks are slower than the others. Members measure
-   * themselves for `forMs`, default 1 s. Works without a quorum.
+   * themselves for `forMs`, default 1 s. Works without a quorum. With `taskId`, `working` and `waiting` are about that
+   * task only.
+   *
+   * @throws SwarmError UNKNOWN_TASK
    */
-  whySlow(forMs?: Millis): Promise<WhySlow>;
+  whySlow(forMs?: Millis, options?: { readonly taskId?: string | undefined }): Promise<WhySlow>;
   /** All members measure themselves for `forMs`, at most a minute. */
   measure(forMs: Millis): Promise<Measurements>;
   /**
@@ -41,6 +45,7 @@ export function performanceBenchmarker(
   return {
     measure,
     bench: async (options = {}) => (await import('./bench.ts')).runBench(client, measure, options),
-    whySlow: async (forMs = MEASURE_MS) => (await ask({ op: 'why-slow', forMs })) as WhySlow,
+    whySlow: async (forMs = MEASURE_MS, { taskId } = {}) =>
+      (await ask({ op: 'why-slow', forMs, ...present({ taskId }) })) as WhySlow,
   };
 }

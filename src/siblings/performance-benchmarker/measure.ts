@@ -4,7 +4,7 @@ import { pause } from '../../node/clock.ts';
 import type { CommandPhases } from '../../node/phases.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import { waitingForMerge } from '../../swarm/worker/merge-lock.ts';
+import { isInQueue } from '../../tasks/queue-record.ts';
 import type { NodeMeasurement, Phase } from './requests.ts';
 
 /** Times in ms. */
@@ -107,7 +107,7 @@ export async function measureNode(host: PluginHost, forMs: Millis): Promise<Node
     loopDelay: loopDelay.encoded,
     phases: Object.fromEntries([...phases].map(([phase, times]) => [phase, times.encoded])),
     links: peers.map(({ id, lag, roundTripMs = null }) => ({ id, lag, roundTripMs })),
-    waitingForMerge: waitingForMerge(host.machine),
+    waitingForMerge: [...host.machine.heldBy(host.id)].filter((id) => isInQueue(host.machine.tasks.get(id)?.merge)),
   };
 }
 

@@ -1,9 +1,12 @@
 import { wallTimeOf } from '../../node/clock.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { haveMajority, members } from '../../protocol/state.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import { askMember, type PluginFactory, type PluginHost } from '../../swarm/server/instance-plugin.ts';
+import { unknownTask } from '../../tasks/change.ts';
+import { ambiguousTask } from '../../tasks/task-lookup.ts';
 import {
   decodeRequest,
   encodeRequest,
@@ -22,9 +25,11 @@ export const createPerformanceBenchmarker: PluginFactory = (host) => ({
   requests: new Map([[REQUEST.performance, (body) => handle(host, body)]]),
 });
 
-/** @throws SwarmError BAD_INPUT */
+/** @throws SwarmError BAD_INPUT, UNKNOWN_TASK */
 async function handle(host: PluginHost, body: Uint8Array): Promise<Uint8Array> {
-  const { forMs, op } = decodeRequest(body);
+  const request = decodeRequest(body);
+  const { forMs, op } = request;
+  const only = request.op === 'why-slow' && request.taskId !== undefined ? taskNamed(host, request.taskId) : undefined;
   if (op === 'measure') return pack(await measure(host, forMs));
   const measurements = await measureAll(host, forMs);
   if (op === 'measure-all') return pack(measurements);
@@ -32,7 +37,14 @@ async function handle(host: PluginHost, body: Uint8Array): Promise<Uint8Array> {
   const { clock, machine, status } = host;
   // The state of this instance is enough to find causes, and is there without a quorum, too.
   const hasQuorum = haveMajority(status().configuration, new Set(measurements.nodes.map(({ id }) => id)));
-  return pack(whySlow({ ...measurements, hasQuorum, machine, now: wallTimeOf(clock) }));
+  return pack(whySlow({ ...measurements, hasQuorum, machine, now: wallTimeOf(clock) }, only));
+}
+
+function taskNamed({ machine }: PluginHost, name: string): string {
+  const [id, ...others] = machine.tasksNamed(name);
+  if (id !== undefined && others.length === 0 && machine.tasks.has(id)) return id;
+  const { code, message } = others.length === 0 ? unknownTask(name) : ambiguousTask(name, machine.tasksNamed(name));
+  throw new SwarmError(code, message);
 }
 
 /** The histograms are loaded when they are needed, and not at the start of every instance. */

@@ -13,7 +13,8 @@ const schema = z.discriminatedUnion('op', [
   z.strictObject({ op: z.literal('measure'), forMs }),
   /** The instance that is asked lets all members measure themselves at the same time. */
   z.strictObject({ op: z.literal('measure-all'), forMs }),
-  z.strictObject({ op: z.literal('why-slow'), forMs }),
+  /** `taskId`: only the wait of this task. */
+  z.strictObject({ op: z.literal('why-slow'), forMs, taskId: z.string().min(1).exactOptional() }),
 ]);
 
 /** A request to the performance benchmarker of an instance. */
@@ -51,7 +52,7 @@ export const measurementSchema = z.object({
   phases: z.partialRecord(z.enum(PHASES), z.string()),
   /** Of the leader to the other members; `lag`: entries that they have not acknowledged. */
   links: z.array(z.object({ id: z.string(), lag: z.number(), roundTripMs: z.number().nullable() })).readonly(),
-  /** Tasks of this instance that are done, and wait until another one is merged. */
+  /** Tasks of this instance whose work is in a merge queue. */
   waitingForMerge: z.array(z.string()).readonly(),
 });
 

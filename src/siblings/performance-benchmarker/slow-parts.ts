@@ -1,6 +1,7 @@
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
+import { isInQueue } from '../../tasks/queue-record.ts';
 import type { TaskRecord } from '../../tasks/task.ts';
 import { medianOf, Times } from './measure.ts';
 import type { Measurements, NodeMeasurement } from './requests.ts';
@@ -10,13 +11,13 @@ export interface SwarmFacts extends Measurements {
     TaskMachine,
     | 'tasks'
     | 'instances'
-    | 'reservations'
     | 'paused'
     | 'exhausted'
     | 'holds'
     | 'settings'
     | 'counts'
-    | 'heldBy'
+    | 'loadOf'
+    | 'viewOfQueue'
     | 'describeRuns'
   >;
   /** Wall clock in ms. */
@@ -187,7 +188,8 @@ function medians(values: readonly (readonly [name: string, value: Millis])[]): r
 function longTasks({ machine, now }: SwarmFacts, attempts: readonly Completed[]): readonly SlowPart[] {
   const usual = attempts.length < MIN_ATTEMPTS ? null : medianOf(attempts.map(durationOf));
   if (usual === null) return [];
-  return [...machine.tasks.values()].flatMap(({ id, phase }): SlowPart[] => {
+  return [...machine.tasks.values()].flatMap(({ id, merge, phase }): SlowPart[] => {
+    if (isInQueue(merge)) return [];
     const value = phase.state === 'running' ? now - phase.startedAt : 0;
     if (phase.state !== 'running' || value < Math.max(TASKS.atLeast, TASKS.factor * usual)) return [];
     const figure = `${durationText(value)} elapsed on ${phase.lease.holder}`;

@@ -1,8 +1,9 @@
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MERGE } from '../../tasks/glob.ts';
+import { isInQueue } from '../../tasks/queue-record.ts';
 import { hasEnded, type RunJson } from '../../tasks/run.ts';
-import { needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task.ts';
+import { type MergeWait, MergeWaits } from './merge-waits.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
 
 /** Tasks that wait for the same thing. */
@@ -27,6 +28,7 @@ type Cause =
   | 'account'
   | 'person'
   | 'merge'
+  | 'delay'
   | 'pause'
   | 'budget'
   | 'limit'
@@ -35,6 +37,7 @@ type Cause =
 
 /** Why work takes long: what tasks wait for, the most common cause first, and which parts are slower than the others. */
 export interface WhySlow {
+  /** Tasks that an agent works on. */
   readonly working: number;
   readonly waiting: readonly Wait[];
   readonly slow: readonly SlowPart[];
@@ -42,12 +45,15 @@ export interface WhySlow {
 
 const EXAMPLES = 5;
 
-export function whySlow(facts: SwarmFacts): WhySlow {
-  const { counts } = facts.machine;
+/** `only`: the id of the one task that `working` and `waiting` are about. */
+export function whySlow(facts: SwarmFacts, only?: string): WhySlow {
   const groups = new Map<string, Group>();
   const waits = new Waits(facts);
+  let working = 0;
   for (const task of facts.machine.tasks.values()) {
-    const reason = waits.of(task);
+    if (only !== undefined && task.id !== only) continue;
+    const reason = only === undefined ? waits.of(task) : waits.withPosition(task);
+    if (reason === undefined && leaseOf(task) !== undefined) working += 1;
     if (reason === undefined) continue;
     const key = `${reason.cause} ${reason.on} ${reason.run?.id}`;
     const group = groups.get(key) ?? { reason, tasks: 0, examples: [], longestMs: 0 };
@@ -56,9 +62,8 @@ export function whySlow(facts: SwarmFacts): WhySlow {
     if (group.examples.length < EXAMPLES) group.examples.push(task.id);
     group.longestMs = Math.max(group.longestMs, facts.now - waits.since(task));
   }
-  const merging = facts.nodes.reduce((sum, { waitingForMerge }) => sum + waitingForMerge.length, 0);
   return {
-    working: counts.assigned + counts.running - merging,
+    working,
     waiting: [...groups.values()]
       .map(({ reason, ...rest }): Wait => ({ cause: reason.cause, ...waits.text(reason), ...rest }))
       .sort((a, b) => b.tasks - a.tasks),
@@ -73,8 +78,10 @@ interface Group {
   longestMs: Millis;
 }
 
-interface Reason {
-  readonly cause: Cause;
+type Reason = SchedulingWait | (MergeWait & { readonly on: string; readonly run?: undefined });
+
+interface SchedulingWait {
+  readonly cause: Exclude<Cause, 'delay' | 'merge'>;
   /** A task, capabilities, an account, or what a person has to decide; empty where the cause says all. */
   readonly on: string;
   /** For a pause, a budget and instances, which each run has separately. */
@@ -84,7 +91,7 @@ interface Reason {
 /** Finds what single tasks wait for. */
 class Waits {
   readonly #facts: SwarmFacts;
-  readonly #merging: ReadonlySet<string>;
+  readonly #merges: MergeWaits;
   /** By the id of a task that waits for others: the one at the end of the chain. */
   readonly #roots = new Map<string, TaskRecord>();
   readonly #runs: ReadonlyMap<string | undefined, RunJson>;
@@ -92,7 +99,7 @@ class Waits {
   constructor(facts: SwarmFacts) {
     this.#runs = new Map(facts.machine.describeRuns().map((run) => [run.id, run]));
     this.#facts = facts;
-    this.#merging = new Set(facts.nodes.flatMap(({ waitingForMerge }) => waitingForMerge));
+    this.#merges = new MergeWaits((name) => facts.machine.viewOfQueue(name));
   }
 
   /** Undefined for a task that has ended, or is worked on. */
@@ -100,9 +107,12 @@ class Waits {
     const { phase } = task;
     const run = this.#runs.get(task.runId);
     if (run !== undefined && hasEnded(run.state)) return undefined;
+    const merge = this.#merges.of(task);
+    // The queue of a run that has stopped has no worker.
+    if (merge !== undefined && run !== undefined && run.state !== 'running' && isInQueue(task.merge))
+      return { cause: 'pause', on: '', run };
+    if (merge !== undefined) return { ...merge, on: merge.what };
     switch (phase.state) {
-      case 'running':
-        return this.#merging.has(task.id) ? { cause: 'merge', on: '' } : undefined;
       case 'parked':
         return { cause: 'person', on: phase.cause };
       case 'blocked':
@@ -112,6 +122,14 @@ class Waits {
       default:
         return undefined;
     }
+  }
+
+  /** Like `of`, with the position of the task in its merge queue. */
+  withPosition(task: TaskRecord): Reason | undefined {
+    const reason = this.of(task);
+    const position = this.#merges.positionOf(task);
+    if (reason?.cause !== 'merge' || position === undefined) return reason;
+    return { ...reason, what: `${reason.what} (${position})` };
   }
 
   #ofQueued(task: TaskRecord, notBefore: Millis): Reason {
@@ -217,7 +235,9 @@ class Waits {
     return Math.min(this.#facts.now, Math.max(submittedAt, last?.endedAt ?? 0, ...ends));
   }
 
-  text({ cause, on, run }: Reason): Pick<Wait, 'what' | 'advice'> {
+  text(reason: Reason): Pick<Wait, 'what' | 'advice'> {
+    if ('what' in reason) return { what: reason.what, advice: reason.advice };
+    const { cause, on, run } = reason;
     const { machine } = this.#facts;
     switch (cause) {
       case 'dependency':
@@ -232,8 +252,6 @@ class Waits {
         return { what: `account ${on}`, advice: machine.holds.find(({ account }) => account === on)?.reason ?? '' };
       case 'person':
         return { what: `review: ${PERSON[on] ?? on}`, advice: 'raft-manager review' };
-      case 'merge':
-        return { what: this.#mergeText(), advice: 'merges run one at a time; speed up "verify"' };
       case 'pause':
         return pauseText(run === undefined ? machine.paused : run.paused, run);
       case 'budget':
@@ -251,7 +269,8 @@ class Waits {
   }
 
   #standing(id: string): string {
-    const phase = this.#facts.machine.tasks.get(id)?.phase;
+    const { merge, phase } = this.#facts.machine.tasks.get(id) ?? {};
+    if (isInQueue(merge)) return 'which is in the merge queue';
     if (phase?.state === 'running') {
       return `running on ${phase.lease.holder} for ${durationText(this.#facts.now - phase.startedAt)}`;
     }
@@ -261,19 +280,13 @@ class Waits {
   #instanceText(needs: string, run: RunJson | undefined): Pick<Wait, 'what' | 'advice'> {
     const required = needs === '' ? [] : needs.split(', ');
     const able = this.#workers(run).filter(({ capabilities }) => required.every((need) => capabilities.includes(need)));
-    const busy = able.filter(({ capacity, id }) => this.#facts.machine.heldBy(id).size >= capacity).length;
+    const busy = able.filter(({ capacity, id }) => this.#facts.machine.loadOf(id) >= capacity).length;
     const who = required.length === 0 ? '' : ` with the required capabilities (${needs})`;
     const what = `a free instance${who}: ${busy} of ${able.length} are busy`;
     return {
       what,
       advice: run === undefined ? 'add instances: raft-manager agent FILE' : 'start runs with more --agents',
     };
-  }
-
-  #mergeText(): string {
-    const holder = [...this.#facts.machine.reservations.values()].find(({ paths }) => paths.includes(MERGE));
-    const taskId = holder?.task?.taskId;
-    return `the merge lock${taskId === undefined ? '' : `, held by ${taskId}`}`;
   }
 }
 

@@ -56,10 +56,14 @@ export function withBareIds<T>(runId: string, value: T): T {
   return copy as T;
 }
 
-/** The overview with the counts, budget and workers of the run. */
-export function overviewOfRun(overview: Overview, { budget, counts, key, paused, usage }: RunJson): Overview {
+/** The overview with the counts, budget, workers and merge queue of the run. */
+export function overviewOfRun(
+  overview: Overview,
+  { budget, counts, id, key, paused, queue, usage }: RunJson,
+): Overview {
   const instances = overview.instances.filter(({ runKey }) => runKey === key);
-  return { ...overview, budget, counts, instances, paused, usage, usageWithoutRuns: usage };
+  const queues = queue != null && overview.queues?.some(({ name }) => name === id) === true ? [queue] : [];
+  return { ...overview, budget, counts, instances, paused, queues, usage, usageWithoutRuns: usage };
 }
 
 /** Undefined if the notice concerns only other runs. */

@@ -171,6 +171,8 @@ function isAbout({ data, kind }: Entry, taskId: string): boolean {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   if (kind !== 'command' || !bytes.includes(taskId)) return false;
   const command = decodeEnvelope(data)?.body;
+  if (command?.kind === 'decide-merge') return command.tasks.some((task) => task.taskId === taskId);
+  if (command?.kind === 'report-queue') return command.verifying?.includes(taskId) === true;
   return command !== undefined && 'taskId' in command && command.taskId === taskId;
 }
 

@@ -1,5 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import type { TaskEvent } from '../../tasks/change.ts';
+import { QUEUE_LISTS } from '../../tasks/queue-text.ts';
 import type { AttemptJson, TaskJson } from '../../tasks/task.ts';
 import { usdOf } from '../../tasks/usage.ts';
 import type { Overview } from '../port.ts';
@@ -9,7 +10,7 @@ import type { Overview } from '../port.ts';
 /** What one process knows of a swarm: an instance about itself, the board about all. */
 export interface SwarmView {
   /** Undefined while no node answers. */
-  readonly overview: Pick<Overview, 'budget' | 'counts' | 'instances' | 'paused' | 'usage'> | undefined;
+  readonly overview: Pick<Overview, 'budget' | 'counts' | 'instances' | 'paused' | 'queues' | 'usage'> | undefined;
   readonly term: number;
   /** Won by the members that this process reports on, since they started. */
   readonly elections: number;
@@ -48,7 +49,8 @@ export class SwarmMetrics {
   readonly #agents = new Set<string>();
 
   readonly #tasks = this.#gauge('tasks', 'Number of tasks by state', ['state']);
-  readonly #busy = this.#gauge('agent_tasks', 'Number of tasks held by an instance', ['agent']);
+  readonly #busy = this.#gauge('agent_tasks', 'Number of tasks that an instance works on', ['agent']);
+  readonly #queued = this.#gauge('merge_queue_tasks', 'Number of tasks in all merge queues, by status', ['status']);
   readonly #paused = this.#gauge('paused', '1 if scheduling is paused, otherwise 0');
   readonly #exhausted = this.#gauge('budget_exhausted', '1 if the swarm budget is exhausted, otherwise 0');
   readonly #members = this.#gauge('members', 'Number of members reported by this process, by role', ['role']);
@@ -109,7 +111,15 @@ export class SwarmMetrics {
   }
 
   async text({ elections, lags, overview, roles, term }: SwarmView, node?: NodeView): Promise<string> {
-    for (const gauge of [this.#tasks, this.#busy, this.#paused, this.#exhausted, this.#members, this.#lag])
+    for (const gauge of [
+      this.#tasks,
+      this.#busy,
+      this.#queued,
+      this.#paused,
+      this.#exhausted,
+      this.#members,
+      this.#lag,
+    ])
       gauge.reset();
     this.#term.set(term);
     setTo(this.#elections, {}, elections);
@@ -120,9 +130,10 @@ export class SwarmMetrics {
     return this.#registry.metrics();
   }
 
-  #setOverview({ budget, counts, instances, paused, usage }: NonNullable<SwarmView['overview']>): void {
+  #setOverview({ budget, counts, instances, paused, queues = [], usage }: NonNullable<SwarmView['overview']>): void {
     for (const [state, count] of Object.entries(counts)) this.#tasks.set({ state }, count);
     for (const { busy, id } of instances) this.#busy.set({ agent: this.#nameOf(id) }, busy);
+    for (const status of QUEUE_LISTS) this.#queued.set({ status }, queues.flatMap((queue) => queue[status]).length);
     this.#paused.set(paused === null ? 0 : 1);
     this.#exhausted.set(budget.exhausted === null ? 0 : 1);
     this.#tokens.reset();

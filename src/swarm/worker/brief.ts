@@ -2,6 +2,7 @@ import type { ReplicatedLog } from '../../node/replicated-log.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
 import { decodeEnvelope } from '../../tasks/codec.ts';
 import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
+import type { QueueJson } from '../../tasks/queue-view.ts';
 import type { Reservation } from '../../tasks/state.ts';
 import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '../../tasks/task.ts';
 
@@ -25,6 +26,8 @@ export interface Brief {
   readonly role: string;
   readonly paused: string | null;
   readonly counts: StateCounts;
+  /** As in the overview. Absent before level 6. */
+  readonly queues?: readonly QueueJson[];
   readonly appliedIndex: number;
   /** Tasks on which one of the holders has a lease. */
   readonly held: readonly HeldTask[];
@@ -73,6 +76,7 @@ export function briefOf(query: BriefQuery, { machine, node, now }: Asked): Brief
     role,
     paused: (query.runId === undefined ? machine.paused : machine.runs.get(query.runId)?.paused) ?? null,
     counts: { ...machine.counts },
+    queues: machine.describeQueues(),
     appliedIndex: machine.appliedIndex,
     held: query.holders.flatMap((holder) => heldBy(machine, holder)),
     reservations: [...machine.reservations.values()].map((one) => noticeOf(one, node)),

@@ -3,7 +3,6 @@ import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MERGE, mayMean } from '../../tasks/glob.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
 
 interface MergeLockOptions {
   readonly taskId: string;
@@ -11,20 +10,10 @@ interface MergeLockOptions {
   readonly holder: string;
   readonly swarm: Pick<SwarmTools, 'reserve' | 'release'>;
   reservations(): Promise<readonly HeldPaths[]>;
-  /** The state machine of the holder's instance, for `waitingForMerge`. A claimant has none. */
-  readonly machine?: Pick<TaskMachine, 'reservations'>;
 }
 
 /** Interval for polling the reservations. */
 const POLL_INTERVAL_MS = 100;
-
-/** Waiting tasks, keyed by their instance's state machine, because plugins have access to that. */
-const WAITING = new WeakMap<object, Set<string>>();
-
-/** IDs of this instance's tasks that are waiting for the merge lock. */
-export function waitingForMerge(machine: Pick<TaskMachine, 'reservations'>): readonly string[] {
-  return [...(WAITING.get(machine) ?? [])];
-}
 
 /** A swarm-wide lock that serializes merges, implemented as a reservation. */
 export class MergeLock {
@@ -40,14 +29,6 @@ export class MergeLock {
    * @throws SwarmError STALE_FENCE; the reason of `signal`.
    */
   async take(signal: AbortSignal): Promise<{ release(): Promise<void> }> {
-    const { machine, taskId } = this.#options;
-    if (machine === undefined) return this.#take(signal);
-    const waiting = WAITING.get(machine) ?? new Set();
-    WAITING.set(machine, waiting.add(taskId));
-    return this.#take(signal).finally(() => waiting.delete(taskId));
-  }
-
-  async #take(signal: AbortSignal): Promise<{ release(): Promise<void> }> {
     const { reservations, swarm } = this.#options;
     const isFree = async (): Promise<boolean> => !(await reservations()).some(({ paths }) => paths.includes(MERGE));
     for (;;) {

@@ -342,3 +342,18 @@ describe('people with a screen reader, or who need contrast, find no fault', () 
     }
   });
 });
+
+test('the merge queue is shown on its cards and in the footer, as text', async () => {
+  const server = await serve([
+    card('a', { column: 'merging', state: 'running', phase: 'verifying', activity: '3 passed' }),
+    card('b', { column: 'merging', phase: 'queued-for-merge', reason: MARKUP }),
+  ]);
+  const page = await open(server.url);
+  const merging = page.locator('section[data-column="merging"]');
+  await merging.getByText('verifying · 3 passed').waitFor();
+  await merging.getByText(`queued for merge · ${SHOWN}`).waitFor();
+  const queues = [{ name: 'plan', summary: '1 waiting, no holder', problems: [`base fails: ${MARKUP}`] }];
+  server.tell({ type: 'foot', foot: { ...FOOT, queues } });
+  await page.locator('footer').getByText(`Merge queue: 1 waiting, no holder · base fails: ${SHOWN}`).waitFor();
+  expect(await page.locator('img').count()).toBe(0);
+});

@@ -27,6 +27,8 @@ function openSetting() {
 
 function lineOf(event: RunProgress): string {
   if (event.type === 'run') return `run ${event.run.state}`;
+  if (event.type === 'notice') return `notice ${event.text}`;
+  if (event.type === 'phase') return `${event.task.id} is ${event.task.phase}`;
   return event.type === 'task' ? `${event.task.id} ${event.task.state}` : `${event.taskId} > ${event.text.trim()}`;
 }
 

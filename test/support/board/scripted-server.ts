@@ -31,6 +31,7 @@ export const FOOT: Foot = {
   costUsd: 12.34,
   costIsPartial: false,
   holds: [],
+  queues: [],
   isConnected: true,
   ended: null,
 };
@@ -42,6 +43,7 @@ export function card(id: string, changed: Partial<Card> = {}): Card {
     title: id,
     column: 'ready',
     state: 'queued',
+    phase: null,
     reason: '',
     code: null,
     activity: null,

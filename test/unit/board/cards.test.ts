@@ -4,7 +4,7 @@ import type { Choice, Column } from '../../../src/board/wire.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const PROMPT: CachedTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
-const SERVICE = { kind: 'service', isMerging: false } as const;
+const SERVICE = { kind: 'service', hasMergeLock: false } as const;
 
 test.each<{ why: string; task: Partial<CachedTask>; place?: object; column: Column; choices: readonly Choice[] }>([
   { why: 'waits for an agent', task: {}, column: 'ready', choices: ['cancel'] },
@@ -15,7 +15,7 @@ test.each<{ why: string; task: Partial<CachedTask>; place?: object; column: Colu
   {
     why: 'has the right to merge',
     task: { state: 'running' },
-    place: { isMerging: true },
+    place: { hasMergeLock: true },
     column: 'merging',
     choices: ['cancel'],
   },

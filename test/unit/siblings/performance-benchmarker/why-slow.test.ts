@@ -129,20 +129,6 @@ describe('a task waits for', () => {
     ]);
   });
 
-  test('the right to merge, which another task has', () => {
-    const log = withWorker({ capacity: 2 });
-    log.submit({ id: 'x', run: 'x' }, { id: 'y', run: 'x' });
-    const fence = log.claim('x', 'a');
-    log.claim('y', 'a');
-    const task = { taskId: 'x', fence };
-    log.ok({ kind: 'reserve', reservationId: 'r', holder: 'a', paths: ['merge'], mode: 'exclusive', task });
-    const found = why(log, [node('a', { waitingForMerge: ['y'] })]);
-    expect(found).toMatchObject({
-      working: 1,
-      waiting: [{ cause: 'merge', examples: ['y'], what: 'the merge lock, held by x' }],
-    });
-  });
-
   test('the end of a pause, of the whole swarm or after a failure', () => {
     const log = withWorker();
     log.submit({ id: 'x', run: 'x' }, { id: 'y', run: 'x' });

@@ -1,0 +1,39 @@
+/** A merge queue in `status` and `runs show`. */
+import { plain } from '../../shell/plain-text.ts';
+import { QUEUE_LISTS, queueSummary } from '../../tasks/queue-text.ts';
+import type { QueueJson } from '../../tasks/queue-view.ts';
+import { bareId } from '../../tasks/task-id.ts';
+
+const MAX_IDS = 8;
+
+const REMARKS = {
+  verifying: '',
+  waiting: '',
+  returned: ' (rejected; waiting for a free agent)',
+  standby: ' (parked until the base passes)',
+} as const;
+
+/** A blank line, a summary, and a row for each list that has tasks, each problem and the latest `maxNotices` notices. */
+export function queueLines(queue: QueueJson, maxNotices = Number.POSITIVE_INFINITY): readonly string[] {
+  const { baseFailure, name, notices, waitsFor } = queue;
+  const lists = QUEUE_LISTS.filter((list) => queue[list].length > 0);
+  // The row of a failing base replaces its notice.
+  const news = notices.filter((notice) => baseFailure === null || !notice.includes(baseFailure));
+  const rows: readonly (readonly [string, string])[] = [
+    ...lists.map((list) => [list, idsText(queue[list].map(bareId)) + REMARKS[list]] as const),
+    ...(baseFailure === null ? [] : [['base fails', baseFailure] as const]),
+    ...(waitsFor === null ? [] : [['delayed', waitsFor] as const]),
+    ...news.slice(-maxNotices).map((notice) => ['notice', notice] as const),
+  ];
+  return [
+    '',
+    plain(`merge queue ${name}: ${queueSummary(queue)}`),
+    ...rows.map(([label, text]) => `  ${label.padEnd(12)}${plain(text)}`),
+  ];
+}
+
+/** `a, b, c`; a long list ends with `and 12 more`. */
+export function idsText(ids: readonly string[]): string {
+  const more = ids.length - MAX_IDS;
+  return `${ids.slice(0, MAX_IDS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
