@@ -1,0 +1,128 @@
+/** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
+import { pause } from '../../../../src/node/clock.ts';
+import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { present } from '../../../../src/protocol/present.ts';
+import { isRetriable } from '../../../../src/swarm/client/retry.ts';
+import type { QueueLog } from '../../../../src/swarm/merge-queue/port.ts';
+import type { AttemptEnd, AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import type { TaskFence } from '../../../../src/tasks/command.ts';
+import type { TaskMachine } from '../../../../src/tasks/machine.ts';
+import type { Rejection, RequestedWork } from '../../../../src/tasks/queue-command.ts';
+import type { RequestView } from '../../../../src/tasks/queue-view.ts';
+import { bareId } from '../../../../src/tasks/task-id.ts';
+import type { QueueLedger } from './ledger.ts';
+import { type Effect, type PlannedTask, QUEUE } from './plan.ts';
+import type { Host, World } from './world.ts';
+
+interface Setting {
+  readonly world: World;
+  readonly host: Host;
+  readonly ledger: Pick<QueueLedger, 'onAgent'>;
+  /** The replica of the worker. */
+  readonly machine: Pick<TaskMachine, 'tasks'>;
+}
+
+const MAX_AGENT_MS = 3_000;
+const RETRY_MS = 300;
+
+export function modelAttempts(setting: Setting): AttemptRunner {
+  return (attempt) =>
+    new ModelAttempt(setting, attempt).run().catch((error: unknown): AttemptEnd => {
+      if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'UNKNOWN_TASK')) setting.world.fail(error);
+      return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
+    });
+}
+
+class ModelAttempt {
+  readonly #setting: Setting;
+  readonly #task: TaskFence;
+  readonly #planned: PlannedTask;
+  readonly #base: string;
+  readonly #signal: AbortSignal;
+  readonly #log: QueueLog;
+  #effect: Effect;
+  #commentsUpTo = 0;
+  #rounds = 0;
+
+  constructor(setting: Setting, { fence, queues, record, signal }: Parameters<AttemptRunner>[0]) {
+    const { plan, repository } = setting.world;
+    const planned = plan.tasks.find(({ id }) => id === bareId(record.id));
+    if (planned === undefined) throw new Error(`${record.id} is not in the plan`);
+    this.#setting = setting;
+    this.#task = { taskId: record.id, fence };
+    this.#planned = planned;
+    this.#base = record.spec.worktree?.base ?? repository.base;
+    this.#signal = signal;
+    this.#log = queues.logOf(QUEUE);
+    this.#effect = planned.effect;
+  }
+
+  async run(): Promise<AttemptEnd> {
+    const { host, world } = this.#setting;
+    await this.#persist(async () => {
+      await host.git(this.#signal);
+      await host.execute({ kind: 'start-queue', queue: QUEUE, head: world.repository.branch, task: this.#task });
+      await host.execute({ kind: 'report-phase', ...this.#task, phase: 'working' });
+    });
+    const told = new Set<Rejection['code']>();
+    for (;;) {
+      const { outcome: work, rejection, status } = await this.#submit(await this.#work());
+      const result = { output: '', hooks: [], work };
+      if (status === 'merged' || rejection === undefined) {
+        await host.step(200, this.#signal);
+        return { kind: 'completed', result };
+      }
+      const { code, reason } = rejection;
+      const isHopeless = code === 'BASE_FAILING' || (code === 'VERIFY_FAILED' && this.#planned.isStubborn);
+      if (isHopeless && told.has(code)) {
+        await host.step(MAX_AGENT_MS, this.#signal);
+        return { kind: 'failed', result, code, reason, next: 'park' };
+      }
+      told.add(code);
+      const { breaks: _fixed, clashes: _resolved, ...harmless } = this.#effect;
+      if (code === 'VERIFY_FAILED' && !this.#planned.isStubborn) this.#effect = harmless;
+    }
+  }
+
+  /** One round of the agent, on the current head. */
+  async #work(): Promise<RequestedWork> {
+    const { host, ledger, machine, world } = this.#setting;
+    const { repository } = world;
+    const { fence, taskId } = this.#task;
+    const head = (await this.#log.read()).view?.head ?? repository.base;
+    const name = `${bareId(taskId)}@${fence}.${this.#rounds++}`;
+    this.#commentsUpTo = machine.tasks.get(taskId)?.notes.at(-1)?.index ?? 0;
+    const end = ledger.onAgent(this.#task, { name, commentsUpTo: this.#commentsUpTo });
+    await host.step(MAX_AGENT_MS, this.#signal);
+    end();
+    const start = repository.merge(head, this.#base);
+    const commit = repository.commit(start, { ...this.#effect, name, taskId, verify: this.#planned.verify });
+    return { commit, start, ...present({ onto: start === head ? undefined : this.#base }) };
+  }
+
+  /** Resolves when the work is merged, or is rejected and the agent may continue. */
+  async #submit(requested: RequestedWork): Promise<RequestView> {
+    const work = { branch: this.#task.taskId, commit: requested.commit, merged: false, verified: false };
+    const fields = { ...this.#task, output: '', hooks: [], work, requested, commentsUpTo: this.#commentsUpTo };
+    const { index } = await this.#persist(() => this.#setting.host.execute({ kind: 'enqueue', ...fields }));
+    for (;;) {
+      this.#signal.throwIfAborted();
+      const { changed, view } = await this.#log.read();
+      const request = view?.requests.find((one) => one.taskId === this.#task.taskId && one.index >= index);
+      if (request?.status === 'merged' || request?.status === 'revising') return request;
+      await changed(this.#signal);
+    }
+  }
+
+  async #persist<T>(work: () => Promise<T>): Promise<T> {
+    for (;;) {
+      this.#signal.throwIfAborted();
+      try {
+        return await work();
+      } catch (error) {
+        if (!(error instanceof SwarmError && (isRetriable(error) || error.code === 'TIMEOUT'))) throw error;
+      }
+      await pause(this.#setting.host.clock, RETRY_MS, this.#signal);
+    }
+  }
+}

@@ -1,0 +1,183 @@
+/** Checks every entry of the log against the model of git and its own account of the commands. */
+import type { TaskEvent } from '../../../../src/tasks/change.ts';
+import type { CommandOf, TaskCommand, TaskFence } from '../../../../src/tasks/command.ts';
+import type { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { leaseOf, type TaskRecord, toJson } from '../../../../src/tasks/task.ts';
+import { Violation } from '../violation.ts';
+import { QUEUE } from './plan.ts';
+import type { World } from './world.ts';
+
+/** One round of an agent. */
+interface Round extends TaskFence {
+  /** Of the change that it makes. */
+  readonly name: string;
+  readonly commentsUpTo: number;
+}
+
+export class QueueLedger {
+  readonly #world: World;
+  readonly #machine: () => TaskMachine;
+  readonly #rounds = new Map<string, Round>();
+  readonly #working = new Set<Round>();
+  /** The latest commit that each task has submitted. */
+  readonly #commits = new Map<string, string>();
+  /** Tasks whose work no one has rejected or recalled, as they were when they submitted it. */
+  readonly #submitted = new Map<string, TaskRecord>();
+  /** Log indexes of the latest comment and the latest revision of each task. */
+  readonly #commentedAt = new Map<string, number>();
+  readonly #revisedAt = new Map<string, number>();
+  readonly #heads = new Set<string>();
+  #head: string;
+  /** The fence of the holder, until its lease ends. */
+  #fence: number | undefined;
+
+  constructor(world: World, machine: () => TaskMachine) {
+    this.#world = world;
+    this.#machine = machine;
+    this.#head = world.repository.base;
+    this.#heads.add(this.#head);
+  }
+
+  /** According to the decisions in the log. */
+  get head(): string {
+    return this.#head;
+  }
+
+  /** An agent starts a round, which the returned function ends. */
+  onAgent(task: TaskFence, fields: Omit<Round, keyof TaskFence>): () => void {
+    const round = { ...task, ...fields };
+    this.#rounds.set(round.name, round);
+    this.#working.add(round);
+    const working = [...this.#working].filter(({ fence, taskId }) => leaseOf(this.#task(taskId))?.fence === fence);
+    const capacity = this.#world.plan.capacities.reduce((sum, one) => sum + one, 0);
+    if (working.length > capacity) {
+      throw new Violation('Capacity', `${working.map(({ name }) => name)} run on a capacity of ${capacity}`);
+    }
+    return () => this.#working.delete(round);
+  }
+
+  /** The log has accepted a command for the first time. */
+  onAccepted(command: TaskCommand, events: readonly TaskEvent[]): void {
+    const index = this.#machine().appliedIndex;
+    if (command.kind === 'take-queue') this.#fence = index;
+    if (command.kind === 'expire-queue' || command.kind === 'release-queue') this.#fence = undefined;
+    if (command.kind === 'enqueue') this.#onEnqueue(command);
+    if (command.kind === 'comment') this.#commentedAt.set(command.taskId, index);
+    if (command.kind === 'revise') this.#revisedAt.set(command.task.id, index);
+    if (command.kind === 'decide-merge') this.#checkDecision(command);
+    if (command.kind === 'reject-merge') this.#checkBlame(command);
+    const recalled = recalledBy(command);
+    if (recalled !== undefined) this.#submitted.delete(recalled);
+    if (events.length === 0) return;
+    this.#checkTasks();
+    if (events.some((event) => event.type === 'task' && this.#isNewWork(event))) this.#checkReturnedFirst();
+  }
+
+  /** Must be called after every event, because refs move outside the log. */
+  checkRefs(): void {
+    const { repository } = this.#world;
+    if (!this.#heads.has(repository.pinnedHead)) {
+      throw new Violation('What lands is what was verified', `${repository.pinnedHead} was never decided`);
+    }
+    if (repository.pinnedHead !== this.#head && !repository.isReachable(this.#head)) {
+      throw new Violation('Completed means merged', `no ref keeps the head ${this.#head}`);
+    }
+  }
+
+  #onEnqueue({ commentsUpTo, requested, taskId }: CommandOf<'enqueue'>): void {
+    this.#commits.set(taskId, requested.commit);
+    if (commentsUpTo >= (this.#commentedAt.get(taskId) ?? 0)) this.#submitted.set(taskId, this.#task(taskId));
+  }
+
+  #checkDecision({ fence, tasks, to }: CommandOf<'decide-merge'>): void {
+    const { repository } = this.#world;
+    if (fence !== this.#fence) throw new Violation('Only the holder decides', `fence ${fence} is stale`);
+    const [before, after] = [repository.changesOf(this.#head), repository.changesOf(to)];
+    const lost = before.find((change) => !after.includes(change));
+    if (lost !== undefined) throw new Violation('Completed means merged', `${lost.name} has left the result`);
+    const added = after.filter((change) => change.taskId !== undefined && !before.includes(change));
+    if (added.map(({ taskId }) => taskId).join() !== tasks.map(({ taskId }) => taskId).join()) {
+      throw new Violation('Completed means merged', `the decision does not name ${added.map(({ name }) => name)}`);
+    }
+    for (const { name, taskId = '', verify } of added) {
+      if (verify !== undefined && !repository.hasPassed(verify, to)) {
+        throw new Violation('What lands is what was verified', `${name} landed in ${to} without passing ${verify}`);
+      }
+      const { commentsUpTo = 0, fence: startedAt = 0 } = this.#rounds.get(name) ?? {};
+      if (commentsUpTo < (this.#commentedAt.get(taskId) ?? 0) || startedAt < (this.#revisedAt.get(taskId) ?? 0)) {
+        throw new Violation('Outdated work does not land', `${name} precedes a comment or a revision`);
+      }
+    }
+    if (tasks.length > (this.#world.plan.batch ?? tasks.length)) {
+      throw new Violation('Batch limit', `${tasks.length} tasks were verified together`);
+    }
+    this.#head = to;
+    this.#heads.add(to);
+  }
+
+  #checkBlame({ rejection: { code, isBaseRed }, taskId }: CommandOf<'reject-merge'>): void {
+    const { repository } = this.#world;
+    const commit = this.#commits.get(taskId) ?? '';
+    const change = repository.changeOf(commit);
+    const base = repository.changesOf(this.#head);
+    const inherited = repository.failuresOf(change.verify, base);
+    const failures = repository.failuresOf(change.verify, [...base, change]);
+    const isRight: Readonly<Partial<Record<typeof code, boolean>>> = {
+      MERGE_CONFLICT: repository.conflictOf(this.#head, commit) !== undefined,
+      VERIFY_FAILED: failures.some((test) => !inherited.includes(test)),
+      BASE_FAILING: failures.length > 0 && failures.every((test) => inherited.includes(test)),
+    };
+    if (isRight[code] !== true || (isBaseRed === true && inherited.length === 0)) {
+      throw new Violation('Blame', `${change.name} got ${code}; it fails [${failures}], the head [${inherited}]`);
+    }
+  }
+
+  #checkTasks(): void {
+    const { repository } = this.#world;
+    const machine = this.#machine();
+    const queue = machine.queues.get(QUEUE);
+    if (queue !== undefined && queue.head !== this.#head) {
+      throw new Violation('Completed means merged', `the head is ${queue.head}, but ${this.#head} was decided`);
+    }
+    const merged = repository.changesOf(this.#head).map(({ taskId }) => taskId);
+    for (const record of machine.tasks.values()) {
+      const { id, phase } = record;
+      const times = merged.filter((taskId) => taskId === id).length;
+      const mayBeMerged = phase.state === 'completed' || phase.state === 'running' || phase.state === 'queued';
+      if (times > (mayBeMerged ? 1 : 0) || (phase.state === 'completed' && times === 0)) {
+        throw new Violation('Completed means merged', `${id} is ${phase.state}, and ${times} times in the result`);
+      }
+      if (phase.state === 'completed' && !repository.contains(this.#head, toJson(record).commit ?? '')) {
+        throw new Violation('Completed means merged', `the result lacks the commit that ${id} names`);
+      }
+      const before = this.#submitted.get(id) ?? record;
+      if (record.attempts > before.attempts || record.failures > before.failures || record.losses > before.losses) {
+        throw new Violation('Submitted work is not redone', `${id} has paid an attempt for work in the queue`);
+      }
+    }
+  }
+
+  #isNewWork({ from, taskId, to }: Extract<TaskEvent, { readonly type: 'task' }>): boolean {
+    return from === 'queued' && (to === 'assigned' || to === 'running') && this.#task(taskId).merge === undefined;
+  }
+
+  #checkReturnedFirst(): void {
+    const returned = this.#machine()
+      .leased()
+      .find(({ merge }) => merge?.status === 'returned');
+    if (returned !== undefined) throw new Violation('Rejected work goes first', `a new task passed ${returned.id}`);
+  }
+
+  #task(id: string): TaskRecord {
+    const record = this.#machine().tasks.get(id);
+    if (record === undefined) throw new Error(`there is no task ${id}`);
+    return record;
+  }
+}
+
+/** The task whose submitted work a command takes out of the queue. */
+function recalledBy(command: TaskCommand): string | undefined {
+  if (command.kind === 'revise') return command.task.id;
+  const isRecall = command.kind === 'reject-merge' || command.kind === 'comment' || command.kind === 'cancel';
+  return isRecall ? command.taskId : undefined;
+}

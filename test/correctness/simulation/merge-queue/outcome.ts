@@ -1,0 +1,40 @@
+/** What must hold when the faults have stopped and no task can progress. */
+import { isInQueue } from '../../../../src/tasks/queue-record.ts';
+import { bareId } from '../../../../src/tasks/task-id.ts';
+import { Violation } from '../violation.ts';
+import { QUEUE } from './plan.ts';
+import type { QueueSwarm } from './swarm.ts';
+import type { World } from './world.ts';
+
+export function checkOutcome(world: World, swarm: QueueSwarm): void {
+  checkTasks(world, swarm);
+  checkQueue(world, swarm);
+  swarm.log.checkReplay();
+}
+
+/** A task stays parked only if it is bad, or if a task that the base needs was cancelled. */
+function checkTasks({ note, plan, repository }: World, { log, unfinished }: QueueSwarm): void {
+  const plannedAs = (taskId: string) => plan.tasks.find(({ id }) => id === bareId(taskId));
+  const isFixCancelled = [...log.machine.tasks.values()].some(
+    ({ id, phase }) => phase.state === 'cancelled' && plannedAs(id)?.effect.fixes !== undefined,
+  );
+  for (const { id, merge, phase, reason, spec } of unfinished) {
+    const isRed = repository.failuresOf(spec.worktree?.verify, repository.changesOf(log.ledger.head)).length > 0;
+    const waits = spec.dependsOn.some((other) => log.machine.tasks.get(other)?.phase.state !== 'completed');
+    const isExcused = phase.state === 'parked' ? plannedAs(id)?.isStubborn || (isRed && isFixCancelled) : waits;
+    if (!isExcused || isInQueue(merge)) throw new Violation('Liveness', `${id} stays ${phase.state}: ${reason}`);
+    if (merge?.status === 'standby') note('end', 'left on standby');
+  }
+  if (plan.failing.length > 1 && !isFixCancelled) note('end', 'base fixed by several tasks');
+}
+
+function checkQueue({ repository }: World, { log, processes }: QueueSwarm): void {
+  const { decision, lease, waitsFor } = log.machine.queues.get(QUEUE) ?? {};
+  const left = Object.entries({ decision, lease, waitsFor }).find(([, value]) => value !== undefined);
+  if (left !== undefined) throw new Violation('Liveness', `the idle queue keeps ${JSON.stringify(left)}`);
+  if (!repository.contains(repository.branch, log.ledger.head)) {
+    throw new Violation('Completed means merged', `the result branch lacks the head ${log.ledger.head}`);
+  }
+  const leaking = processes.find(({ workspace }) => workspace.open.size > 0);
+  if (leaking !== undefined) throw new Violation('Checkouts are released', `${leaking.id} keeps one`);
+}

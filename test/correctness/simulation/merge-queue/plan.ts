@@ -1,0 +1,102 @@
+/** The tasks, workers and fault rates that a seed stands for. */
+import type { Millis } from '../../../../src/protocol/ids.ts';
+import type { Chance } from '../../../support/simulation/chance.ts';
+
+/** What a change does to the files and to the tests of its task's `verify`. */
+export interface Effect {
+  /** It conflicts with a change of the same file that its author has not seen. */
+  readonly file?: string;
+  /** A test that fails with it. */
+  readonly breaks?: string;
+  /** A test that fails if two changes name it. */
+  readonly clashes?: string;
+  /** A failing test of the base that passes with it. */
+  readonly fixes?: string;
+}
+
+export interface PlannedTask {
+  /** Without the run. */
+  readonly id: string;
+  readonly verify: string | undefined;
+  readonly dependsOn: readonly string[];
+  /** Of its first version. */
+  readonly effect: Effect;
+  /** Its agent never fixes what it breaks. */
+  readonly isStubborn: boolean;
+  /** It is added after the user has committed, and starts from that commit. */
+  readonly isLate: boolean;
+}
+
+export interface QueuePlan {
+  /** False: the queue belongs to no run, and ends with its last task. */
+  readonly hasRun: boolean;
+  readonly remote: string | undefined;
+  readonly batch: number | undefined;
+  readonly jobs: number;
+  /** Of each worker. */
+  readonly capacities: readonly number[];
+  /** Tests of `MAIN_VERIFY` that fail on the base. */
+  readonly failing: readonly string[];
+  readonly tasks: readonly PlannedTask[];
+  /** Probability that the first run of `verify` on some files fails for no reason. */
+  readonly flakiness: number;
+  /** Probability of a fault at each step of a process. */
+  readonly faultRate: number;
+  /** No faults start after this time. */
+  readonly faultsUntil: Millis;
+}
+
+export const QUEUE = 'plan';
+export const LEASE_MS: Millis = 4_000;
+export const MAIN_VERIFY = 'npm test';
+/** Needs a variable that only the first worker has. */
+export const SECRET_VERIFY = 'npm run test:cloud';
+/** Reads `TASK_ID`, so its tasks share no batch. */
+const OWN_VERIFY = 'check $TASK_ID';
+
+export function planOf(chance: Chance): QueuePlan {
+  const batch = chance.happens(0.4) ? chance.pick([1, 3]) : undefined;
+  const failures = chance.pick([0, 0, 0, 1, batch === undefined ? 2 : 1, batch === undefined ? 3 : 0]);
+  const failing = Array.from({ length: failures }, (_, at) => `base-${at}`);
+  const tasks = chance.shuffle([...failing.map(fixerOf), ...otherTasks(chance, failures > 1)]);
+  const earlier = (at: number) => tasks.slice(0, at).filter(({ isLate, isStubborn }) => !isLate && !isStubborn);
+  return {
+    hasRun: chance.happens(0.75),
+    remote: chance.happens(0.5) ? 'origin' : undefined,
+    batch,
+    jobs: chance.pick([1, 1, 2, 3]),
+    capacities: Array.from({ length: chance.integer(1, 3) }, () => chance.integer(1, 3)),
+    failing,
+    tasks: tasks.map((task, at) => {
+      const dependsOn = task.effect.fixes === undefined ? chance.some(earlier(at), 0.04) : [];
+      return { ...task, dependsOn: dependsOn.map(({ id }) => id) };
+    }),
+    flakiness: chance.pick([0, 0, 0.15]),
+    faultRate: chance.pick([0, 0.01, 0.03, 0.08]),
+    faultsUntil: chance.integer(10_000, 60_000),
+  };
+}
+
+const PLAIN = { verify: MAIN_VERIFY, dependsOn: [], effect: {}, isStubborn: false, isLate: false } as const;
+
+function fixerOf(test: string): PlannedTask {
+  return { ...PLAIN, id: `fix-${test}`, effect: { fixes: test } };
+}
+
+/** `isFixSplit`: several tasks must land together. The policy finds them beside bad changes, but not beside any pairs. */
+function otherTasks(chance: Chance, isFixSplit: boolean): readonly PlannedTask[] {
+  const commands = [MAIN_VERIFY, MAIN_VERIFY, ...chance.some([undefined, SECRET_VERIFY, OWN_VERIFY, 'make'], 0.2)];
+  const [badShare, lateShare] = [chance.pick([0, 0.15, 0.5]), chance.pick([0, 0, 0.25])];
+  const files = chance.pick([[], ['a.ts'], ['a.ts', 'b.ts', 'c.ts']]);
+  const singles = Array.from({ length: chance.integer(2, 10) }, (_, at): PlannedTask => {
+    const id = `t${at}`;
+    const verify = commands[chance.integer(0, commands.length - 1)];
+    const isBad = verify !== undefined && chance.happens(badShare);
+    const file = files.length > 0 && chance.happens(0.4) ? { file: chance.pick(files) } : {};
+    const effect = { ...file, ...(isBad ? { breaks: `test-${id}` } : {}) };
+    const isStubborn = isBad && chance.happens(0.3);
+    return { ...PLAIN, id, verify, effect, isStubborn, isLate: chance.happens(lateShare) };
+  });
+  const pair = ['left', 'right'].map((id) => ({ ...PLAIN, id, effect: { clashes: 'pair' } }));
+  return !isFixSplit && chance.happens(0.4) ? [...singles, ...pair] : singles;
+}

@@ -1,0 +1,125 @@
+/** A model of git: a commit is the list of the changes that it contains. */
+import type { Rewrite } from '../../../../src/tasks/queue-command.ts';
+import { type Effect, MAIN_VERIFY } from './plan.ts';
+
+export interface Change extends Effect {
+  /** Unique. */
+  readonly name: string;
+  /** Absent: the user made it. */
+  readonly taskId?: string;
+  /** The command whose tests it affects. */
+  readonly verify?: string | undefined;
+}
+
+interface Commit {
+  readonly parents: readonly string[];
+  readonly changes: readonly Change[];
+}
+
+export interface Applied {
+  readonly commit: string;
+  readonly rewritten: readonly Rewrite[];
+}
+
+/** The objects and refs that all workers share: one repository, or a remote. */
+export class Repository {
+  readonly base: string;
+  /** The result branch. */
+  branch: string;
+  /** The private ref that follows the head. */
+  pinnedHead: string;
+  /** Candidates by fence. */
+  readonly staging = new Map<number, string>();
+  readonly #failing: readonly string[];
+  readonly #commits = new Map<string, Commit>();
+  readonly #passed = new Set<string>();
+
+  /** `failing`: tests of `MAIN_VERIFY` that fail on the base. */
+  constructor(failing: readonly string[]) {
+    this.#failing = failing;
+    this.base = this.#write({ parents: [], changes: [] });
+    this.branch = this.base;
+    this.pinnedHead = this.base;
+  }
+
+  changesOf(commit: string): readonly Change[] {
+    return this.#read(commit).changes;
+  }
+
+  /** The change that `commit` adds to its parent. */
+  changeOf(commit: string): Change {
+    const change = this.changesOf(commit).at(-1);
+    if (change === undefined) throw new Error(`${commit} has no change`);
+    return change;
+  }
+
+  /** Unlike git, it adds a change that is already there a second time, so that a repeated merge shows. */
+  commit(parent: string, change: Change): string {
+    return this.#write({ parents: [parent], changes: [...this.changesOf(parent), change] });
+  }
+
+  contains(commit: string, ancestor: string): boolean {
+    const reached = new Set([commit]);
+    for (const one of reached) for (const parent of this.#read(one).parents) reached.add(parent);
+    return reached.has(ancestor);
+  }
+
+  /** False if garbage collection may remove it, and no other clone can fetch it. */
+  isReachable(commit: string): boolean {
+    return [this.branch, this.pinnedHead, ...this.staging.values()].some((tip) => this.contains(tip, commit));
+  }
+
+  /** The file in which the change of `commit` conflicts with `tip`. */
+  conflictOf(tip: string, commit: string): string | undefined {
+    const { file } = this.changeOf(commit);
+    const seen = this.changesOf(commit);
+    return this.changesOf(tip).some((other) => other.file === file && !seen.includes(other)) ? file : undefined;
+  }
+
+  merge(tip: string, other: string): string {
+    if (this.contains(tip, other)) return tip;
+    const changes = new Set([...this.changesOf(tip), ...this.changesOf(other)]);
+    return this.#write({ parents: [tip, other], changes: [...changes] });
+  }
+
+  /** Replays the commits of a linear `tip` on `onto`. */
+  restack(tip: string, onto: string): Applied {
+    if (this.contains(tip, onto)) return { commit: tip, rewritten: [] };
+    if (this.contains(onto, tip)) return { commit: onto, rewritten: [] };
+    const below = this.restack(this.#read(tip).parents[0] ?? this.base, onto);
+    const commit = this.commit(below.commit, this.changeOf(tip));
+    return { commit, rewritten: [...below.rewritten, { from: tip, to: commit }] };
+  }
+
+  /** The tests of `verify` that fail on these changes in every run. */
+  failuresOf(verify: string | undefined, all: readonly Change[]): readonly string[] {
+    const changes = all.filter((change) => change.verify === verify);
+    const inherited = verify === MAIN_VERIFY ? this.#failing : [];
+    const clashes = changes.flatMap((change) => change.clashes ?? []);
+    return [
+      ...inherited.filter((test) => !changes.some(({ fixes }) => fixes === test)),
+      ...changes.flatMap(({ breaks }) => breaks ?? []),
+      ...clashes.filter((test, at) => clashes.indexOf(test) !== at),
+    ];
+  }
+
+  markPassed(verify: string, commit: string): void {
+    this.#passed.add(`${verify} ${commit}`);
+  }
+
+  hasPassed(verify: string, commit: string): boolean {
+    return this.#passed.has(`${verify} ${commit}`);
+  }
+
+  #write(commit: Commit): string {
+    const id = String(this.#commits.size).padStart(40, '0');
+    this.#commits.set(id, commit);
+    return id;
+  }
+
+  #read(id: string): Commit {
+    const commit = this.#commits.get(id);
+    if (commit === undefined) throw new Error(`there is no commit ${id}`);
+    return commit;
+  }
+}

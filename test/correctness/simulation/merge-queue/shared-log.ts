@@ -1,0 +1,114 @@
+/** The replicated log without its consensus: one list of entries, the state machine of the leader, and its coordinator. */
+import { logIndex, type Millis, nodeId, term } from '../../../../src/protocol/ids.ts';
+import type { Entry } from '../../../../src/protocol/state.ts';
+import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../../src/tasks/codec.ts';
+import type { TaskCommand, TaskResult } from '../../../../src/tasks/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { parseCommand } from '../../../../src/tasks/schema.ts';
+import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
+import { bytesOf, iterated, replay } from '../../../support/tasks/log.ts';
+import { Violation } from '../violation.ts';
+import { QueueLedger } from './ledger.ts';
+import { LEASE_MS } from './plan.ts';
+import type { World } from './world.ts';
+
+export interface Followers {
+  onAppended(): void;
+  silences(): readonly { readonly id: string; readonly silentMs: Millis }[];
+}
+
+export class SharedLog {
+  readonly machine = new TaskMachine();
+  readonly entries: Entry[] = [];
+  readonly ledger: QueueLedger;
+  readonly #world: World;
+  readonly #followers: Followers;
+  readonly #coordinator: Coordinator;
+  /** Sessions and sequence numbers of the applied commands. */
+  readonly #stamps = new Set<string>();
+
+  constructor(world: World, followers: Followers) {
+    const { chance, time } = world;
+    this.#world = world;
+    this.#followers = followers;
+    this.ledger = new QueueLedger(world, () => this.machine);
+    this.#coordinator = new Coordinator({
+      machine: this.machine,
+      leaseMs: LEASE_MS,
+      budget: {},
+      propose: (command) =>
+        new Promise((resolve) => {
+          const run = (): void => resolve(this.execute(command).ok);
+          time.schedule({ at: time.now + chance.integer(1, 20), owner: undefined, run });
+        }),
+      silences: () => followers.silences(),
+      isMember: () => true,
+      commonLevel: () => LATEST_LEVEL,
+      clock: createNodeClock(time, nodeId('leader'), { offsetMs: 0, rate: 1 }),
+    });
+  }
+
+  start(): void {
+    this.execute({ kind: 'raise-level', level: LATEST_LEVEL });
+    this.execute({ kind: 'configure', leaseMs: LEASE_MS });
+    this.#coordinator.begin();
+  }
+
+  /** Applies a command of a user or of the coordinator immediately. */
+  execute(command: { readonly kind: TaskCommand['kind'] } & Readonly<Record<string, unknown>>): TaskResult {
+    return this.append(encodeEnvelope({ at: this.#world.time.now, body: parseCommand(command) }));
+  }
+
+  append(data: Uint8Array): TaskResult {
+    const entry: Entry = { index: logIndex(this.entries.length + 1), term: term(1), kind: 'command', data };
+    this.entries.push(entry);
+    const { events, result } = this.machine.apply(entry);
+    const { body, session } = decodeEnvelope(data) ?? {};
+    if (body === undefined) throw new Violation('Codec', `entry ${entry.index} cannot be decoded`);
+    const stamp = session === undefined ? String(entry.index) : `${session.id} ${session.sequence}`;
+    if (!this.#stamps.has(stamp)) {
+      this.#stamps.add(stamp);
+      this.#describe(body, result);
+      if (result.ok) this.ledger.onAccepted(body, events);
+    }
+    this.#coordinator.onApplied(events);
+    this.#followers.onAppended();
+    return result;
+  }
+
+  #describe(command: TaskCommand, result: TaskResult): void {
+    const { note } = this.#world;
+    const { kind, ...fields } = command;
+    const details = (): string => `#${this.entries.length} ${JSON.stringify(fields).replace(/"0{30,}(\d+)"/g, 'c$1')}`;
+    if (kind !== 'renew' && kind !== 'session-open') note('log', `${kind} ${result.ok ? 'ok' : result.code}`, details);
+    if (!result.ok) return;
+    if (command.kind === 'reject-merge') note('log', `rejected ${command.rejection.code}`);
+    if (command.kind !== 'decide-merge') return;
+    if (command.tasks.length > 1) note('log', 'batch merged');
+    if (command.rewritten.length > 0) note('log', 'restacked');
+    if (command.flaky !== undefined) note('log', 'flaky');
+  }
+
+  /** Replaces the state of `machine` by a snapshot of the leader's. */
+  install(machine: TaskMachine): void {
+    const pieces = [...iterated(this.machine.capture())];
+    const restoration = machine.restore();
+    for (const piece of pieces) restoration.add(piece);
+    restoration.finish();
+  }
+
+  /** A new leader starts from a snapshot, and gives every lease its full time again. */
+  elect(): void {
+    this.install(this.machine);
+    this.#coordinator.begin();
+  }
+
+  checkReplay(): void {
+    const replayed = replay(this.entries);
+    if (replayed.stateHash !== this.machine.stateHash || bytesOf(replayed) !== bytesOf(this.machine)) {
+      throw new Violation('Replay', 'the state after snapshots differs from a replay of the log');
+    }
+  }
+}

@@ -1,0 +1,123 @@
+/** The `MergeWorkspace` of one process on the model of git. */
+import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/swarm/merge-queue/port.ts';
+import type { Batch } from '../../../../src/tasks/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../../../src/tasks/queue-view.ts';
+import type { Applied } from './repository.ts';
+import type { Host, World } from './world.ts';
+
+type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
+
+/** The only worker with the variables that `envFrom` names. */
+const PRIVILEGED_WORKER = 'w1';
+const MAX_VERIFY_MS = 2_500;
+
+export class ModelWorkspace implements MergeWorkspace {
+  /** Candidates that are not released. */
+  readonly open = new Set<Candidate>();
+  readonly #world: World;
+  readonly #host: Host;
+  readonly #tried: Set<string>;
+
+  /** `tried`: the files on which any process has run `verify`. Only the first run may be flaky. */
+  constructor(world: World, host: Host, tried: Set<string>) {
+    this.#world = world;
+    this.#host = host;
+    this.#tried = tried;
+  }
+
+  whyUnable({ envFrom }: CheckedTask): string | undefined {
+    return envFrom === undefined || this.#host.id === PRIVILEGED_WORKER ? undefined : `${envFrom} is not set`;
+  }
+
+  isTransient(error: unknown): boolean {
+    return hasCode(error, 'TIMEOUT');
+  }
+
+  async stack({ batch, parent, signal }: Parameters<MergeWorkspace['stack']>[0]): Promise<Candidate> {
+    const { repository } = this.#world;
+    await this.#host.git(signal);
+    const moved = this.#moveOnto(parent, batch);
+    let { commit } = moved;
+    const stacked: Candidate['stacked'][number][] = [];
+    const conflicts: Candidate['conflicts'][number][] = [];
+    for (const { taskId, work } of batch.requests) {
+      const file = repository.conflictOf(commit, work.commit);
+      if (file === undefined) {
+        commit = repository.commit(commit, repository.changeOf(work.commit));
+        stacked.push({ taskId, commit });
+      } else conflicts.push({ taskId, files: [file] });
+    }
+    const isEmpty = stacked.length === 0 && conflicts.length > 0;
+    const candidate: Candidate = {
+      ...(isEmpty ? { commit: parent, rewritten: [] } : { ...moved, commit }),
+      stacked,
+      conflicts,
+      verify: (options) => this.#verify(commit, batch.task, options),
+      release: () => void this.open.delete(candidate),
+    };
+    this.open.add(candidate);
+    return candidate;
+  }
+
+  #moveOnto(parent: string, { onto = parent, task }: Batch): Applied {
+    const { repository } = this.#world;
+    if (task.worktree.remote === undefined) return repository.restack(parent, onto);
+    return { commit: repository.merge(parent, onto), rewritten: [] };
+  }
+
+  async #verify(
+    commit: string,
+    task: CheckedTask,
+    { onOutput, signal }: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    const { chance, note, plan, repository } = this.#world;
+    const { verify } = task.worktree;
+    if (verify === undefined) return { kind: 'passed', output: '' };
+    if (this.whyUnable(task) !== undefined) throw new Error(`${this.#host.id} cannot run ${verify}`);
+    onOutput('running\n');
+    await this.#host.step(MAX_VERIFY_MS, signal);
+    if (signal.aborted) throw new SwarmError('STOPPED', 'verify was interrupted');
+    const changes = repository.changesOf(commit);
+    const files = `${verify}: ${changes.map(({ name }) => name).sort()}`;
+    const isFlaky = !this.#tried.has(files) && chance.happens(plan.flakiness);
+    this.#tried.add(files);
+    const failures = [...repository.failuresOf(verify, changes), ...(isFlaky ? ['timing'] : [])];
+    note(this.#host.id, failures.length === 0 ? 'verify passed' : 'verify failed', () => `${files}; ${failures}`);
+    if (failures.length === 0) {
+      repository.markPassed(verify, commit);
+      return { kind: 'passed', output: 'ok' };
+    }
+    const output = failures.map((test) => `not ok - ${test}`).join('\n');
+    return { kind: 'failed', failure: { code: 'VERIFY_FAILED', reason: `"${verify}" failed: exit code 1`, output } };
+  }
+
+  async pin(commit: string, { fence, signal }: Options<'pin'>): Promise<void> {
+    await this.#host.git(signal);
+    this.#world.repository.staging.set(fence, commit);
+    await this.#host.git(signal);
+  }
+
+  /** As `followHead`: a fast-forward needs no fence, and any other move is confirmed between the read and the swap. */
+  async follow({ head, replaced }: QueueView, { confirm, signal }: Options<'follow'>): Promise<string | undefined> {
+    const { repository } = this.#world;
+    for (;;) {
+      await this.#host.git(signal);
+      const { branch, pinnedHead } = repository;
+      const isForward = repository.contains(head, branch);
+      if (!isForward || !repository.contains(head, pinnedHead)) await confirm();
+      await this.#host.git(signal);
+      if (repository.branch !== branch || repository.pinnedHead !== pinnedHead) continue;
+      repository.branch = head;
+      repository.pinnedHead = head;
+      await this.#host.git(signal);
+      return isForward || repository.contains(replaced ?? head, branch) ? undefined : 'foreign commits were moved';
+    }
+  }
+
+  async unpin(fence: number): Promise<void> {
+    const { staging } = this.#world.repository;
+    await this.#host.step(50);
+    for (const pinned of [...staging.keys()]) if (pinned <= fence) staging.delete(pinned);
+  }
+}

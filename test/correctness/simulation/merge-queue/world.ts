@@ -1,0 +1,30 @@
+/** What the parts of one simulation share. */
+import type { Clock } from '../../../../src/node/port.ts';
+import type { Millis } from '../../../../src/protocol/ids.ts';
+import type { QueueLog } from '../../../../src/swarm/merge-queue/port.ts';
+import type { Chance } from '../../../support/simulation/chance.ts';
+import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
+import type { QueuePlan } from './plan.ts';
+import type { Repository } from './repository.ts';
+
+export interface World {
+  readonly plan: QueuePlan;
+  readonly time: VirtualTime;
+  readonly chance: Chance;
+  readonly repository: Repository;
+  /** Counts an event, and adds it to the trace. */
+  note(who: string, event: string, details?: () => string): void;
+  /** Ends the simulation after the current event. */
+  fail(error: unknown): void;
+}
+
+/** One process of a worker, as its attempts and its workspaces see it. */
+export interface Host {
+  readonly id: string;
+  readonly clock: Clock;
+  readonly execute: QueueLog['execute'];
+  /** Lets some time pass, during which any fault may occur. Never resolves if the process is killed. */
+  step(maxMs: Millis, signal?: AbortSignal): Promise<void>;
+  /** As `step`. @throws SwarmError TIMEOUT during an outage of the remote, or while a ref is locked. */
+  git(signal?: AbortSignal): Promise<void>;
+}
