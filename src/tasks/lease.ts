@@ -197,7 +197,8 @@ export function finishTask(
 function dropQueueIfDone(change: Change, name: string): void {
   const { index, queues, runs } = change.state;
   if (runs.has(name) || index.merges.unfinishedIn(name) > 0) return;
-  if (queues.get(name)?.isAhead !== true) dropQueue(change, name);
+  const { decision, isAhead } = queues.get(name) ?? {};
+  if (decision === undefined && isAhead !== true) dropQueue(change, name);
 }
 
 /** Adds the ended attempt and releases the lease's reservations. The caller sets the phase and stores the record. */

@@ -33,7 +33,9 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
   const notice = flaky === undefined ? undefined : `flaky: with ${names}, ${flaky}, then passed on the same files`;
   // Work without a `verify` says nothing about whether the head still fails.
   const health = { verified, ...present({ failure: verified ? undefined : failure, replaced }) };
-  putQueue(change, { ...queue, ...health, head: to, decision: { from, to, tasks: moved } }, present({ notice }));
+  const remotes = moved.flatMap(({ taskId }) => state.tasks.get(taskId)?.spec.worktree?.remote ?? []);
+  const decision = { from, to, tasks: moved, ...present({ remote: remotes[0] }) };
+  putQueue(change, { ...queue, ...health, head: to, decision }, present({ notice }));
   if (verified) wakeStandby(change, held.name);
   return accept(fenceOf(command));
 }
@@ -121,18 +123,20 @@ export function recordMerge(change: Change, command: CommandOf<'record-merge'>):
   return accept(fenceOf(command));
 }
 
-/** Ends the decision of a queue. A task whose attempt has ended is completed; an attempt completes its own. */
-export function settleDecision(change: Change, queue: QueueRecord, notice?: string): void {
+function settleDecision(change: Change, queue: QueueRecord, notice?: string): void {
   const { decision, isAhead: _replaced, ...rest } = queue;
   if (decision === undefined) return;
   const isNew = notice !== undefined && !queue.notices.includes(notice);
   putQueue(change, notice === undefined ? rest : { ...rest, isAhead: true }, isNew ? { notice } : {});
-  for (const { taskId } of decision.tasks) {
-    const record = change.state.tasks.get(taskId);
-    if (record?.merge?.status !== 'decided') continue;
-    if (leaseOf(record) === undefined) completeMerged(change, record);
-    else putTask(change, { ...record, merge: { ...record.merge, status: 'merged' }, reason: '' });
-  }
+  for (const { taskId } of decision.tasks) markMerged(change, taskId);
+}
+
+/** Completes a task with decided work if its attempt has ended. Otherwise the attempt completes it. */
+export function markMerged(change: Change, taskId: string): void {
+  const record = change.state.tasks.get(taskId);
+  if (record?.merge?.status !== 'decided') return;
+  if (leaseOf(record) === undefined) completeMerged(change, record);
+  else putTask(change, { ...record, merge: { ...record.merge, status: 'merged' }, reason: '' });
 }
 
 export function rejectMerge(change: Change, command: CommandOf<'reject-merge'>): TaskResult<'reject-merge'> {

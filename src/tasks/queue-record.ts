@@ -9,6 +9,8 @@ export const QUEUE_LEVEL = 6;
 export interface MergeDecision extends Rewrite {
   /** The branches of these tasks move too. */
   readonly tasks: readonly (Rewrite & { readonly taskId: string })[];
+  /** The remote through which these tasks share their branches. */
+  readonly remote?: string;
 }
 
 /** The queue of one result branch. Records are replaced, never changed in place. */

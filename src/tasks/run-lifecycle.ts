@@ -8,7 +8,7 @@ import { canProgress, isActive, isFinal } from './completion.ts';
 import { endHolds, limitsAfter } from './controls.ts';
 import { returnLease } from './lease.ts';
 import { cancel } from './lifecycle.ts';
-import { settleDecision } from './merge-decision.ts';
+import { markMerged } from './merge-decision.ts';
 import { releaseQueueOfRun } from './queue-lease.ts';
 import { isDecided } from './queue-record.ts';
 import { hasEnded, runExhaustion, runWithKey, tasksOfRun } from './run.ts';
@@ -128,14 +128,15 @@ export function cancelRun(change: Change, { reason, runId }: CommandOf<'cancel-r
   return accept({ runId });
 }
 
-/** Work whose merge is decided cannot be cancelled, and no worker will be left to complete it. */
+/**
+ * Work whose merge is decided cannot be cancelled, and no worker may be left to complete it. The decision stays pending,
+ * because until the branches have followed, the pin of its holder is the only ref to the head.
+ */
 function completeDecided(change: Change, runId: string): void {
-  const { queues, tasks } = change.state;
-  for (const { id, merge, spec } of tasksOfRun(change.state, runId)) {
+  for (const { id, merge } of tasksOfRun(change.state, runId)) {
     if (!isDecided(merge)) continue;
-    const queue = queues.get(spec.worktree?.run ?? '');
-    if (queue !== undefined) settleDecision(change, queue);
-    const record = tasks.get(id);
+    markMerged(change, id);
+    const record = change.state.tasks.get(id);
     const lease = record && leaseOf(record);
     if (record !== undefined && lease !== undefined) returnLease(change, { ok: true, record, lease }, '');
   }

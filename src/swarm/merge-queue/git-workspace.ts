@@ -103,7 +103,8 @@ export class GitWorkspace implements MergeWorkspace {
     options: Options<'follow'>,
   ): Promise<string | undefined> {
     const place = await this.#open();
-    const remote = this.#options.remote ?? requests.find(({ worktree }) => worktree.remote)?.worktree.remote;
+    const remote =
+      this.#options.remote ?? decision?.remote ?? requests.find(({ worktree }) => worktree.remote)?.worktree.remote;
     const shared = { remote, signal: options.signal };
     this.#pinned ??= { remote };
     await fetchCommits(place, [head], shared);

@@ -49,7 +49,8 @@ export class QueueKeeper {
     const { instanceId, isWorking, machine } = this.#options;
     if (machine.queues.size === 0 || !isWorking() || this.#stopping.signal.aborted) return;
     const own = [...machine.heldBy(instanceId)].flatMap((id) => machine.tasks.get(id)?.spec.worktree?.run ?? []);
-    for (const name of new Set([...own, ...machine.queuesWithRequests()])) {
+    const decided = [...machine.queues.values()].flatMap(({ decision, name }) => (decision === undefined ? [] : name));
+    for (const name of new Set([...own, ...machine.queuesWithRequests(), ...decided])) {
       const { holder = instanceId } = machine.queues.get(name)?.lease ?? {};
       if (holder !== instanceId || this.#held.has(name)) continue;
       const workspace = this.#options.openWorkspace(name);
@@ -67,6 +68,8 @@ export class QueueKeeper {
     const { view } = queues.read(name);
     if (view === undefined) return false;
     const isOurs = ({ runId }: CheckedTask): boolean => runKey === (runId && machine.runs.get(runId)?.key);
+    // The decision of a cancelled run outlives its requests.
+    if (view.decision !== undefined && runKey !== undefined && machine.runs.get(name)?.key === runKey) return true;
     if (!hasAttempt && !view.requests.some((request) => isInQueue(request) && isOurs(request))) return false;
     const waiting = view.requests.find(isWaiting);
     // A worker that cannot verify the work takes the queue only to report why.
