@@ -25,7 +25,7 @@ import {
 import { announce, enrol, register, retire, unregister } from './member.ts';
 import { decideLanding, decideMerge, recordMerge, rejectMerge } from './merge-decision.ts';
 import { enqueue, reportPhase, resumeReturned, withdraw } from './merge-request.ts';
-import { expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from './queue-lease.ts';
+import { endIdleDelays, expireQueue, releaseQueue, reportQueue, startQueue, takeQueue } from './queue-lease.ts';
 import type { QueueRecord } from './queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from './queue-view.ts';
 import { writeRecords } from './records.ts';
@@ -348,6 +348,7 @@ function perform(change: Change, command: TaskCommand): TaskResult {
   const resolved = resolveTasks(change.state, command);
   const result = 'ok' in resolved ? resolved : handle(change, resolved);
   resumeReturned(change);
+  endIdleDelays(change);
   forgetOldest(change);
   return result;
 }

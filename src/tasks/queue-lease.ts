@@ -121,6 +121,16 @@ function vacate(change: Change, { lease: _ended, ...queue }: QueueRecord, notice
   putQueue(change, queue, present({ notice }));
 }
 
+/** The reason for a delay outlives its holder only while work waits. Runs after every command. */
+export function endIdleDelays(change: Change): void {
+  if (change.events.length === 0) return;
+  for (const queue of change.state.queues.values()) {
+    if (queue.waitsFor === undefined || queue.lease !== undefined || queue.decision !== undefined) continue;
+    const { waitsFor: _ended, ...idle } = queue;
+    if (!requestersOf(change.state, queue.name).some(({ merge }) => isInQueue(merge))) putQueue(change, idle, {});
+  }
+}
+
 /** The tasks of a queue that have a request, in the order of their requests. */
 export function requestersOf({ index, tasks }: MachineState, name: string): readonly Requester[] {
   const records = [...index.merges.requestsIn(name)].map((id) => tasks.get(id));

@@ -79,6 +79,7 @@ class Driver {
     if (view === undefined || isDone(view)) {
       await this.#abortFrom(0);
       await workspace.unpin(fence.fence);
+      if (view !== undefined) await this.#recover(view);
       return 'stop';
     }
     return this.#advance(view, reading);
@@ -101,9 +102,13 @@ class Driver {
     if (step?.kind === 'reject') return this.#reject(step.request, step.rejection);
     const unable = step?.kind === 'verify' ? workspace.whyUnable(step.batch.task) : undefined;
     if (step?.kind === 'verify' && unable === undefined) return this.#start(step.batch, view);
-    if (unable === undefined || first !== undefined || !view.requests.some(isWaiting)) return this.#wait(reading);
-    await this.#explain(view, unable);
-    return 'stop';
+    if (first !== undefined) return this.#wait(reading);
+    if (unable !== undefined && view.requests.some(isWaiting)) {
+      await this.#explain(view, unable);
+      return 'stop';
+    }
+    await this.#recover(view);
+    return this.#wait(reading);
   }
 
   async #start(batch: Batch, view: QueueView): Promise<undefined> {
