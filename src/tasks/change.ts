@@ -133,6 +133,7 @@ export function putTask(change: Change, record: TaskRecord): void {
 
 function hasNewPhase(before: TaskRecord, after: TaskRecord): boolean {
   if (before.stage !== after.stage || before.merge?.status !== after.merge?.status) return true;
+  if (before.merge?.index !== after.merge?.index) return true;
   return (after.stage !== undefined || after.merge !== undefined) && before.reason !== after.reason;
 }
 

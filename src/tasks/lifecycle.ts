@@ -5,7 +5,7 @@ import { countUsage, holdAccount, taskExhaustion } from './controls.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
 import { returnForComments, whyDecided } from './merge-request.ts';
-import { isInQueue } from './queue-record.ts';
+import { isDecided, isInQueue } from './queue-record.ts';
 import { RUN_LEVEL } from './run.ts';
 import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
@@ -273,7 +273,8 @@ export function saveTurn(change: Change, command: CommandOf<'save-turn'>): TaskR
   };
   change.events.push({ type: 'turn', taskId, agent: lease.holder, turn });
   const exhausted = taskExhaustion(after);
-  if (exhausted === undefined) {
+  // Work that is submitted needs no further budget.
+  if (exhausted === undefined || isInQueue(record.merge) || isDecided(record.merge)) {
     putTask(change, after);
     return accept({ taskId, fence, state: 'running' });
   }
