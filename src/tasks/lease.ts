@@ -3,7 +3,8 @@ import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } 
 import type { AccountHold, AttemptResult, CommandOf, TaskResult } from './command.ts';
 import { countUsage, taskExhaustion } from './controls.ts';
 import { queueTask, updateDependents } from './dependencies.ts';
-import { isDecided, isInQueue, QUEUE_LEVEL } from './queue-record.ts';
+import { requestersOf } from './queue-lease.ts';
+import { isDecided, isInQueue, isMergeable, QUEUE_LEVEL } from './queue-record.ts';
 import { releaseUnder, renewReservation } from './reservation.ts';
 import { type Attempt, type Lease, type TaskPhase, type TaskRecord, withLast, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
@@ -162,7 +163,10 @@ export function failLease(
   return 'failed';
 }
 
-/** Work that was rejected on a failing head stays on standby, or returns to the queue if the head has moved since. */
+/**
+ * Work that was rejected on a failing head stays on standby. It first returns to the queue if the head has moved since, or
+ * if there is other work, which the holder could not try together with it while its attempt had it.
+ */
 function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']): 'queued' | 'parked' {
   const { last, spec } = parked;
   const isUnchanged = last?.work?.commit === request?.work.commit && last?.code === request?.rejection?.code;
@@ -170,11 +174,14 @@ function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']):
     putTask(change, parked);
     return 'parked';
   }
-  if (change.state.queues.get(spec.worktree?.run ?? '')?.head === request.rejection.head) {
-    putTask(change, { ...parked, merge: { ...request, status: 'standby' } });
+  const name = spec.worktree?.run ?? '';
+  const rejection = { ...request.rejection, reason: parked.reason };
+  const hasOthers = requestersOf(change.state, name).some(({ id, merge }) => id !== parked.id && isMergeable(merge));
+  if (!hasOthers && change.state.queues.get(name)?.head === rejection.head) {
+    putTask(change, { ...parked, merge: { ...request, rejection, status: 'standby' } });
     return 'parked';
   }
-  const merge = { ...request, status: 'waiting' } as const;
+  const merge = { ...request, rejection, status: 'waiting' } as const;
   putTask(change, { ...parked, merge, phase: { state: 'queued', notBefore: 0 }, reason: '' });
   return 'queued';
 }

@@ -36,7 +36,7 @@ export function decideMerge(change: Change, command: Decide): TaskResult<'decide
   const remotes = moved.flatMap(({ taskId }) => state.tasks.get(taskId)?.spec.worktree?.remote ?? []);
   const decision = { from, to, tasks: moved, ...present({ remote: remotes[0] }) };
   putQueue(change, { ...queue, ...health, head: to, decision }, present({ notice }));
-  if (verified) wakeStandby(change, held.name);
+  if (verified || to !== from) wakeStandby(change, held.name);
   return accept(fenceOf(command));
 }
 
@@ -107,7 +107,7 @@ function withWork(record: TaskRecord, work: Requester['merge']['result']['work']
   return { ...record, last: last && { ...last, work } };
 }
 
-/** The head passes now, so work that was parked because it failed gets another try, without its agent. */
+/** The head may pass now, so work that was parked because it failed gets another try, without its agent. */
 function wakeStandby(change: Change, name: string): void {
   for (const record of requestersOf(change.state, name)) {
     if (record.merge.status !== 'standby') continue;

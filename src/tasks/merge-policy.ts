@@ -50,7 +50,7 @@ export class MergePolicy {
   #hasCheckedBase = false;
   /** The head that the next three fields are about. */
   #head: string | undefined;
-  #bases = new Map<string, Failure | 'passed'>();
+  #bases = new Map<string, Trial | 'passed'>();
   #trials = new Map<string, Trial>();
   /** Requests that fail together on the head. */
   #suspects: readonly RequestView[] = [];
@@ -92,10 +92,11 @@ export class MergePolicy {
   }
 
   /** Nothing is rejected before all combinations are tried, because the run may end when the last task parks. */
-  #onRedBase(queue: QueueView, { base, first }: { readonly base: Failure; readonly first: RequestView }): PolicyStep {
+  #onRedBase(queue: QueueView, { base, first }: { readonly base: Trial; readonly first: RequestView }): PolicyStep {
     const group = groupOf(first);
     const pool = queue.requests.filter((one) => (isWaiting(one) || one.status === 'standby') && groupOf(one) === group);
-    const isAlike = (trial: Trial | undefined): boolean => trial !== undefined && this.#failsAlike(base, trial.failure);
+    const isAlike = (trial: Trial | undefined): boolean =>
+      trial !== undefined && this.#failsAlike(base.failure, trial.failure);
     const aloneOf = (request: RequestView): Trial | undefined => this.#trials.get(keyOf([request]));
     const all = withinLimit(pool);
     const alike = pool.filter((one) =>
@@ -103,15 +104,19 @@ export class MergePolicy {
     );
     // One of them may break what the others fix.
     const isPoisoned = all.length > 2 && all.length <= MAX_LEFT_OUT && !isAlike(this.#trials.get(keyOf(all)));
-    const untried = [
-      all,
-      ...pool.filter(isWaiting).map((one) => [one]),
-      withinLimit(alike),
-      ...(isPoisoned ? all.map((one) => all.filter((other) => other !== one)) : []),
-    ].find((requests) => requests.some(isWaiting) && !this.#trials.has(keyOf(requests)));
+    const likely = [...pool.filter(isWaiting).map((one) => [one]), withinLimit(alike)];
+    const leftOut = isPoisoned ? all.map((one) => all.filter((other) => other !== one)) : [];
+    const trialOf = (requests: readonly RequestView[]): Trial | undefined => this.#trials.get(keyOf(requests));
+    const [untried] = [
+      ...[all, ...likely].filter((requests) => trialOf(requests) === undefined),
+      // A failure that the base lacks may be flaky.
+      ...likely.filter((requests) => trialOf(requests)?.count === 1 && !isAlike(trialOf(requests))),
+      ...leftOut.filter((requests) => trialOf(requests) === undefined),
+    ].filter((requests) => requests.some(isWaiting));
     const alone = aloneOf(first);
-    if (untried !== undefined) return verify(untried);
-    if (alone === undefined || (!isAlike(alone) && alone.count < 2)) return verify([first]);
+    if (untried !== undefined || alone === undefined) return verify(untried ?? [first]);
+    // So may the failure of the base.
+    if (base.count < 2) return { kind: 'verify', batch: batchOf(first, []) };
     const code = isAlike(alone) ? 'BASE_FAILING' : alone.failure.code;
     return { kind: 'reject', request: first, rejection: { ...alone.failure, code, head: queue.head, isBaseRed: true } };
   }
@@ -119,7 +124,10 @@ export class MergePolicy {
   /** The base of `batch` was verified alone. */
   onBase(batch: Batch, failure: Failure | undefined): void {
     this.#hasCheckedBase = true;
-    this.#bases.set(groupOf({ ...batch.task, work: batch }), failure ?? 'passed');
+    const group = groupOf({ ...batch.task, work: batch });
+    const known = this.#bases.get(group);
+    const count = typeof known === 'object' ? known.count + 1 : 1;
+    this.#bases.set(group, failure === undefined ? 'passed' : { failure, count });
   }
 
   /** `stacked`: the requests of `batch` that had no conflict. */
@@ -127,7 +135,9 @@ export class MergePolicy {
     for (const key of new Set([keyOf(batch.requests), keyOf(stacked)])) {
       this.#trials.set(key, { failure, count: (this.#trials.get(key)?.count ?? 0) + 1 });
     }
-    const base = stacked[0] && this.#bases.get(groupOf(stacked[0]));
+    // Nothing was verified, because all of it had conflicts.
+    if (stacked[0] === undefined) return;
+    const base = this.#bases.get(groupOf(stacked[0]));
     const isBlameless = base !== undefined && base !== 'passed';
     this.#suspects = isBlameless ? [] : stacked.filter(isWaiting);
     if (!isBlameless) this.#window = Math.max(1, Math.floor(this.#window / 2));

@@ -3,7 +3,7 @@ import { MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { accept, type Change, findHeld, putTask, refuse } from './change.ts';
 import type { CommandOf, Refusal, TaskResult } from './command.ts';
-import { countUsage } from './controls.ts';
+import { countUsage, taskExhaustion } from './controls.ts';
 import { renewed } from './lease.ts';
 import type { Rejection } from './queue-command.ts';
 import { type Requester, unknownQueue } from './queue-lease.ts';
@@ -76,15 +76,14 @@ export function returnForComments(change: Change, record: TaskRecord): void {
 /** Returns rejected work to its attempt or, if that has ended, to the front of the ready tasks. */
 export function returnWork(change: Change, record: Requester, rejection: Rejection): void {
   const { merge } = record;
-  // Its agent was told before it parked, and the head fails as it did then.
-  if (rejection.code === 'BASE_FAILING' && merge.rejection !== undefined && leaseOf(record) === undefined) {
-    const standby = { ...merge, status: 'standby', rejection } as const;
-    putTask(change, {
-      ...record,
-      merge: standby,
-      phase: { state: 'parked', cause: 'asked' },
-      reason: rejection.reason,
-    });
+  const earlier = leaseOf(record) === undefined ? merge.rejection : undefined;
+  const isSame = rejection.isBaseRed === true && rejection.code === earlier?.code;
+  // Its agent was told before it parked, and has nothing new to fix.
+  if (earlier !== undefined && (isSame || rejection.code === 'BASE_FAILING')) {
+    const { reason } = isSame ? earlier : rejection;
+    const standby = { ...merge, status: 'standby', rejection: { ...rejection, reason } } as const;
+    const cause = taskExhaustion(record) === undefined ? 'asked' : 'budget';
+    putTask(change, { ...record, merge: standby, phase: { state: 'parked', cause }, reason });
     return;
   }
   putTask(change, { ...record, merge: { ...merge, status: 'returned', rejection }, reason: rejection.reason });
