@@ -92,8 +92,12 @@ export class Build {
 
   /** Work that git cannot merge or check out must not block the queue, so it fails like work that does not pass. */
   #endOf(error: unknown): BuildEnd {
-    const isBlameless = this.batch.requests.length === 0 || this.#signal.aborted || this.#workspace.isTransient(error);
+    const { onto, requests } = this.batch;
+    const isHeadAlone = requests.length === 0 && onto === undefined;
+    const isBlameless = isHeadAlone || this.#signal.aborted || this.#workspace.isTransient(error);
     if (isBlameless || !(error instanceof SwarmError)) return { kind: 'error', error };
+    // The commit that a request asks the result to move onto is part of its work.
+    if (requests.length === 0) return { kind: 'empty' };
     return { kind: 'failed', failure: { code: 'MERGE_FAILED', reason: lineOf(error), output: '' } };
   }
 }
