@@ -176,7 +176,7 @@ function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']):
   }
   const name = spec.worktree?.run ?? '';
   const rejection = { ...request.rejection, reason: parked.reason };
-  const hasOthers = requestersOf(change.state, name).some(({ id, merge }) => id !== parked.id && isMergeable(merge));
+  const hasOthers = requestersOf(change.state, name).some((one) => one.id !== parked.id && isMergeable(one.merge));
   if (!hasOthers && change.state.queues.get(name)?.head === rejection.head) {
     putTask(change, { ...parked, merge: { ...request, rejection, status: 'standby' } });
     return 'parked';

@@ -52,7 +52,9 @@ async function live(options: Options, onLived: (lived: Lived) => void): Promise<
   const before = process.cpuUsage();
   for (let seed = start + worker; seed < start + seeds && performance.now() < deadline; seed += workers) {
     const print = trace ? { print: (line: string) => console.log(line) } : {};
-    const report = await (queue ? simulateQueue({ seed, ...print }) : simulate({ seed, instances, steered: quorum, ...print }));
+    const report = await (queue
+      ? simulateQueue({ seed, ...print })
+      : simulate({ seed, instances, steered: quorum, ...print }));
     const { system, user } = process.cpuUsage(before);
     onLived({ report, cpuMs: (system + user) / 1000 });
     if (report.failure !== undefined) return;

@@ -48,7 +48,11 @@ export class QueueLedger {
     const round = { ...task, ...fields };
     this.#rounds.set(round.name, round);
     this.#working.add(round);
-    const working = [...this.#working].filter(({ fence, taskId }) => leaseOf(this.#task(taskId))?.fence === fence);
+    const working = [...this.#working].filter(({ fence, taskId }) => {
+      const lease = leaseOf(this.#task(taskId));
+      // An instance that is stopping has no capacity in the log, and ends its agents.
+      return lease?.fence === fence && this.#machine().instances.get(lease.holder)?.capacity !== 0;
+    });
     const capacity = this.#world.plan.capacities.reduce((sum, one) => sum + one, 0);
     if (working.length > capacity) {
       throw new Violation('Capacity', `${working.map(({ name }) => name)} run on a capacity of ${capacity}`);
@@ -133,27 +137,30 @@ export class QueueLedger {
   }
 
   #checkTasks(): void {
-    const { repository } = this.#world;
     const machine = this.#machine();
     const queue = machine.queues.get(QUEUE);
     if (queue !== undefined && queue.head !== this.#head) {
       throw new Violation('Completed means merged', `the head is ${queue.head}, but ${this.#head} was decided`);
     }
-    const merged = repository.changesOf(this.#head).map(({ taskId }) => taskId);
     for (const record of machine.tasks.values()) {
-      const { id, phase } = record;
-      const times = merged.filter((taskId) => taskId === id).length;
-      const mayBeMerged = phase.state === 'completed' || phase.state === 'running' || phase.state === 'queued';
-      if (times > (mayBeMerged ? 1 : 0) || (phase.state === 'completed' && times === 0)) {
-        throw new Violation('Completed means merged', `${id} is ${phase.state}, and ${times} times in the result`);
-      }
-      if (phase.state === 'completed' && !repository.contains(this.#head, toJson(record).commit ?? '')) {
-        throw new Violation('Completed means merged', `the result lacks the commit that ${id} names`);
-      }
-      const before = this.#submitted.get(id) ?? record;
+      this.#checkMerged(record);
+      const before = this.#submitted.get(record.id) ?? record;
       if (record.attempts > before.attempts || record.failures > before.failures || record.losses > before.losses) {
-        throw new Violation('Submitted work is not redone', `${id} has paid an attempt for work in the queue`);
+        throw new Violation('Submitted work is not redone', `${record.id} has paid an attempt for work in the queue`);
       }
+    }
+  }
+
+  #checkMerged(record: TaskRecord): void {
+    const { repository } = this.#world;
+    const { id, phase } = record;
+    const times = repository.changesOf(this.#head).filter(({ taskId }) => taskId === id).length;
+    const mayBeMerged = phase.state === 'completed' || phase.state === 'running' || phase.state === 'queued';
+    if (times > (mayBeMerged ? 1 : 0) || (phase.state === 'completed' && times === 0)) {
+      throw new Violation('Completed means merged', `${id} is ${phase.state}, and ${times} times in the result`);
+    }
+    if (phase.state === 'completed' && !repository.contains(this.#head, toJson(record).commit ?? '')) {
+      throw new Violation('Completed means merged', `the result lacks the commit that ${id} names`);
     }
   }
 
