@@ -38,6 +38,7 @@ export type {
   RunOutcome,
   RunPlanOptions,
   RunProgress,
+  RunRevert,
   RunStatus,
   RunSummary,
 } from './api/run-port.ts';

@@ -7,7 +7,7 @@ import type { TaskDetail } from '../tasks/task.ts';
 import { bareId, splitTaskId } from '../tasks/task-id.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
-import type { Run, RunLanding, RunOutcome, RunProgress, RunStatus, RunSummary } from './run-port.ts';
+import type { Run, RunLanding, RunOutcome, RunProgress, RunRevert, RunStatus, RunSummary } from './run-port.ts';
 
 type Options<Method extends 'add' | 'events' | 'land' | 'result' | 'resume'> = NonNullable<Parameters<Run[Method]>[0]>;
 
@@ -105,6 +105,19 @@ export class RunHandle implements Run {
     const target = { ...options, pr: options.pr === true || undefined };
     const { into, pullRequest = null } = await this.#hosting.service.land(this.#key, target);
     return { into, pullRequest };
+  }
+
+  async revert(taskId: string, options: { readonly signal?: AbortSignal } = {}): Promise<RunRevert> {
+    checkOptions('revert', options);
+    const { context, service } = this.#hosting;
+    const started = await service.startRevert(await service.planRevert(taskId, this.#key));
+    for (const warning of started.warnings) context.warn(warning);
+    const { branch, commit, dependents, error } = await service.awaitRevert(started, options.signal);
+    options.signal?.throwIfAborted();
+    if (started.isNewRun) await this.#hosting.idle();
+    if (error !== null || commit === null)
+      throw new SwarmError('WRONG_STATE', error ?? `${started.taskId} is not merged`);
+    return { taskId: started.taskId, commit, branch, dependents: dependents.map(({ id }) => bareId(id)) };
   }
 
   async delete(): Promise<void> {

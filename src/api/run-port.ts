@@ -112,6 +112,17 @@ export interface RunLanding {
   readonly pullRequest: string | null;
 }
 
+/** A revert that is merged. */
+export interface RunRevert {
+  /** The task that made it, as `RUN/TASK`. It is in a new run if the reverted task's run had ended. */
+  readonly taskId: string;
+  readonly commit: string;
+  /** The branch that contains the revert. */
+  readonly branch: string;
+  /** The ids of the tasks that depend on the reverted one, directly or not. They are not reverted. */
+  readonly dependents: readonly string[];
+}
+
 /**
  * A handle of one run. It holds no connection, so it needs no closing. Tasks are named by their ids in the plan.
  *
@@ -175,6 +186,15 @@ export interface Run {
    * @throws SwarmError WRONG_STATE with the cause if it does not land; BAD_INPUT for an invalid branch.
    */
   land(options?: { readonly into?: string; readonly pr?: boolean; readonly signal?: AbortSignal }): Promise<RunLanding>;
+
+  /**
+   * Reverts a merged task through the merge queue, and waits until the revert is merged. Resumes a stopped run. If the run has
+   * ended, a new one continues its result, and lands where that has landed.
+   *
+   * @throws SwarmError UNKNOWN_TASK; WRONG_STATE if the task is not merged or already reverted, or with the cause if the
+   *   revert is not merged or does not land; the abort reason of `signal`, which ends only the wait.
+   */
+  revert(taskId: string, options?: { readonly signal?: AbortSignal }): Promise<RunRevert>;
 
   /** Removes the run from the history. Its branches stay. @throws SwarmError WRONG_STATE if it is running. */
   delete(): Promise<void>;

@@ -18,6 +18,7 @@ import {
 import type { Landing } from './landing.ts';
 import { checkNotWorker } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
+import type { Revert } from './revert.ts';
 import { type RunContext, RunService } from './service.ts';
 
 /** The session on whose behalf runs are started. */
@@ -53,11 +54,7 @@ export class DelegatedRuns {
     const planned = await this.#plan(plan);
     const overview = await this.#checkSwarm();
     checkBudgetLeft('the swarm', overview);
-    if (overview.level < RUN_LEVEL && (overview.budget.maxCostUsd ?? overview.budget.maxTokens) !== null) {
-      const message =
-        'the swarm has a budget, and a member of an older release cannot apply it to runs; upgrade all members';
-      throw new SwarmError('LEVEL_TOO_LOW', message);
-    }
+    checkSharedBudget(overview);
     const settings = { ...planned.settings, sharesBudget: true };
     return this.#service.detach({ ...planned, settings }, { ...DETACHED, budget });
   }
@@ -79,6 +76,29 @@ export class DelegatedRuns {
     const run = task.runId == null ? undefined : (await this.#service.get(task.runId)).run;
     if (run !== undefined && run.state !== 'running' && !hasEnded(run.state)) await this.#planResume(run);
     return this.#service.decide(task.id, decision, names[0]);
+  }
+
+  /** Adds a task that reverts a merged one. @throws SwarmError OWN_WORK if that would land work of the session. */
+  async revert(name: string): Promise<Revert> {
+    const plan = await this.#service.planRevert(name);
+    const { newRun, run } = plan;
+    const overview = await this.#checkSwarm();
+    checkBudgetLeft('the swarm', overview);
+    if (run === undefined || run.state === 'running') return this.#service.startRevert(plan);
+    if (newRun === undefined) {
+      await this.#planResume(run);
+      return this.#service.startRevert(plan);
+    }
+    checkBudgetLeft(`run ${run.id}`, run);
+    checkSharedBudget(overview);
+    const merged = (await this.#service.get(run.key)).tasks.filter((task) => task.merged);
+    if (newRun.into !== undefined || newRun.settings.worktrees?.pullRequest !== undefined) {
+      checkNotWorker('land', merged, this.#delegate.names);
+    }
+    return this.#service.startRevert({
+      ...plan,
+      newRun: { ...newRun, settings: { ...newRun.settings, sharesBudget: true } },
+    });
   }
 
   cancel(name: string): Promise<RunJson> {
@@ -119,6 +139,13 @@ export class DelegatedRuns {
     checkNotPaused('the swarm', overview);
     return overview;
   }
+}
+
+function checkSharedBudget({ budget, level }: Overview): void {
+  if (level >= RUN_LEVEL || (budget.maxCostUsd ?? budget.maxTokens) === null) return;
+  const message =
+    'the swarm has a budget, and a member of an older release cannot apply it to runs; upgrade all members';
+  throw new SwarmError('LEVEL_TOO_LOW', message);
 }
 
 function checkNotPaused(name: string, { paused }: Pick<Overview, 'paused'>): void {

@@ -1,28 +1,22 @@
 /** Continues the conversation of a finished task as a new task. */
-import { checkExecutor, createWorkforce } from '../executors/registry.ts';
-import { lackingVariable } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { executorOf, newClusterId } from '../swarm/data-dir/roster.ts';
-import { newRunKey } from '../swarm/data-dir/run-folder.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
-import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
+import type { TaskSpec } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { bareId, qualifiedId } from '../tasks/task-id.ts';
-import { checkRepository, findRepository } from '../workspace/check.ts';
-import { commitOf, isMergedInto, resultBranch, resultTip } from '../workspace/place.ts';
+import { findRepository } from '../workspace/check.ts';
+import { commitOf, resultBranch } from '../workspace/place.ts';
 import { withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
+import { planContinuation } from './continuation.ts';
 import { tryResume } from './decide.ts';
 import { detachRun } from './detach.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
-import type { PlannedRun } from './plan.ts';
-import { type RunSettings, settingsOf } from './settings.ts';
 import { submitTasks } from './submit.ts';
 import { historyNameOf } from './transcript.ts';
-import { runName, SINGLE_TASKS } from './worktree-plan.ts';
+import { SINGLE_TASKS } from './worktree-plan.ts';
 
 export interface FollowUpRequest {
   /** `RUN/TASK` or an unambiguous bare id. */
@@ -64,7 +58,7 @@ export async function followUp(context: RunContext, request: FollowUpRequest): P
     return { run: entry.run, spec: followUpSpec({ task, spec: earlier, history: historyNameOf(entry) }, { id, text }) };
   });
   if (run === undefined || !hasEnded(run.state)) return addTask(context, spec, run);
-  const planned = await planFollowUp(context, spec, run);
+  const planned = await planContinuation(context, spec, run);
   await detachRun(planned, { budget: {}, keep: false, withPatches: false, isAttended: false }, context);
   const { id: runId } = await withCatalog(context, async (catalog) => (await catalog.run(planned.key)).run);
   return { taskId: qualifiedId(runId, spec.id), runId, isNewRun: true, warnings: warningsAbout(spec) };
@@ -91,64 +85,6 @@ async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefi
   const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
   if (result !== undefined && worktree.run !== SINGLE_TASKS) return spec;
   return { ...task, workspace: 'worktree', ...present({ setup: worktree.setup, verify: worktree.verify }) };
-}
-
-async function planFollowUp(context: RunContext, spec: TaskSpec, run: RunJson): Promise<PlannedRun> {
-  const { environment, project } = context;
-  const { roster: earlier, worktrees, ...rest } = settingsOf(project, run);
-  await checkExecutor(await createWorkforce(earlier.nodes.map((node) => executorOf(earlier, node))), environment);
-  const lacking = lackingVariable(environment, spec.envFrom ?? []);
-  if (lacking !== undefined) throw new SwarmError('BAD_INPUT', lacking);
-  const [key, now] = [newRunKey(), new Date()];
-  const name = runName(`${spec.id}.yaml`, now);
-  const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
-  const planned = { key, name, changed: [], settings: { ...rest, roster } };
-  if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
-  const { pullRequest, ...place } = worktrees ?? (await newPlace(context));
-  const base = await baseAfter(run, { repository: place.repository, run: spec.worktree.run });
-  await checkRepository(place.repository, { base, worktrees: place.root });
-  const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
-  return {
-    ...planned,
-    settings: { ...planned.settings, worktrees: { ...place, ...present({ pullRequest: target.pullRequest }) } },
-    tasks: validated({ ...spec, worktree: { ...spec.worktree, run: name, base } }),
-    base,
-    ...present({ into: target.into }),
-  };
-}
-
-/** A follow-up must not deliver work that the user has cancelled, or has landed elsewhere. */
-function keepsTarget({ into, result, state }: RunJson): boolean {
-  const landedOn = result?.into ?? null;
-  return landedOn === null ? state === 'finished' : landedOn === into;
-}
-
-/** For a task in a worktree that was added to a run without worktrees. */
-async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['worktrees']>> {
-  const { repository, root } = await checkRepository(cwd);
-  return { repository, root };
-}
-
-/** The branch that has received the result, also by a manual merge; otherwise the result itself. */
-async function baseAfter(
-  { id, into, result }: RunJson,
-  place: { readonly repository: string; readonly run: string },
-): Promise<string> {
-  const target = result?.into ?? into;
-  const tip =
-    (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
-  const unlanded = await resultTip(place);
-  if (tip !== undefined && (unlanded === undefined || (await isMergedInto(place, unlanded, tip)))) return tip;
-  if (unlanded !== undefined) return unlanded;
-  throw new SwarmError(
-    'WRONG_STATE',
-    `cannot continue run ${id}: ${place.repository} has neither ${resultBranch(place.run)} nor a commit`,
-  );
-}
-
-/** An invalid task must be rejected before its run is recorded. */
-function validated(spec: TaskSpec): readonly TaskSpec[] {
-  return (parseCommand({ kind: 'submit', key: 'follow-up', tasks: [spec] }) as SubmitCommand).tasks;
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

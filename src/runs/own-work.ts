@@ -10,7 +10,7 @@ import { present } from '../protocol/present.ts';
 import { ancestorEnvironments } from '../shell/processes.ts';
 import type { TaskJson } from '../tasks/task.ts';
 
-type Acceptance = 'approve' | 'land';
+type Acceptance = 'approve' | 'land' | 'revert';
 
 /** Whether a process with these variables was started by a task or by one of its hooks. */
 export function isInsideTask(environment: Environment): boolean {

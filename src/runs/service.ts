@@ -14,6 +14,8 @@ import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
 import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf } from './plan.ts';
 import type { RunReport } from './report.ts';
 import { planResume, type ResumeChoice, type ResumeOptions } from './resume.ts';
+import type { Revert } from './revert.ts';
+import type { PlannedRevert } from './revert-plan.ts';
 import type { RunUpdate, WaitOptions } from './wait.ts';
 import type { RunChange } from './watch.ts';
 
@@ -96,6 +98,24 @@ export class RunService {
   async decide(task: string, decision: Decision, by: string): Promise<Decided> {
     const { decideTask } = await import('./decide.ts');
     return decideTask(this.#context, task, decision, by);
+  }
+
+  /** See `planRevert`. */
+  async planRevert(task: string, run?: string): Promise<PlannedRevert> {
+    const { planRevert } = await import('./revert-plan.ts');
+    return planRevert(this.#context, task, run);
+  }
+
+  /** See `startRevert`. */
+  async startRevert(plan: PlannedRevert): Promise<Revert> {
+    const { startRevert } = await import('./revert.ts');
+    return startRevert(this.#context, plan);
+  }
+
+  /** See `awaitRevert`. */
+  async awaitRevert(revert: Revert, signal?: AbortSignal): Promise<Revert> {
+    const { awaitRevert } = await import('./revert.ts');
+    return awaitRevert(this.#context, revert, signal);
   }
 
   /** See `waitForRun`. */

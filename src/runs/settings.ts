@@ -34,6 +34,8 @@ const schema = z.object({
   merging: z.exactOptional(z.object({ given: merging, effective: merging })),
   /** A function executes its tasks, so only a program can resume it. */
   isEmbedded: z.exactOptional(z.literal(true)),
+  /** For a run that was started to revert a task of an ended run: the key of the first run with that result. */
+  revertsIn: z.exactOptional(z.string()),
   /** As in `RunPlan`. */
   sharesBudget: z.exactOptional(z.boolean()),
   /** Present if tasks run in git worktrees. */

@@ -1,17 +1,17 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
-import { SwarmError } from '../protocol/errors.ts';
+import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
 import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import { currentBranch, moveTakenResult } from '../workspace/branches.ts';
-import { checkRepository } from '../workspace/check.ts';
+import { checkRepository, findRepository } from '../workspace/check.ts';
 import { recordOrigin } from '../workspace/later-base.ts';
-import { resultBranch } from '../workspace/place.ts';
+import { commitOf, resultBranch } from '../workspace/place.ts';
 import { fetchRun, pushResult } from '../workspace/remote.ts';
 import { settingsOf } from './settings.ts';
-import { type Branches, joinResult, joinRun } from './submit-base.ts';
+import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 import { runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
 
@@ -61,11 +61,21 @@ async function planOutsideRuns(target: Target, request: BranchRequest): Promise<
   const earlier = joined ?? (file === undefined ? undefined : await worktreeOfDependency(target, tasks));
   if (file !== undefined && earlier === undefined) return planFileBranches(file, request);
   const { remote = earlier?.remote } = request;
-  if (level < QUEUE_LEVEL) return planWithoutQueue(cwd, { dryRun, earlier, remote });
+  if (earlier !== undefined && (level < QUEUE_LEVEL || !(await hasCommit(cwd, earlier.base)))) {
+    const kept = { run: earlier.run, base: earlier.base, ...present({ remote }) };
+    return { place: { ...kept, ...inherit(earlier.run, earlier, request) }, notes: [] };
+  }
+  if (level < QUEUE_LEVEL) return planWithoutQueue(request);
   const { base, repository, root } = await checkRepository(cwd);
   const latest = { commit: base, branch: await currentBranch({ repository }) };
   const place = { repository, root, run: earlier?.run ?? SINGLE_TASKS };
   return joinResult(target, place, { dryRun, earlier, latest, merging, remote });
+}
+
+/** False outside the repository of the earlier tasks, such as on a machine that only submits. */
+async function hasCommit(cwd: string, commit: string): Promise<boolean> {
+  const repository = await findRepository(cwd).catch(ifCode('BAD_INPUT'));
+  return repository !== undefined && (await commitOf({ repository }, commit)) !== undefined;
 }
 
 function checkNoMergeOptions(merging: MergeOptions, level: number): void {
@@ -76,20 +86,7 @@ function checkNoMergeOptions(merging: MergeOptions, level: number): void {
 }
 
 /** Below `QUEUE_LEVEL` a task cannot bring a newer base, so the shared result is reset to HEAD once HEAD contains it. */
-async function planWithoutQueue(
-  cwd: string,
-  {
-    dryRun,
-    earlier,
-    remote,
-  }: {
-    readonly dryRun: boolean | undefined;
-    readonly earlier: WorktreeSpec | undefined;
-    readonly remote: string | undefined;
-  },
-): Promise<Branches> {
-  if (earlier !== undefined)
-    return { place: { run: earlier.run, base: earlier.base, ...present({ remote }) }, notes: [] };
+async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise<Branches> {
   const { base, repository, root } = await checkRepository(cwd);
   const place = { repository, root, run: SINGLE_TASKS };
   if (!dryRun) {

@@ -135,8 +135,10 @@ async function stageAll(
   if (added.exitCode !== 0) return { refused: added.output.trim() };
   const staged = await changesSince(worktree, 'HEAD');
   const isMerge = existsSync(gitFile(worktree, 'MERGE_HEAD'));
+  const other = ['MERGE_HEAD', 'REVERT_HEAD'].find((name) => existsSync(gitFile(worktree, name)));
   const refused =
-    (await nestedRepository(worktree, staged)) ?? (isMerge ? await leftMarkers(worktree, staged) : undefined);
+    (await nestedRepository(worktree, staged)) ??
+    (other === undefined ? undefined : await leftMarkers(worktree, staged, other));
   // Git cannot amend during a cherry-pick.
   const needsCommit = staged.length > 0 || isMerge || existsSync(gitFile(worktree, 'CHERRY_PICK_HEAD'));
   return refused === undefined ? { needsCommit } : { refused };
@@ -299,8 +301,12 @@ async function nestedRepository(worktree: Worktree, staged: readonly StagedChang
 }
 
 /** Of the files that differ from both sides of a merge, those with conflict markers. */
-async function leftMarkers(worktree: Worktree, staged: readonly StagedChange[]): Promise<string | undefined> {
-  const theirs = new Set((await changesSince(worktree, 'MERGE_HEAD')).map(({ path }) => path));
+async function leftMarkers(
+  worktree: Worktree,
+  staged: readonly StagedChange[],
+  other: string,
+): Promise<string | undefined> {
+  const theirs = new Set((await changesSince(worktree, other)).map(({ path }) => path));
   const marked: string[] = [];
   for (const { path } of staged) {
     if (!theirs.has(path)) continue;

@@ -1,11 +1,11 @@
 import { Command } from 'commander';
-import { warn } from '../exit.ts';
-import type { ReachOptions } from '../options.ts';
+import { EXIT, warn } from '../exit.ts';
+import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
 import { printResult } from '../reach.ts';
 import { textOf } from '../task-requests.ts';
 import { transcriptLines } from '../view/transcript.ts';
 
-/** The subcommands of `task` that show and continue past work. Their services are loaded on demand. */
+/** The subcommands of `task` that show, continue and revert past work. Their services are loaded on demand. */
 export function historyCommands(): Command[] {
   return [
     new Command('logs')
@@ -20,6 +20,16 @@ export function historyCommands(): Command[] {
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')
       .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
       .action(addFollowUp),
+    new Command('revert')
+      .description('revert a merged task through the merge queue, and list the tasks that depend on it')
+      .argument('<id>', 'task id, or RUN/TASK')
+      .addOption(runOption())
+      .option('--no-wait', 'print the id of the new task without waiting for its merge')
+      .addHelpText(
+        'after',
+        '\nA stopped run is resumed. If the run has ended, a new run continues its result.\n\nExample:\n  raft-manager task revert parser',
+      )
+      .action(revert),
   ];
 }
 
@@ -42,4 +52,25 @@ async function addFollowUp(
   printResult(options, added, added.taskId);
   if (!added.isNewRun || options.json) return;
   process.stderr.write(`started run ${added.runId}; monitor it with "raft-manager runs show ${added.runId}"\n`);
+}
+
+async function revert(task: string, options: RunChoice & { readonly wait: boolean }): Promise<void> {
+  const { runContext } = await import('../run-context.ts');
+  const { RunService } = await import('../../runs/service.ts');
+  const service = new RunService(await runContext(options));
+  const started = await service.startRevert(await service.planRevert(task, options.run));
+  const { dependents, reverts, taskId, warnings } = started;
+  for (const warning of warnings) warn(warning);
+  if (dependents.length > 0) {
+    const listed = dependents.map(({ id, state }) => `${id} (${state})`).join(', ');
+    warn(`these tasks depend on ${reverts} and are not reverted: ${listed}`);
+  }
+  if (!options.wait) return printResult(options, started, taskId);
+  if (!options.json) process.stderr.write(`waiting for ${taskId} to be merged\n`);
+  const ended = await service.awaitRevert(started);
+  const { branch, commit, error, next } = ended;
+  if (error !== null) process.exitCode = EXIT.failed;
+  const done = [`reverted ${reverts} on ${branch} (${commit?.slice(0, 12)})`, ...(next === null ? [] : [next])];
+  printResult(options, ended, () => (error === null ? done : []));
+  if (error !== null) warn(error);
 }

@@ -77,15 +77,16 @@ export const runControlTools: readonly Tool[] = [
     name: 'task_review',
     title: 'Review a task',
     description:
-      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is) or drop only if the user says so.',
+      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is), drop or revert (undo a merged task) only if the user says so.',
     annotations: STARTS_WORK,
     input: z.strictObject({
       taskId: taskIdSchema,
-      action: z.enum(['answer', 'retry', 'approve', 'drop']),
+      action: z.enum(['answer', 'retry', 'approve', 'drop', 'revert']),
       text: z.string().optional().describe('the answer'),
     }),
     output: z.object({ taskId: z.string(), state: z.string(), next: z.string() }),
     async run({ action, taskId, text }, call) {
+      if (action === 'revert') return revert(taskId, call);
       const decision = decisionOf(action, text);
       const { delegated, service, warnings } = await call.session.runs();
       const { id, runId, state } = (await delegated.decide(taskId, decision)).task;
@@ -135,6 +136,17 @@ export const runControlTools: readonly Tool[] = [
     },
   }),
 ];
+
+async function revert(name: string, { session }: Call) {
+  const { delegated, warnings } = await session.runs();
+  const { dependents, runId, state, taskId, ...added } = await delegated.revert(name);
+  const next = 'Call task_list with the taskId to follow the task.';
+  const ids = dependents.map(({ id }) => id);
+  const data = { taskId, state, next, dependents: ids, ...present({ run: runId ?? undefined }) };
+  const kept =
+    ids.length === 0 ? '' : `\nThese tasks depend on ${added.reverts} and are not reverted: ${ids.join(', ')}`;
+  return withWarnings({ data, text: `${taskId} is ${state}${kept}\nNext: ${next}` }, [...warnings, ...added.warnings]);
+}
 
 /** An upper bound for progress notifications. */
 const MAX_VERIFY_SECONDS = 3_600;

@@ -13,6 +13,7 @@ export const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'task show': ['x'],
   'task logs': ['x'],
   'task follow-up': ['x', 'y'],
+  'task revert': ['x'],
   'task renew': ['x', '--fence', '1'],
   'task note': ['x', 'y', '--fence', '1'],
   'task complete': ['x', '--fence', '1'],
