@@ -52,7 +52,9 @@ import { reportStatus, Service } from './swarm/server/service.ts';
 import { NodeMetrics } from './swarm/telemetry/node-metrics.ts';
 import type { TaskTracer, TracerOptions } from './swarm/telemetry/task-tracer.ts';
 import { createAttemptRunner } from './swarm/worker/attempt.ts';
+import type { AttemptOptions } from './swarm/worker/attempt-options.ts';
 import { agentsOf } from './swarm/worker/instance-agents.ts';
+import { mergeSettingsOf } from './swarm/worker/queue-workspace.ts';
 import { LATEST_LEVEL } from './tasks/level.ts';
 import { type ApplyResult, TaskMachine } from './tasks/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from './tasks/task.ts';
@@ -121,7 +123,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   // The worker with its hooks and executor, the coordinator, and the plugins.
   const blobs = new BlobStore(folder.blobs(name));
   const tracer = await openTracer({ clusterId, instance: memberId, agent: definition.name, version, onTrouble });
-  const runAttempt = createAttemptRunner({
+  const attempts: AttemptOptions = {
     ...attemptSettings(roster, folder),
     tracer,
     history: { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble },
@@ -131,7 +133,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     machine,
     ...(await agentsOf(state, options)),
     status: () => instance.status(),
-  });
+  };
   const metrics = new NodeMetrics();
   const instance = new Instance({
     capacity: 1,
@@ -144,7 +146,8 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     machine,
     addresses,
     blobStore: blobs,
-    runAttempt,
+    runAttempt: createAttemptRunner(attempts),
+    merging: mergeSettingsOf(attempts),
     registry: registryIn(folder, name, life),
     ...workerSettings(definition, executor),
     plugins: [

@@ -1,9 +1,14 @@
 /** Gives a claimant what an instance has during an attempt in a worktree. */
+import { randomUUID } from 'node:crypto';
 import { type Environment, lackingVariable } from '../hooks/environment.ts';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { locateProject, type SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
+import { mergeDirectly } from '../swarm/merge-queue/direct-merge.ts';
+import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
+import { Merger } from '../swarm/merge-queue/merger.ts';
+import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
 import { commentsIn } from '../swarm/worker/comments.ts';
 import type { DeliveryOptions } from '../swarm/worker/delivery.ts';
 import { ProgressFeed } from '../swarm/worker/progress-feed.ts';
@@ -12,9 +17,11 @@ import { openTaskWorktree } from '../swarm/worker/worktree-attempt.ts';
 import { missingIncludeText } from '../swarm/worker/worktree-feedback.ts';
 import type { TaskFence, TaskSpec, WorktreeSpec } from '../tasks/command.ts';
 import { WORKTREE_LEVEL } from '../tasks/level.ts';
+import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { untrackedIn } from '../workspace/ignored-files.ts';
+import type { RunPlace } from '../workspace/place.ts';
 import { changeRecord, readRecord } from '../workspace/record.ts';
 import { ClaimLease, type ClaimSwarm } from './claim-lease.ts';
 import { settingsOf } from './settings.ts';
@@ -83,47 +90,70 @@ export async function withClaimAttempt<T>(
 
 async function openAttempt(
   context: ClaimContext,
-  { claim, spec, task }: WorktreeClaim,
+  claimed: WorktreeClaim,
   { lease, report, signal }: Pick<DeliveryOptions, 'report' | 'signal'> & { readonly lease: ClaimLease },
 ): Promise<ClaimAttempt> {
   const { environment, folder, swarm } = context;
+  const { claim, spec, task } = claimed;
+  const { fence } = claim;
   const { name, verifyJobs, workspace: cwd, worktrees } = await settingsFor(context, task);
   const id = bareId(task.id);
   const variables = await variablesOf(context, task);
+  const described = {
+    AGENT_ID: lease.holder,
+    SWARM_ID: name,
+    RAFT_MANAGER_DIR: folder.root,
+    ...present({ RAFT_MANAGER_RUN: task.runId ?? undefined }),
+  };
+  let commentsUpTo = fence;
+  // The query also keeps a task that was just cancelled from being merged.
+  const newNotes = async () => (await lease.task()).notes.filter(({ index }) => index > commentsUpTo);
+  const merger = mergerFor(context, claimed, {
+    hasComments: async () => commentsIn(await newNotes()) !== undefined,
+    openWorkspace: (place) =>
+      new GitWorkspace({ environment, place: async () => place, variables: () => described, verifyJobs }),
+    lease,
+    report,
+    signal,
+    variables,
+  });
   // The process that had the lock may have completed the task, and removed its worktree.
   const onLocked = () => lease.task();
-  const worktree = await openTaskWorktree(spec, { cwd, onLocked, signal, taskId: id, worktrees });
+  const worktree = await openTaskWorktree(spec, { cwd, merger, onLocked, signal, taskId: id, worktrees });
   try {
     for (const pattern of worktree.missing) report(missingIncludeText(pattern));
-    const { fence } = claim;
     const stored = (await readRecord(worktree.record))?.claim;
     const saved = stored?.fence === fence ? stored : undefined;
-    let commentsUpTo = saved?.commentsUpTo ?? fence;
+    commentsUpTo = saved?.commentsUpTo ?? fence;
     const options: ClaimAttempt['options'] = {
-      task: { id, title: task.title, isPrompt: task.isPrompt === true, approvedCommit: task.approvedCommit },
+      task: {
+        id,
+        title: task.title,
+        prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
+        approvedCommit: task.approvedCommit,
+      },
       environment: {
         ...taskEnvironment(variables, environment, worktree),
         TASK_ID: id,
         TASK_ATTEMPT: String(task.attempts),
-        AGENT_ID: lease.holder,
-        SWARM_ID: name,
         FENCE: String(fence),
-        RAFT_MANAGER_DIR: folder.root,
-        ...present({ RAFT_MANAGER_RUN: task.runId ?? undefined }),
+        ...described,
       },
+      hooks: [],
+      commentsUpTo: () => commentsUpTo,
+      record: () => undefined,
+      merger,
       mergeLock: lease.mergeLock,
       measure: (_part, work) => work(),
       note: async (text) => void (await swarm.execute({ kind: 'note', ...claim, text })),
-      // The query also keeps a task that was just cancelled from being merged.
       takeComments: async () => {
-        const since = (await lease.task()).notes.filter(({ index }) => index > commentsUpTo);
+        const since = await newNotes();
         commentsUpTo = since.at(-1)?.index ?? commentsUpTo;
         return commentsIn(since);
       },
       report,
       signal,
       spec,
-      verifyJobs,
       worktree,
     };
     const save = async (): Promise<void> => {
@@ -135,6 +165,49 @@ async function openAttempt(
     worktree.release();
     throw error;
   }
+}
+
+interface MergerParts extends Pick<DeliveryOptions, 'report' | 'signal'> {
+  readonly lease: ClaimLease;
+  readonly variables: Pick<TaskSpec, 'env' | 'envFrom'>;
+  hasComments(): Promise<boolean>;
+  openWorkspace(place: RunPlace): GitWorkspace;
+}
+
+function mergerFor(
+  { onOutput, swarm }: ClaimContext,
+  { claim, spec, task }: WorktreeClaim,
+  parts: MergerParts,
+): Merger {
+  const { hasComments, lease, openWorkspace, report, signal, variables } = parts;
+  const { env, envFrom } = variables;
+  const held = { holder: lease.holder, fence: claim.fence };
+  const checked = {
+    taskId: task.id,
+    attempts: task.attempts,
+    env,
+    worktree: spec,
+    lease: held,
+    ...present({ envFrom }),
+  };
+  let level = 0;
+  return new Merger({
+    log: remoteQueueLog(swarm, spec.run),
+    measure: (_part, work) => work(),
+    level: async () => {
+      if (level < QUEUE_LEVEL) ({ level } = await swarm.query({ kind: 'overview' }));
+      return level;
+    },
+    mergeDirectly: (place, submission) => {
+      const merge = { hasComments, mergeLock: lease.mergeLock, onOutput: report, signal, submission, task: checked };
+      return mergeDirectly(place, { ...merge, workspace: openWorkspace(place) });
+    },
+    // One claimant may complete several tasks concurrently.
+    own: { holder: `${lease.holder}.${randomUUID().slice(0, 8)}`, onOutput: (text) => onOutput?.(text), openWorkspace },
+    claim,
+    signal,
+    spec,
+  });
 }
 
 /** The settings with which a worker on this machine would run the task. */

@@ -7,16 +7,15 @@ import { plainLines } from '../shell/plain-text.ts';
 import { tolerate } from '../swarm/client/retry.ts';
 import { execute, recordOf } from '../swarm/client/task-requests.ts';
 import { followUpOf } from '../swarm/worker/comments.ts';
-import { type CheckFailure, Delivery, type Verdict } from '../swarm/worker/delivery.ts';
+import { Delivery, type Verdict } from '../swarm/worker/delivery.ts';
 import { WorktreeAttempt } from '../swarm/worker/worktree-attempt.ts';
-import { conflictText, outputTail } from '../swarm/worker/worktree-feedback.ts';
+import { conflictText, setupText } from '../swarm/worker/worktree-feedback.ts';
 import type { AttemptResult, FailCommand, ResultValues, TaskFence, WorktreeResult } from '../tasks/command.ts';
 import { workAt } from '../tasks/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
 import { closeWorktree } from '../workspace/clean-up.ts';
-import { openConflicts } from '../workspace/merge.ts';
 import { commitOf } from '../workspace/place.ts';
 import { type ClaimSwarm, isHeld } from './claim-lease.ts';
 import { type ClaimAttempt, type ClaimContext, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
@@ -48,13 +47,22 @@ export async function openClaim(context: ClaimContext, claim: TaskFence, task: T
   const { worktree: spec } = task;
   if (spec == null) return {};
   const opened = await withClaimAttempt(context, { claim, spec, task }, async (attempt) => {
-    const failure = await deliveryOf(attempt).prepare();
-    if (failure !== undefined) {
-      const state = await fail(context, claim, { ...failure, next: 'retry' });
+    const delivery = deliveryOf(attempt);
+    const conflicts = await delivery.open();
+    const failure = await delivery.prepare();
+    if (failure !== undefined && conflicts.length === 0) {
+      const { code, output, reason } = failure;
+      const state = await fail(context, claim, { code, output, reason, next: 'retry' });
       return new SwarmError(failure.code, lines(`${task.id} is now ${state}: ${setupText(failure)}`));
     }
+    const earlier = await delivery.earlierVerdict();
+    const opening = conflicts.length === 0 ? undefined : conflictText(conflicts);
+    const feedback = earlier?.kind === 'retry' ? await delivery.feedback(earlier) : opening;
     await attempt.save();
-    return { worktree: assignedWorktree(attempt), ...present({ followUp: await firstFollowUp(attempt, task) }) };
+    return {
+      worktree: assignedWorktree(attempt),
+      ...present({ followUp: await firstFollowUp(attempt, task, feedback) }),
+    };
   }).catch(async (error: unknown) => {
     // Rejected if the claim has ended already.
     await tolerate(() => context.swarm.execute({ kind: 'release', ...claim, reason: firstLineOf(error) }));
@@ -64,14 +72,17 @@ export async function openClaim(context: ClaimContext, claim: TaskFence, task: T
   return opened;
 }
 
-async function firstFollowUp({ options }: ClaimAttempt, task: TaskDetail): Promise<string | undefined> {
-  const { signal, worktree } = options;
-  const conflicts = await openConflicts(worktree, { signal });
+async function firstFollowUp(
+  { options }: ClaimAttempt,
+  task: TaskDetail,
+  feedback: string | undefined,
+): Promise<string | undefined> {
+  const { worktree } = options;
   const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
   const isApproved = tip !== undefined && tip === task.approvedCommit;
   return joined(
     followUpOf(task).followUp,
-    conflicts.length === 0 ? undefined : conflictText(conflicts),
+    feedback,
     isApproved ? 'A user has approved the commit in this worktree. Complete the task without changing it.' : undefined,
   );
 }
@@ -81,7 +92,7 @@ async function firstFollowUp({ options }: ClaimAttempt, task: TaskDetail): Promi
  * the claim is renewed. Repeatable with the same fence.
  *
  * @throws SwarmError that says what to fix, after which the task stays claimed: VERIFY_FAILED, MERGE_CONFLICT,
- *   NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL if the task was parked for review.
+ *   BASE_FAILING, MERGE_FAILED, NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL if the task was parked for review.
  *   Otherwise as `withClaimAttempt`.
  */
 export async function completeClaim(context: ClaimContext, given: TaskFence, result: ClaimResult): Promise<void> {
@@ -126,34 +137,39 @@ async function tryToComplete(
 ): Promise<SwarmError | undefined> {
   const { path } = attempt.options.worktree;
   const delivery = deliveryOf(attempt);
-  const verdict = await deliver(attempt, delivery, result.output);
+  const verdict = await deliver(attempt, delivery, result);
   if (verdict.kind === 'done') {
     await finish(context, { attempt, claim }, { ...result, work: verdict.work });
     return undefined;
   }
   if (verdict.kind === 'needs-review' && verdict.code === 'NEEDS_APPROVAL') {
-    const { code, commit, reason } = verdict;
-    await fail(context, claim, { ...result, code, reason, next: 'park', work: delivery.unmergedWork(commit) });
+    const { code, reason, work } = verdict;
+    await fail(context, claim, { ...result, code, reason, next: 'park', ...present({ work }) });
     const remedy = 'A user decides with "raft-manager review"';
     return new SwarmError(code, lines(`${claim.taskId} is parked and needs review: ${reason}\n${remedy}`), { path });
   }
+  const feedback = await feedbackOf(delivery, verdict);
   await attempt.save();
-  const text = `${claim.taskId} is not completed and stays claimed.\n${feedbackOf(verdict)}\nWorktree: ${path}`;
+  const text = `${claim.taskId} is not completed and stays claimed.\n${feedback}\nWorktree: ${path}`;
   return new SwarmError(verdict.kind === 'commented' ? 'NEW_COMMENTS' : verdict.code, lines(text), { path });
 }
 
-async function deliver(attempt: ClaimAttempt, delivery: Delivery, output: string): Promise<Verdict> {
+async function deliver(attempt: ClaimAttempt, delivery: Delivery, result: ClaimResult): Promise<Verdict> {
+  const earlier = await delivery.earlierVerdict();
+  if (earlier?.kind === 'done') return earlier;
   const message = await attempt.options.takeComments();
   if (message !== undefined) return { kind: 'commented', message };
   const failure = await delivery.prepare(attempt.untracked);
-  if (failure === undefined) return delivery.deliver(output);
-  return { kind: 'retry', about: 'check', ...failure, message: setupText(failure) };
+  // The clean checkout decides whether `setup` works: here it may fail on files that are about to be regenerated.
+  if (failure !== undefined) attempt.options.report(`${failure.reason}\n`);
+  return delivery.deliver(result);
 }
 
-function feedbackOf(verdict: Exclude<Verdict, { readonly kind: 'done' }>): string {
-  if (verdict.kind === 'commented') return `Address these comments, then complete it again.\n${verdict.message}`;
+async function feedbackOf(delivery: Delivery, verdict: Exclude<Verdict, { readonly kind: 'done' }>): Promise<string> {
+  if (verdict.kind === 'commented') return `Address these comments, then complete it again.\n${verdict.message ?? ''}`;
   if (verdict.kind === 'needs-review') return `Complete it again later, because ${verdict.reason}`;
-  if (verdict.code !== 'NO_CHANGES') return verdict.message;
+  if (verdict.code !== 'NO_CHANGES')
+    return (verdict.rejection && (await delivery.feedback(verdict))) || verdict.message;
   return `${verdict.message}\nYour final message is the output that you complete the task with.`;
 }
 
@@ -250,10 +266,6 @@ async function fail(
 /** Without the fields that a member of an earlier release does not know. */
 async function knownWork(swarm: ClaimSwarm, { work }: Recorded): Promise<Pick<Recorded, 'work'>> {
   return work === undefined ? {} : { work: workAt((await swarm.query({ kind: 'overview' })).level, work) };
-}
-
-function setupText({ output, reason }: CheckFailure & { readonly output: string }): string {
-  return `${reason}. Last lines of output:\n${outputTail(output)}`;
 }
 
 /** Without the colours and control characters of a test runner. */

@@ -5,7 +5,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
-import { commitOf, gitAt, gitFolder, type RunPlace, resultBranch } from './place.ts';
+import { commitOf, gitAt, gitFolder, type RunPlace } from './place.ts';
 import { signingNote } from './signing.ts';
 
 /** Has all options that are used here. */
@@ -33,30 +33,34 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
  * @throws SwarmError BAD_INPUT that says what is wrong and what to do; DISK_FULL.
  */
 export async function checkRepository(cwd: string, options: CheckOptions = {}): Promise<CheckedRepository> {
+  const checked = await checkWorktrees(cwd, options);
+  return { ...checked, notes: await notesOn(checked.repository, checked.base, options.base === undefined) };
+}
+
+/** As `checkRepository`, without the notes. */
+export async function checkWorktrees(cwd: string, options: CheckOptions): Promise<Omit<CheckedRepository, 'notes'>> {
   checkVersion((await runGit(['--version'], { cwd })).stdout);
   const repository = await findRepository(cwd);
   const base = await baseCommit(repository, options.base);
   const root = await checkRoot(repository, options);
-  const [raft, notes] = await Promise.all([
+  const [raft] = await Promise.all([
     commitOf({ repository }, 'refs/heads/raft'),
-    notesOn(repository, base, options.base === undefined),
     checkSpace({ repository, root }, base, options.count ?? 1),
   ]);
   if (raft !== undefined) {
     const remedy = 'Rename it: git branch -m raft NEW-NAME';
     throw new SwarmError('BAD_INPUT', `branch "raft" conflicts with the raft/… branches that runs create. ${remedy}`);
   }
-  return { repository, root, base, notes };
+  return { repository, root, base };
 }
 
-/** Creates the branch `result` at `base`, unless it exists. */
-export async function ensureResult(place: RunPlace, base: string): Promise<void> {
-  const result = `refs/heads/${resultBranch(place.run)}`;
-  if ((await commitOf(place, result)) !== undefined) return;
-  // The empty text: it must not exist, as another process may create it now.
-  const { exitCode, output } = await gitAt(place, ['update-ref', result, base, ''], { exitCodes: [1, 128] });
-  if (exitCode === 0 || (await commitOf(place, result)) !== undefined) return;
-  throw new SwarmError('BAD_INPUT', `cannot create branch ${resultBranch(place.run)}: ${output.trim()}`);
+/** The repository around `cwd`, and the directory of its worktrees. @throws SwarmError BAD_INPUT */
+export async function locateWorktrees(
+  cwd: string,
+  options: Pick<CheckOptions, 'worktrees'>,
+): Promise<Pick<RunPlace, 'repository' | 'root'>> {
+  const repository = await findRepository(cwd);
+  return { repository, root: await checkRoot(repository, options) };
 }
 
 function checkVersion(text: string): void {

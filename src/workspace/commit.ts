@@ -20,7 +20,7 @@ import {
   withTrailersOf,
 } from './commit-message.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
-import { gitIn, idOf, resultBranch, type Worktree } from './place.ts';
+import { gitIn, resultBranch, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 import { ownStart } from './task-start.ts';
@@ -94,15 +94,6 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
   const commit = await finishCommits(worktree, { known, replaced, settings, trailer, signal });
   await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
   return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
-}
-
-/** As `commitTask`, with a given message. */
-export function commitAll(
-  worktree: TaskWorktree,
-  { message, ...options }: Omit<CommitOptions, 'task' | 'output'> & { readonly message: string },
-): Promise<CommitOutcome> {
-  const id = idOf(worktree.branch.slice(worktree.branch.lastIndexOf('/') + 1));
-  return commitTask(worktree, { ...options, task: { id, title: message.split('\n')[0] ?? id }, output: '' });
 }
 
 /** The latest subjects in the history of the worktree, without merges: examples of the repository's style. */

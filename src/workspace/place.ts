@@ -149,34 +149,3 @@ export async function isMergedInto(
 ): Promise<boolean> {
   return (await gitAt(place, ['merge-base', '--is-ancestor', commit, other], { exitCodes: [1] })).exitCode === 0;
 }
-
-/**
- * The commit at which the work that ends with `commit` left `result`: what the work has changed is the difference to it.
- * If `result` was merged into the work later, that merge counts. Also right after the work was merged.
- */
-export async function startOf(place: RunPlace, commit: string): Promise<string> {
-  const result = `refs/heads/${resultBranch(place.run)}`;
-  const start = await mergeBase(place, result, commit);
-  if (start !== commit) return start;
-  const merge = await mergeOf(place, commit);
-  return merge === undefined ? commit : mergeBase(place, merge.parent, commit);
-}
-
-/** The merge that brought `commit` into `result`, and what `result` was before; undefined if there is none. */
-export async function mergeOf(
-  place: RunPlace,
-  commit: string,
-): Promise<{ readonly commit: string; readonly parent: string } | undefined> {
-  const range = `${commit}..refs/heads/${resultBranch(place.run)}`;
-  // Not the merges within tasks, which brought `result` to them.
-  const { stdout } = await gitAt(place, ['log', '--first-parent', '--merges', '--format=%H %P', range]);
-  for (const line of stdout.split('\n')) {
-    const [merge, parent, merged] = line.split(' ');
-    if (merge !== undefined && parent !== undefined && merged === commit) return { commit: merge, parent };
-  }
-  return undefined;
-}
-
-async function mergeBase(place: RunPlace, one: string, other: string): Promise<string> {
-  return (await gitAt(place, ['merge-base', one, other])).stdout.trim();
-}

@@ -69,6 +69,15 @@ async function startOfLanded(place: RunPlace, { commit, taskId }: TaskCommit, re
   return (own?.tasks.includes(name) ? own.parents[0] : undefined) ?? commit;
 }
 
+/** Whether the result has a merge commit of this task whose second parent is `commit`. */
+export async function hasMergeOf(
+  place: RunPlace,
+  { commit, taskId }: Record<'commit' | 'taskId', string>,
+): Promise<boolean> {
+  const merges = await readLog(place, ['--first-parent', '--merges', `${commit}..${place.head ?? commit}`]);
+  return merges.some((merge) => merge.parents[1] === commit && isLandingOf(merge, place.run, taskId));
+}
+
 /** Whether a merge commit of the result belongs to this task. Those of earlier releases have no trailer. */
 export function isLandingOf({ subject, tasks }: LogEntry, run: string, taskId: string): boolean {
   return tasks.includes(`${run}/${taskId}`) || subject.startsWith(`Merge task ${taskId}:`);

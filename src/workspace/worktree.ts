@@ -28,13 +28,10 @@ import {
   type WorktreeRecord,
   writeRecord,
 } from './record.ts';
-import { ownStart } from './task-start.ts';
 
 /** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
   readonly branch: string;
-  /** The `ownStart` of its HEAD when it was opened. */
-  readonly start: string;
   /** True if its files were checked out just now; false if an earlier attempt worked in it. */
   readonly isNew: boolean;
   /** Patterns of `.worktreeinclude` for which the checkout has no file that git ignores. */
@@ -85,14 +82,7 @@ export async function openWorktree(
   { onLocked, signal }: OpenTaskOptions = {},
 ): Promise<TaskWorktree> {
   const branch = taskBranch(place.run, taskId);
-  const worktree = await openFolder(place, { name: refName(taskId), branch, onLocked, signal });
-  try {
-    const head = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-    return { ...worktree, branch, start: await ownStart(worktree, head) };
-  } catch (error) {
-    worktree.release();
-    throw error;
-  }
+  return { ...(await openFolder(place, { name: refName(taskId), branch, onLocked, signal })), branch };
 }
 
 interface Target extends Pick<OpenTaskOptions, 'onLocked'> {

@@ -3,7 +3,7 @@ import { present } from '../../protocol/present.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Worktree } from '../../workspace/place.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS, type StepResult } from '../../workspace/step.ts';
-import { firstLine, outputTail } from '../worker/worktree-feedback.ts';
+import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from '../worker/worktree-feedback.ts';
 import type { CheckOutcome } from './port.ts';
 
 export interface CheckOptions {
@@ -41,5 +41,9 @@ function failureOf(
   { code, command }: Pick<Failure, 'code'> & { readonly command: string },
 ): Failure | undefined {
   if (kind === 'passed') return undefined;
-  return { code, reason: `"${firstLine(command)}" failed: ${firstLine(reason)}`, output: outputTail(output) };
+  return {
+    code,
+    reason: `"${firstLine(command)}" failed: ${firstLine(reason)}`,
+    output: output.slice(-MAX_FEEDBACK_CHARS),
+  };
 }

@@ -1,31 +1,27 @@
-import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
-import {
-  type HookContext,
-  hookEnvironment,
-  inheritedEnvironment,
-  lackingVariable,
-  raftVariables,
-} from '../../hooks/environment.ts';
+import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariable } from '../../hooks/environment.ts';
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
-import type { NodeStatus } from '../../node/port.ts';
 import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
+import type { AccountHold, AttemptResult, FailCommand, HookRecord, WorktreeSpec } from '../../tasks/command.ts';
 import { budgetOver } from '../../tasks/run.ts';
 import type { RunRecord } from '../../tasks/run-record.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
+import { recentSubjects } from '../../workspace/commit.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
+import { mergeDirectly } from '../merge-queue/direct-merge.ts';
+import { Merger } from '../merge-queue/merger.ts';
 import type { LocalQueues } from '../merge-queue/queue-log.ts';
-import type { AttemptTrace, Measure, TaskTracer } from '../telemetry/task-tracer.ts';
+import type { AttemptTrace, Measure } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
-import { AttemptHistory, type HistoryOptions } from './attempt-history.ts';
+import { AttemptHistory } from './attempt-history.ts';
+import type { AttemptOptions } from './attempt-options.ts';
 import { commentsIn, followUpOf } from './comments.ts';
+import { instanceVariables, workspaceOf } from './queue-workspace.ts';
 import { taskEnvironment } from './task-environment.ts';
 import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
 import { missingIncludeText } from './worktree-feedback.ts';
@@ -66,41 +62,6 @@ interface Attempt {
 /** Runs one attempt from pre hook to post hook. Never throws. */
 export type AttemptRunner = (attempt: Attempt) => Promise<AttemptEnd>;
 
-/** Whether the agent's hooks may run on this machine, decided once per process. */
-export type HookPolicy =
-  | { readonly kind: 'allowed' }
-  | { readonly kind: 'denied'; readonly reason: string; readonly required: boolean };
-
-export interface AttemptOptions {
-  readonly instanceId: string;
-  readonly swarmName: string;
-  readonly swarmRoot: string;
-  readonly life: string;
-  readonly definition: AgentDefinition;
-  readonly executor: Executor;
-  /** Model of tasks that name none. */
-  readonly model?: string | undefined;
-  readonly maxTurns?: number | undefined;
-  readonly hooks: HookPolicy;
-  /** Replaces the agent for tasks in worktrees. */
-  readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
-  /** Working folder of tasks and hooks, except of tasks in worktrees. */
-  readonly workspace: string;
-  /** Folder for worktrees. Default: beside the repository. */
-  readonly worktrees?: string | undefined;
-  /** Runs of `verify` at a time on this machine. Default: 1. */
-  readonly verifyJobs?: number | undefined;
-  /** Environment of this process. Tasks and hooks get a few variables of it. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  status(): NodeStatus;
-  /** Absent: no transcripts are written. */
-  readonly history?: HistoryOptions;
-  /** Absent: no traces are sent. */
-  readonly tracer?: Pick<TaskTracer, 'attemptOf'> | undefined;
-  /** Holds the budget of all tasks together, and what people tell the agent while it works. */
-  readonly machine: Pick<TaskMachine, 'runs' | 'settings' | 'tasks'>;
-}
-
 const DEFAULT_TASK_TIMEOUT_MS = 60 * 60 * 1000;
 
 export function createAttemptRunner(options: AttemptOptions): AttemptRunner {
@@ -123,12 +84,16 @@ class AttemptRun {
   readonly #measure: Measure;
   #history: AttemptHistory | undefined;
   #worktree: TaskWorktree | undefined;
+  #merger: Merger | undefined;
+  /** The log index up to which the agent has received comments. */
+  #commentsUpTo: number;
   /** Its worktree is removed when that is recorded. */
   #isMerged = false;
 
   constructor(options: AttemptOptions, attempt: Attempt) {
     this.#options = options;
     this.#attempt = attempt;
+    this.#commentsUpTo = attempt.record.notes.at(-1)?.index ?? 0;
     this.#trace = options.tracer?.attemptOf(attempt.record, attempt.fence);
     this.#measure = this.#trace?.measure ?? ((_part, work) => work());
   }
@@ -192,11 +157,46 @@ class AttemptRun {
     const { context, record, signal } = this.#attempt;
     const { worktree: spec } = record.spec;
     if (spec === undefined) return;
-    const open = () => openTaskWorktree(spec, { cwd, worktrees, taskId: bareId(record.id), signal });
-    this.#worktree = await this.#measure('worktree', open, () => ({}));
+    const merger = this.#mergerFor(spec);
+    const open = () => openTaskWorktree(spec, { cwd, merger, worktrees, taskId: bareId(record.id), signal });
+    this.#merger = merger;
+    this.#worktree = await this.#measure(
+      'worktree',
+      () => merger.patiently(open),
+      () => ({}),
+    );
     for (const pattern of this.#worktree.missing) {
       context.reportProgress(missingIncludeText(pattern));
     }
+  }
+
+  #mergerFor(spec: WorktreeSpec): Merger {
+    const { instanceId: holder, machine } = this.#options;
+    const { context, fence, queues, record, signal } = this.#attempt;
+    const {
+      attempts,
+      id: taskId,
+      spec: { env, envFrom },
+    } = record;
+    const task = { taskId, attempts, env, worktree: spec, lease: { holder, fence }, ...present({ envFrom }) };
+    return new Merger({
+      log: queues.logOf(spec.run),
+      claim: { taskId, fence },
+      level: async () => machine.level,
+      measure: this.#measure,
+      signal,
+      spec,
+      mergeDirectly: (place, submission) =>
+        mergeDirectly(place, {
+          hasComments: async () => this.#newComments() !== undefined,
+          mergeLock: context.mergeLock,
+          onOutput: (text) => context.reportProgress(text),
+          workspace: workspaceOf(this.#options, async () => place),
+          signal,
+          submission,
+          task,
+        }),
+    });
   }
 
   async #runPhase(phase: HookPhase, success?: 'true' | 'false'): Promise<HookReport | undefined> {
@@ -231,20 +231,20 @@ class AttemptRun {
   /** `over`: the log has ended the lease, and the executor noticed it first. */
   async #work(): Promise<AttemptOutcome | 'over'> {
     const begun = performance.now();
-    const execution = this.#execution();
-    const agent = new AgentRounds(this.#executor, execution, this.#comments());
     try {
+      const execution = this.#execution(this.#worktree && (await recentSubjects(this.#worktree)));
+      const agent = new AgentRounds(this.#executor, execution, () => this.#takeComments());
       const { context, record, signal } = this.#attempt;
       const { worktree: spec } = record.spec;
-      if (this.#worktree === undefined || spec === undefined) return await agent.run();
+      if (this.#worktree === undefined || this.#merger === undefined || spec === undefined) return await agent.run();
       return await new WorktreeAttempt({
         task: {
           id: record.id,
           title: record.spec.title,
-          isPrompt: isPrompt(record.spec),
+          prompt: isPrompt(record.spec) ? record.spec.prompt : undefined,
           approvedCommit: record.approvedCommit,
         },
-        lastOutput: record.last?.output ?? '',
+        lastOutput: (record.merge?.result ?? record.last)?.output ?? '',
         runAgent: (message) => agent.run(message),
         takeComments: async () => agent.takeComments(),
         signal,
@@ -252,7 +252,10 @@ class AttemptRun {
         worktree: this.#worktree,
         environment: execution.environment,
         measure: this.#measure,
-        verifyJobs: this.#options.verifyJobs,
+        merger: this.#merger,
+        hooks: this.#hooks,
+        commentsUpTo: () => this.#commentsUpTo,
+        record: (text) => this.#history?.record({ type: 'check', text }),
         mergeLock: context.mergeLock,
         report: (text) => {
           this.#history?.record({ type: 'check', text });
@@ -280,17 +283,22 @@ class AttemptRun {
   }
 
   /** Each comment is returned once. */
-  #comments(): () => string | undefined {
-    const { id, notes, spec } = this.#attempt.record;
-    let heard = notes.at(-1)?.index ?? 0;
-    return () => {
-      const since = this.#options.machine.tasks.get(id)?.notes.filter(({ index }) => index > heard) ?? [];
-      heard = since.at(-1)?.index ?? heard;
-      return isPrompt(spec) ? commentsIn(since) : undefined;
-    };
+  #takeComments(): string | undefined {
+    const comments = this.#newComments();
+    this.#commentsUpTo = this.#notes.at(-1)?.index ?? this.#commentsUpTo;
+    return comments;
   }
 
-  #execution(): Execution {
+  #newComments(): string | undefined {
+    const since = this.#notes.filter(({ index }) => index > this.#commentsUpTo);
+    return isPrompt(this.#attempt.record.spec) ? commentsIn(since) : undefined;
+  }
+
+  get #notes(): TaskRecord['notes'] {
+    return this.#options.machine.tasks.get(this.#attempt.record.id)?.notes ?? [];
+  }
+
+  #execution(subjects: readonly string[] = []): Execution {
     const { definition, environment, instanceId, maxTurns, machine, model, status } = this.#options;
     const { record, fence, signal, context: attempt } = this.#attempt;
     const { spec, usage = NO_USAGE, usageBefore = NO_USAGE } = record;
@@ -322,7 +330,7 @@ class AttemptRun {
         TASK_ATTEMPT: String(record.attempts),
       },
       cwd: this.#cwd,
-      ...(spec.worktree === undefined ? {} : { worktree: { verify: spec.worktree.verify } }),
+      ...(spec.worktree === undefined ? {} : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects } }),
       ...followUpOf(record),
       timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
       signal,
@@ -336,19 +344,13 @@ class AttemptRun {
   }
 
   #context(): HookContext {
-    const { definition, instanceId, life, status, swarmName, swarmRoot } = this.#options;
     const { record, fence } = this.#attempt;
     return {
       TASK: record.spec.prompt ?? record.spec.title,
       TASK_ID: bareId(record.id),
-      AGENT_ID: instanceId,
-      AGENT_NAME: definition.name,
-      SWARM_ID: this.#runRecord?.key ?? swarmName,
-      SESSION_ID: life,
-      ...raftVariables(status()),
       FENCE: String(fence),
-      RAFT_MANAGER_DIR: swarmRoot,
-      ...present({ RAFT_MANAGER_RUN: record.runId, TRACEPARENT: this.#trace?.traceparent }),
+      ...instanceVariables(this.#options, record.runId),
+      ...present({ TRACEPARENT: this.#trace?.traceparent }),
     };
   }
 

@@ -1,229 +1,303 @@
-import type { ErrorCode } from '../../protocol/errors.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { type ErrorCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { Diffstat, WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import type { HookRecord, WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import type { Failure } from '../../tasks/merge-policy.ts';
+import type { Rejection } from '../../tasks/queue-command.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
+import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../workspace/catch-up.ts';
 import { readChanges } from '../../workspace/changes.ts';
-import { makeClean, markVerified } from '../../workspace/clean-checkout.ts';
-import { changedPaths, commitAll } from '../../workspace/commit.ts';
+import { changedPaths, commitTask } from '../../workspace/commit.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
-import { keepFor, keptPaths, missingFrom, untrackedIn } from '../../workspace/ignored-files.ts';
-import { type Merge, type MergeOutcome, mergeResultInto, mergeTask, publishMerge } from '../../workspace/merge.ts';
-import { gitAt, type Worktree } from '../../workspace/place.ts';
-import { fetchRun, pushResult, pushTask } from '../../workspace/remote.ts';
-import { runSetup, runVerify, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
+import { keepFor, keptPaths, untrackedIn } from '../../workspace/ignored-files.ts';
+import { isTransient } from '../../workspace/infrastructure.ts';
+import { regenerateLockFiles } from '../../workspace/lock-files.ts';
+import { isMergedInto } from '../../workspace/place.ts';
+import { pushTask } from '../../workspace/remote.ts';
+import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
 import { weakenedTests } from '../../workspace/weakened-tests.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
+import { checkSetup } from '../merge-queue/check.ts';
+import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
 import type { MergeLock } from './merge-lock.ts';
 import {
-  cleanFailureReason,
-  cleanFailureText,
   conflictText,
   firstLine,
   ignoredNote,
   noChanges,
   outputTail,
+  rejectionReason,
+  rejectionText,
+  setupText,
 } from './worktree-feedback.ts';
 
 export interface DeliveryOptions {
   readonly task: {
     readonly id: string;
     readonly title: string;
-    readonly isPrompt: boolean;
+    /** Undefined for a command. */
+    readonly prompt: string | undefined;
     /** The commit that a user has approved for merging. */
     readonly approvedCommit: string | undefined;
   };
   readonly spec: WorktreeSpec;
   readonly worktree: TaskWorktree;
-  readonly mergeLock: Pick<MergeLock, 'take' | 'waitForFiles'>;
+  readonly merger: Merger;
+  readonly mergeLock: Pick<MergeLock, 'waitForFiles'>;
   /** How long to wait for files that another agent has reserved. */
   readonly reservedTimeoutMs: Millis;
-  /** Environment of `setup` and `verify`. */
+  /** Environment of `setup` and of git hooks. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Maximum concurrent `verify` runs on this machine. Default: 1. */
-  readonly verifyJobs: number | undefined;
-  /** Reports how long `setup`, `verify` and `merge` take. */
+  /** The hooks that have run in this attempt so far. */
+  readonly hooks: readonly HookRecord[];
+  /** Reports how long `setup` and `merge` take. */
   readonly measure: Measure;
   readonly signal: AbortSignal;
-  /** User comments that the agent has not received yet. Called last before the result branch moves. */
+  /** User comments that the agent has not received yet. */
   takeComments(): Promise<string | undefined>;
+  /** The log index up to which the agent has received comments. */
+  commentsUpTo(): number;
   /** Writes progress output. */
   report(text: string): void;
+  /** Writes to the transcript only, for output that watchers have received from the merge queue. */
+  record(text: string): void;
   /** Adds a note to the task. */
   note(text: string): Promise<void>;
 }
 
-type VerifiableMerge = Extract<MergeOutcome, { readonly kind: 'merged' }>;
-
 /** The outcome of checking one round of work. */
 export type Verdict =
   | { readonly kind: 'done'; readonly work: WorktreeResult }
-  /** A user commented before the work was merged. */
-  | { readonly kind: 'commented'; readonly message: string }
-  | (Rejection & { readonly kind: 'retry' })
+  /** A user commented before the work was merged. No `message`: the comments are from before this attempt. */
+  | { readonly kind: 'commented'; readonly message: string | undefined }
+  | Retry
   | (CheckFailure & { readonly kind: 'needs-review' });
 
 export interface CheckFailure {
   readonly code: ErrorCode;
+  /** For the user. */
   readonly reason: string;
-  readonly commit?: string | undefined;
+  readonly work?: WorktreeResult;
 }
 
-/** The agent can fix it. `message` is for the agent, `reason` for the user. */
-interface Rejection extends CheckFailure {
-  readonly about: 'check' | 'merge';
+/** The agent can fix it, after `feedback`. */
+export interface Retry extends CheckFailure {
+  readonly kind: 'retry';
+  /** `combination`: it fails together with work that was merged after it started. `base`: the base fails alike. */
+  readonly about: 'check' | 'combination' | 'conflict' | 'base';
+  /** For the agent. */
   readonly message: string;
+  /** Present if the merge queue has returned it. */
+  readonly rejection?: Rejection;
 }
 
-/** Takes the work in a task's worktree to the result branch. Instances and claimants both use it. */
+type RoundResult = Pick<ExecutionResult, 'output'> & Partial<Pick<ExecutionResult, 'exitCode' | 'usage'>>;
+
+/** Conflicts in a row that are resolved without the agent, such as those in lock files. */
+const MAX_AUTOMATIC_MERGES = 20;
+
+/** Takes the work in a task's worktree through the merge queue. Instances and claimants both use it. */
 export class Delivery {
   readonly #options: DeliveryOptions;
-  /** Ids of trees that have passed `verify` in the task's worktree. */
-  readonly #passed = new Set<string>();
-  /** By commit. Read before the merge, which keeps it out of the merge lock. */
-  readonly #diffstats = new Map<string, Diffstat | undefined>();
   /** Untracked paths at the start of the attempt, after `setup`. */
   #untrackedBefore: ReadonlySet<string> = new Set();
   /** The last note about ignored files. */
   #noted = '';
-  #output = '';
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
+  }
+
+  /** Brings a new worktree to the task's base. Returns the conflicts that its agent must resolve first. */
+  async open(): Promise<readonly Conflict[]> {
+    const { environment, signal, spec, task, worktree } = this.#options;
+    const { head } = worktree.place;
+    // An earlier attempt may have stopped while its agent was resolving conflicts.
+    if (!worktree.isNew || head === undefined) return openConflicts(worktree, { signal });
+    const { conflicts } = await catchUpWithHead(worktree, { head, base: spec.base, environment, signal });
+    if (conflicts.length === 0 || task.prompt !== undefined) return conflicts;
+    await this.#options.note(
+      `${spec.base.slice(0, 12)} conflicts with the result, so the command runs without that commit.`,
+    );
+    await beginAgain(worktree, { head, base: spec.base, signal });
+    return [];
   }
 
   /**
    * Runs `setup` if the worktree needs it, and returns its failure. `untracked`: the untracked paths at the start of the
    * attempt, if that was in another process.
    */
-  async prepare(untracked?: readonly string[]): Promise<(CheckFailure & { readonly output: string }) | undefined> {
-    const { spec, worktree } = this.#options;
-    const failure = spec.setup === undefined ? undefined : await this.#runSetup(worktree);
-    if (failure !== undefined) return { ...failure, output: this.#output };
-    this.#untrackedBefore = new Set(untracked ?? (await untrackedIn(worktree)));
-    return undefined;
+  async prepare(untracked?: readonly string[]): Promise<Failure | undefined> {
+    const failure = await this.#runSetup();
+    this.#untrackedBefore = new Set(untracked ?? (await untrackedIn(this.#options.worktree)));
+    await this.#options.merger.report('working');
+    return failure;
   }
 
-  /** Commits, verifies and merges what is in the worktree. `output` is the agent's final message. */
-  async deliver(output: string): Promise<Verdict> {
-    const { environment, mergeLock, reservedTimeoutMs, signal, task, worktree } = this.#options;
-    const message = `${task.title}\n\nTask: ${bareId(task.id)}\n`;
-    const committed = await commitAll(worktree, { message, environment, signal });
-    if ('refused' in committed) {
-      const refusal = `Your changes could not be committed:\n${outputTail(committed.refused)}`;
-      return {
-        kind: 'retry',
-        about: 'check',
-        code: 'COMMIT_REFUSED',
-        reason: firstLine(committed.refused),
-        message: refusal,
-      };
+  /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet. */
+  async earlierVerdict(): Promise<Verdict | undefined> {
+    const { merger, worktree } = this.#options;
+    const verdict = await merger.earlierVerdict(worktree.place);
+    return verdict && this.#judge(verdict);
+  }
+
+  /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. */
+  async deliver(result: RoundResult): Promise<Verdict> {
+    const { task } = this.#options;
+    let { approvedCommit } = task;
+    for (let merges = 0; ; merges += 1) {
+      const commit = await this.#commit(result.output);
+      if (typeof commit !== 'string') return commit;
+      // An automatic merge adds nothing that was not checked or approved before.
+      if (merges > 0) approvedCommit = commit;
+      const verdict = await this.#submit(commit, { ...result, approvedCommit });
+      const isConflict = verdict.kind === 'retry' && verdict.about === 'conflict' && task.prompt !== undefined;
+      if (!isConflict || merges === MAX_AUTOMATIC_MERGES || (await this.#catchUp())?.length !== 0) return verdict;
     }
-    const { commit } = committed;
-    if (commit === undefined) return this.#withoutChange(output);
-    const { remote } = this.#options.spec;
-    if (remote !== undefined) await pushTask(worktree, remote, { commit, signal });
-    this.#diffstats.set(
-      commit,
-      await readDiffstat(worktree.place, { start: await ownStart(worktree, commit), commit }),
-    );
-    const files = await changedPaths(worktree, commit);
+  }
+
+  /** Submits a commit that the result already contains, because an attempt of an earlier release has merged it. */
+  async recover(commit: string, result: RoundResult): Promise<Verdict> {
+    return this.#merge({ commit, start: commit }, { ...result, work: await this.#describe(commit, commit) });
+  }
+
+  /** Waits for a free agent, brings the worktree up to date, and returns the message for the agent. */
+  async feedback({
+    rejection,
+    message,
+  }: Pick<Retry, 'rejection'> & { readonly message: string | undefined }): Promise<string | undefined> {
+    const { merger, worktree } = this.#options;
+    if (rejection) await merger.untilResumed(worktree.place);
+    const conflicts = (rejection && (await this.#catchUp())) || [];
+    const failure = await this.#runSetup();
+    if (conflicts.length > 0) return conflictText(conflicts);
+    return failure === undefined ? message : [message ?? [], setupText(failure)].flat().join('\n\n');
+  }
+
+  /** For a command: waits for free capacity, and discards its work so that it can run on the merged files. */
+  async beginAgain(): Promise<void> {
+    const { merger, signal, spec, worktree } = this.#options;
+    await merger.untilResumed(worktree.place);
+    await beginAgain(worktree, { head: await this.#refresh(), base: spec.base, signal });
+    await this.#runSetup();
+  }
+
+  /** The commit, or why there is none. */
+  async #commit(output: string): Promise<string | Verdict> {
+    const { environment, report: onOutput, signal, task, worktree } = this.#options;
+    await this.#refresh();
+    const refuse = (reason: string, said: string): Retry => {
+      const message = `Your changes could not be committed:\n${outputTail(said)}`;
+      return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
+    };
+    const lock = await regenerateLockFiles(worktree, { environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS });
+    if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
+    const subject = { ...task, id: bareId(task.id) };
+    const committed = await commitTask(worktree, { task: subject, output, environment, signal });
+    if ('refused' in committed) return refuse(committed.refused, committed.refused);
+    return committed.commit ?? this.#withoutChange(output);
+  }
+
+  async #submit(
+    commit: string,
+    { approvedCommit, ...result }: RoundResult & { readonly approvedCommit: string | undefined },
+  ): Promise<Verdict> {
+    const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, worktree } = this.#options;
+    const { base, remote, verify } = spec;
+    if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
+    const start = await ownStart(worktree, commit);
+    const work = await this.#describe(start, commit);
+    const files = () => changedPaths(worktree, commit);
     const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: reservedTimeoutMs });
     if (reserved !== undefined) {
       const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
-      return { kind: 'needs-review', code: 'RESERVED', reason, commit };
+      return { kind: 'needs-review', code: 'RESERVED', reason, work };
     }
-    const tree = await this.#treeOf(commit);
-    const failure = this.#passed.has(tree) ? undefined : await this.#verify(worktree);
-    if (failure !== undefined) {
-      const text = `${failure.reason}. Fix the cause. Do not delete, skip or weaken tests. Last lines of output:`;
-      return { kind: 'retry', about: 'check', ...failure, commit, message: `${text}\n${outputTail(this.#output)}` };
-    }
-    this.#passed.add(tree);
-    const weakened = await this.#findWeakened(commit);
-    if (weakened !== undefined) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened, commit };
-    const merged = (verdict: Verdict) => ({ error: 'reason' in verdict ? verdict.reason : undefined });
-    return this.#options.measure('merge', () => this.#merge(commit), merged);
+    const weakened =
+      approvedCommit === commit ? [] : await weakenedTests({ verify, changes: await readChanges(worktree, commit) });
+    if (weakened.length > 0) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened.join(' '), work };
+    const message = await takeComments();
+    if (message !== undefined) return { kind: 'commented', message };
+    const { place } = worktree;
+    const bringsBase =
+      !(await isMergedInto(place, base, place.head ?? base)) && (await isMergedInto(place, base, commit));
+    return this.#merge({ commit, start, ...(bringsBase && { onto: base }) }, { ...result, work });
   }
 
-  /** Findings that require approval before this commit is merged. */
-  async #findWeakened(commit: string): Promise<string | undefined> {
-    const { spec, task, worktree } = this.#options;
-    if (task.approvedCommit === commit) return undefined;
-    const changes = await readChanges(worktree, commit);
-    const found = await weakenedTests({ verify: spec.verify, changes });
-    return found.length === 0 ? undefined : found.join(' ');
+  async #describe(start: string, commit: string): Promise<WorktreeResult> {
+    const { branch, place } = this.#options.worktree;
+    const diffstat = await readDiffstat(place, { start, commit });
+    return { branch, commit, merged: false, verified: false, ...present({ diffstat }) };
+  }
+
+  async #merge(
+    requested: Parameters<Merger['merge']>[1]['requested'],
+    { exitCode, output, usage, work }: RoundResult & { readonly work: WorktreeResult },
+  ): Promise<Verdict> {
+    const { commentsUpTo, hooks, measure, merger, worktree } = this.#options;
+    const result = { output, hooks: [...hooks], work, ...present({ exitCode, usage }) };
+    const merge = () => merger.merge(worktree.place, { ...result, requested, commentsUpTo: commentsUpTo() });
+    const errorOf = (verdict: MergeVerdict) => ({
+      error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,
+    });
+    return this.#judge(await measure('merge', merge, errorOf));
+  }
+
+  async #judge(verdict: MergeVerdict): Promise<Verdict> {
+    const { merger, record, spec, takeComments, worktree } = this.#options;
+    const { work } = verdict;
+    const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
+    const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
+    if (hasRun && spec.verify !== undefined) record(`verify: ${spec.verify}\n${output}`);
+    if (verdict.kind === 'merged') return { kind: 'done', work };
+    const { rejection } = verdict;
+    if (rejection.code === 'MERGE_FAILED') return { kind: 'needs-review', ...rejection, work };
+    if (rejection.code !== 'NEW_COMMENTS') return { ...(await this.#explain(rejection, work)), work };
+    await merger.untilResumed(worktree.place);
+    return { kind: 'commented', message: await takeComments() };
+  }
+
+  async #explain(rejection: Rejection, { commit = rejection.head }: WorktreeResult): Promise<Retry> {
+    const { code, head, ignored = [] } = rejection;
+    await this.#refresh();
+    // These files cannot be the cause if the base fails alike.
+    if (code !== 'BASE_FAILING') await this.#keep(ignored);
+    const hasOtherWork = !(await isMergedInto(this.#options.worktree.place, head, commit));
+    const described = { ...rejection, hasOtherWork, ignored };
+    const isCombination = hasOtherWork && rejection.isBaseRed === undefined;
+    const about =
+      code === 'MERGE_CONFLICT'
+        ? 'conflict'
+        : code === 'BASE_FAILING'
+          ? 'base'
+          : isCombination
+            ? 'combination'
+            : 'check';
+    return {
+      kind: 'retry',
+      about,
+      code,
+      reason: rejectionReason(described),
+      message: rejectionText(described),
+      rejection,
+    };
   }
 
   /** A command may make no changes; a model must give a reason. */
   async #withoutChange(output: string): Promise<Verdict> {
     const { task, worktree } = this.#options;
-    const isExplained = !task.isPrompt || /^\W*NO CHANGES\W*:\W*\w/m.test(output);
-    if (isExplained) return { kind: 'done', work: this.unmergedWork() };
+    const work = { branch: worktree.branch, merged: false, verified: false };
+    if (task.prompt === undefined || /^\W*NO CHANGES\W*:\W*\w/m.test(output)) return { kind: 'done', work };
     const kept = await keptPaths(worktree);
     const isAgents = (path: string): boolean => !this.#untrackedBefore.has(path) || kept.includes(path);
     const ignored = (await untrackedIn(worktree)).filter(isAgents);
     await this.#keep(ignored);
     return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
-  }
-
-  /** Work is not merged until the agent has received all user comments. */
-  async #commented(): Promise<Verdict | undefined> {
-    const message = await this.#options.takeComments();
-    return message === undefined ? undefined : { kind: 'commented', message };
-  }
-
-  async #merge(commit: string): Promise<Verdict> {
-    const { mergeLock, signal, spec, task, worktree } = this.#options;
-    const commented = await this.#commented();
-    if (commented !== undefined) return commented;
-    const { remote } = spec;
-    const finished = { taskId: bareId(task.id), title: task.title, commit };
-    const held = await mergeLock.take(signal);
-    let rejection: Rejection | undefined;
-    try {
-      while (rejection === undefined) {
-        if (remote !== undefined) await fetchRun(worktree.place, remote, { signal });
-        const merge = await mergeTask(worktree.place, finished, { signal });
-        if (merge.kind === 'merged-already') return { kind: 'done', work: this.#mergedWork(commit) };
-        const end = merge.kind === 'conflict' ? conflictIn(merge.files) : await this.#finish(merge, commit);
-        if (end !== undefined && 'kind' in end) return end;
-        rejection = end;
-      }
-    } finally {
-      await held.release();
-    }
-    const { conflicts } = rejection.about === 'merge' ? await mergeResultInto(worktree, { signal }) : { conflicts: [] };
-    return { kind: 'retry', ...rejection, commit, ...(conflicts.length > 0 && { message: conflictText(conflicts) }) };
-  }
-
-  /** Verifies a merge and publishes it. Undefined if `result` has moved since it was made. */
-  async #finish(merge: VerifiableMerge, commit: string): Promise<Verdict | Rejection | undefined> {
-    try {
-      const failure = await this.#verifyMerge(merge);
-      if (failure !== undefined) return await this.#explain(failure, merge, commit);
-      await this.#narrowKept(merge.worktree);
-      const commented = await this.#commented();
-      if (commented !== undefined) return commented;
-      return (await this.#publish(merge)) ? { kind: 'done', work: this.#mergedWork(commit) } : undefined;
-    } finally {
-      merge.worktree.release();
-    }
-  }
-
-  /** Finds what the task's worktree has and the clean checkout lacks, and keeps the worktree for it. */
-  async #explain({ code, reason }: CheckFailure, merge: VerifiableMerge, commit: string): Promise<Rejection> {
-    const { worktree } = this.#options;
-    const ignored = await missingFrom(merge.worktree, worktree);
-    await this.#keep(ignored);
-    const hasOtherWork = merge.tree !== (await this.#treeOf(commit));
-    const cleanFailure = { reason, output: this.#output, hasOtherWork, ignored };
-    const about = hasOtherWork ? 'merge' : 'check';
-    return { code, about, reason: cleanFailureReason(cleanFailure), message: cleanFailureText(cleanFailure) };
   }
 
   /** Keeps the worktree for these ignored paths, and names them in a note. */
@@ -236,97 +310,30 @@ export class Delivery {
     await note(text);
   }
 
-  /** What a clean checkout has after `verify` has passed is committed or generated, so no reason to keep the worktree. */
-  async #narrowKept(clean: Worktree): Promise<void> {
-    const { worktree } = this.#options;
-    const kept = await keptPaths(worktree);
-    if (kept.length === 0) return;
-    const isRelated = (path: string): boolean => kept.some((one) => one.startsWith(path) || path.startsWith(one));
-    await keepFor(worktree, (await missingFrom(clean, worktree)).filter(isRelated));
+  /** Merges the head into the worktree. Undefined if uncommitted changes of an interrupted round are in the way. */
+  async #catchUp(): Promise<readonly Conflict[] | undefined> {
+    const { environment, merger, report, signal, spec, worktree } = this.#options;
+    const head = await this.#refresh();
+    try {
+      return (await merger.patiently(() => catchUpWithHead(worktree, { head, base: spec.base, environment, signal })))
+        .conflicts;
+    } catch (error) {
+      if (!(error instanceof SwarmError) || error.code !== 'BAD_INPUT' || isTransient(error)) throw error;
+      report(`${error.message}\n`);
+      return undefined;
+    }
   }
 
-  /** False if `result` has moved since the merge was made. */
-  async #publish(merge: Merge): Promise<boolean> {
-    const { signal, spec, worktree } = this.#options;
-    const { place } = worktree;
-    if (spec.remote !== undefined && !(await pushResult(place, spec.remote, { commit: merge.commit, signal })))
-      return false;
-    return publishMerge(place, merge);
+  #refresh(): Promise<string> {
+    const { merger, worktree } = this.#options;
+    return merger.patiently(() => merger.refresh(worktree.place));
   }
 
-  /** Also runs for files that have passed in the task's worktree, where ignored files may have helped. */
-  async #verifyMerge({ commit, worktree }: VerifiableMerge): Promise<CheckFailure | undefined> {
-    const { signal, spec } = this.#options;
-    if (spec.verify !== undefined) await makeClean(worktree, commit, { signal });
-    const setup = spec.setup === undefined ? undefined : await this.#runSetup(worktree);
-    const failure = setup ?? (await this.#verify(worktree));
-    if (failure === undefined && spec.verify !== undefined) await markVerified(worktree.place, commit);
-    return failure;
+  async #runSetup(): Promise<Failure | undefined> {
+    const { environment, measure, report: onOutput, signal, spec, worktree } = this.#options;
+    const { setup } = spec;
+    if (setup === undefined) return undefined;
+    const run = () => checkSetup(worktree, setup, { environment, onOutput, signal });
+    return measure('setup', run, (failure) => ({ error: failure?.reason }));
   }
-
-  async #runSetup(worktree: Worktree): Promise<CheckFailure | undefined> {
-    const { setup = '' } = this.#options.spec;
-    const result = await this.#options.measure('setup', () => runSetup(worktree, this.#step(setup)), errorOf);
-    return this.#failureOf(result, { code: 'SETUP_FAILED', command: setup });
-  }
-
-  async #verify(worktree: Worktree): Promise<CheckFailure | undefined> {
-    const { verify } = this.#options.spec;
-    if (verify === undefined) return undefined;
-    this.#options.report(`verify: ${verify}\n`);
-    const { measure, verifyJobs: jobs } = this.#options;
-    const step = { ...this.#step(verify), ...present({ jobs }) };
-    const result = await measure('verify', () => runVerify(worktree, step), errorOf);
-    return this.#failureOf(result, { code: 'VERIFY_FAILED', command: verify });
-  }
-
-  #failureOf(
-    { kind, output, reason }: StepResult,
-    { code, command }: { readonly code: ErrorCode; readonly command: string },
-  ): CheckFailure | undefined {
-    this.#options.signal.throwIfAborted();
-    if (kind === 'passed') return undefined;
-    this.#output = output;
-    return { code, reason: `"${firstLine(command)}" failed: ${reason ?? kind}` };
-  }
-
-  #step(command: string): Step {
-    const { environment, report, signal } = this.#options;
-    return { command, environment, signal, timeoutMs: STEP_TIMEOUT_MS, onOutput: report };
-  }
-
-  async #treeOf(commit: string): Promise<string> {
-    const { place } = this.#options.worktree;
-    return (await gitAt(place, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
-  }
-
-  /** The record of a commit that an earlier attempt has merged. */
-  async recoveredWork(commit: string): Promise<WorktreeResult> {
-    const { worktree } = this.#options;
-    this.#diffstats.set(
-      commit,
-      await readDiffstat(worktree.place, { start: await ownStart(worktree, commit), commit }),
-    );
-    return this.#mergedWork(commit);
-  }
-
-  /** The record of work that `deliver` did not merge. Without `commit`, the task has changed nothing. */
-  unmergedWork(commit?: string): WorktreeResult {
-    const diffstat = commit === undefined ? undefined : this.#diffstats.get(commit);
-    return { branch: this.#options.worktree.branch, merged: false, verified: false, ...present({ commit, diffstat }) };
-  }
-
-  #mergedWork(commit: string): WorktreeResult {
-    return { ...this.unmergedWork(commit), merged: true, verified: this.#options.spec.verify !== undefined };
-  }
-}
-
-function conflictIn(files: readonly string[]): Rejection {
-  const reason = `merge conflict in ${files.join(', ')}`;
-  const message = `Other tasks have been merged, and their changes are now in your worktree. Review ${files.join(', ')}.`;
-  return { code: 'MERGE_CONFLICT', about: 'merge', reason, message };
-}
-
-function errorOf({ kind, reason = kind }: StepResult): { readonly error: string | undefined } {
-  return { error: kind === 'passed' ? undefined : reason };
 }

@@ -7,7 +7,7 @@ import { trustFolder } from '../../hooks/user-folder.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { locateProject } from '../data-dir/layout.ts';
-import type { HookPolicy } from './attempt.ts';
+import type { HookPolicy } from './attempt-options.ts';
 
 /** The trust store of this machine, which knows the agent files of this package and of earlier releases. */
 export function openTrustStore(): TrustStore {

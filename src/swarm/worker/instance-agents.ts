@@ -2,7 +2,7 @@ import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
-import type { AttemptOptions } from './attempt.ts';
+import type { AttemptOptions } from './attempt-options.ts';
 import { decideHooks } from './hook-policy.ts';
 
 interface InstanceSettings {

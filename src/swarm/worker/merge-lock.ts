@@ -15,7 +15,7 @@ interface MergeLockOptions {
 /** Interval for polling the reservations. */
 const POLL_INTERVAL_MS = 100;
 
-/** A swarm-wide lock that serializes merges, implemented as a reservation. */
+/** The reservations that delay a merge: those of its files and, below log level 6, the swarm-wide lock `merge`. */
 export class MergeLock {
   readonly #options: MergeLockOptions;
 
@@ -45,19 +45,22 @@ export class MergeLock {
   }
 
   /**
-   * Waits until no other instance has reserved any of these files, for at most `timeoutMs`. Returns a conflicting
+   * Waits until no other instance has reserved any of the listed files, for at most `timeoutMs`. Returns a conflicting
    * reservation if one remains.
    */
   async waitForFiles(
-    files: readonly string[],
+    list: () => Promise<readonly string[]>,
     { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: Millis },
   ): Promise<HeldPaths | undefined> {
     const deadline = performance.now() + timeoutMs;
+    let listed: Promise<readonly string[]> | undefined;
     const find = async (): Promise<HeldPaths | undefined> => {
-      return (await this.#options.reservations()).find(({ holder, mode, paths }) => {
-        if (holder === this.#options.holder || mode === 'shared') return false;
-        return paths.some((pattern) => files.some((file) => mayMean(pattern, file)));
-      });
+      const all = await this.#options.reservations();
+      const others = all.filter(({ holder, mode }) => holder !== this.#options.holder && mode !== 'shared');
+      if (others.length === 0) return undefined;
+      listed ??= list();
+      const files = await listed;
+      return others.find(({ paths }) => paths.some((pattern) => files.some((file) => mayMean(pattern, file))));
     };
     await waitUntil(async () => (await find()) === undefined || performance.now() > deadline, signal);
     return find();

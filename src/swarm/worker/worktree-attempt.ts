@@ -2,22 +2,22 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import { watchCheckout } from '../../workspace/changes.ts';
-import { checkRepository, ensureResult, findRepository } from '../../workspace/check.ts';
-import { beginAgain, openConflicts } from '../../workspace/merge.ts';
-import { commitOf, isMergedInto, resultBranch } from '../../workspace/place.ts';
+import { checkWorktrees, findRepository } from '../../workspace/check.ts';
+import { commitOf } from '../../workspace/place.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
+import { fetchCommits } from '../../workspace/result-branch.ts';
+import { hasMergeOf } from '../../workspace/task-start.ts';
 import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
-import { type CheckFailure, Delivery, type DeliveryOptions } from './delivery.ts';
+import type { Merger } from '../merge-queue/merger.ts';
+import { type CheckFailure, Delivery, type DeliveryOptions, type Retry, type Verdict } from './delivery.ts';
+import { Revisions } from './revisions.ts';
 import { conflictText } from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
 export type AttemptOutcome = ExecutionResult & { readonly work?: WorktreeResult };
-
-/** How many times an agent may fix its work in one attempt before the task needs review. */
-const MAX_CHECK_ROUNDS = 3;
-const MAX_MERGE_ROUNDS = 2;
 
 /** How long to wait for files that another instance has reserved. */
 const RESERVED_TIMEOUT_MS: Millis = 10 * 60_000;
@@ -30,35 +30,39 @@ export interface WorktreeAttemptOptions extends Omit<DeliveryOptions, 'reservedT
   runAgent(message: string | undefined): Promise<ExecutionResult>;
 }
 
-/** Opens the worktree of a task on this machine. The caller must `release` it. */
-export async function openTaskWorktree(
-  spec: WorktreeSpec,
-  {
-    cwd,
-    onLocked,
-    signal,
-    taskId,
-    worktrees,
-  }: OpenTaskOptions & {
-    readonly cwd: string;
-    readonly signal: AbortSignal;
-    readonly taskId: string;
-    readonly worktrees: string | undefined;
-  },
-): Promise<TaskWorktree> {
-  const { base, remote, run } = spec;
-  // Fetch first, because this machine may not have the base commit yet.
-  if (remote !== undefined)
-    await fetchRun({ repository: await findRepository(cwd), root: cwd, run }, remote, { signal });
-  const { repository, root } = await checkRepository(cwd, { base, worktrees });
-  const place = { repository, root, run };
-  await ensureResult(place, base);
-  const worktree = await openWorktree(place, taskId, { onLocked, signal });
-  if (remote !== undefined && !worktree.isNew) await catchUp(worktree, remote, { signal });
-  return worktree;
+interface TaskLocation extends OpenTaskOptions {
+  /** A directory in the repository. */
+  readonly cwd: string;
+  readonly merger: Merger;
+  readonly signal: AbortSignal;
+  /** The bare id. */
+  readonly taskId: string;
+  /** The parent directory of all worktrees. Default: beside the repository. */
+  readonly worktrees: string | undefined;
 }
 
-/** One attempt at a task in its worktree: the agent works, and its commit is verified and merged. */
+/** Opens the worktree of a task on this machine. The caller must `release` it. */
+export async function openTaskWorktree(spec: WorktreeSpec, location: TaskLocation): Promise<TaskWorktree> {
+  const { cwd, merger, onLocked, signal, taskId, worktrees } = location;
+  const { base, remote, run } = spec;
+  if (remote !== undefined) {
+    // This machine may not have the base commit yet.
+    const clone = { repository: await findRepository(cwd), root: cwd, run };
+    await fetchRun(clone, remote, { signal });
+    await fetchCommits(clone, [base], { remote, signal });
+  }
+  const { repository, root } = await checkWorktrees(cwd, { base, worktrees });
+  const worktree = await openWorktree(await merger.open({ repository, root }), taskId, { onLocked, signal });
+  try {
+    if (remote !== undefined && !worktree.isNew) await catchUp(worktree, remote, { signal });
+    return worktree;
+  } catch (error) {
+    worktree.release();
+    throw error;
+  }
+}
+
+/** One attempt at a task in its worktree: the agent works, and revises its commit until the merge queue has merged it. */
 export class WorktreeAttempt {
   readonly #options: WorktreeAttemptOptions;
   readonly #delivery: Delivery;
@@ -69,61 +73,69 @@ export class WorktreeAttempt {
   }
 
   async run(): Promise<AttemptOutcome> {
-    const { lastOutput, signal, task, worktree } = this.#options;
+    const { lastOutput: output, task, worktree } = this.#options;
+    const taskId = bareId(task.id);
     const startedAt = performance.now();
-    const ended = { exitCode: 0, reason: undefined, output: lastOutput };
+    const unchanged = { outcome: 'completed', exitCode: 0, reason: undefined, output, durationMs: 0 } as const;
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
-    // An earlier attempt ended between the merge and its record.
-    if (tip !== undefined && tip !== worktree.start && (await this.#isMerged(tip))) {
-      const work = await this.#delivery.recoveredWork(tip);
-      return { outcome: 'completed', ...ended, durationMs: performance.now() - startedAt, work };
+    // An attempt below log level 6 can end between its merge and its record.
+    if (tip !== undefined && !worktree.isNew && (await hasMergeOf(worktree.place, { commit: tip, taskId }))) {
+      return this.#untilMerged(unchanged, await this.#delivery.recover(tip, unchanged));
     }
-    const setup = await this.#delivery.prepare();
-    if (setup !== undefined) {
-      const { code, output, reason } = setup;
-      return { outcome: 'failed', ...ended, reason, code, output, durationMs: performance.now() - startedAt };
+    if (tip !== undefined && task.approvedCommit === tip) {
+      await this.#delivery.prepare();
+      return this.#untilMerged(unchanged);
     }
-    const isApproved = tip !== undefined && task.approvedCommit === tip;
-    if (isApproved) return this.#untilMerged({ outcome: 'completed', ...ended, durationMs: 0 });
-    // An earlier attempt may have stopped while its agent was resolving conflicts.
-    const conflicts = await openConflicts(worktree, { signal });
-    return this.#untilMerged(await this.#runAgent(conflicts.length === 0 ? undefined : conflictText(conflicts)));
+    const earlier = await this.#delivery.earlierVerdict();
+    const conflicts = earlier === undefined ? await this.#delivery.open() : [];
+    const failure = await this.#delivery.prepare();
+    if (earlier !== undefined) return this.#untilMerged(unchanged, earlier);
+    // Conflict markers in a manifest make `setup` fail.
+    if (conflicts.length > 0) return this.#untilMerged(await this.#runAgent(conflictText(conflicts)));
+    if (failure === undefined) return this.#untilMerged(await this.#runAgent());
+    const { code, reason } = failure;
+    return {
+      ...unchanged,
+      outcome: 'failed',
+      reason,
+      code,
+      output: failure.output,
+      durationMs: performance.now() - startedAt,
+    };
   }
 
-  /** Lets the agent fix its work until it is merged or needs review. */
-  async #untilMerged(first: ExecutionResult): Promise<AttemptOutcome> {
-    const { task } = this.#options;
-    const left = { check: MAX_CHECK_ROUNDS, merge: MAX_MERGE_ROUNDS };
+  /** Lets the agent fix its work until it is merged or needs review. `known`: the verdict on `first`. */
+  async #untilMerged(first: ExecutionResult, known?: Verdict): Promise<AttemptOutcome> {
+    const revisions = new Revisions(this.#options.task.prompt === undefined ? 'command' : 'agent');
     let result = first;
-    while (result.outcome === 'completed') {
-      const verdict = await this.#delivery.deliver(result.output);
+    for (let given = known; result.outcome === 'completed'; given = undefined) {
+      const verdict = given ?? (await this.#delivery.deliver(result));
       if (verdict.kind === 'done') return { ...result, work: verdict.work };
       if (verdict.kind === 'commented') {
-        result = await this.#runAgent(verdict.message);
+        result = await this.#runAgent(await this.#delivery.feedback(verdict));
         continue;
       }
-      const isOver = verdict.kind === 'needs-review' || left[verdict.about] === 0;
-      if (isOver || (verdict.about === 'check' && !task.isPrompt)) return this.#parked(result, verdict);
-      left[verdict.about] -= 1;
-      result = await this.#retry(clip(verdict.reason, MAX_LINE_CHARS), verdict.message);
+      if (verdict.kind === 'needs-review' || !revisions.take(verdict)) return this.#parked(result, verdict);
+      result = await this.#retry(verdict);
     }
     return result;
   }
 
-  #parked(result: ExecutionResult, { code, commit, reason: why }: CheckFailure): AttemptOutcome {
-    const work = this.#delivery.unmergedWork(commit);
-    return { ...result, outcome: 'failed', reason: clip(why, MAX_LINE_CHARS), code, next: 'park', work };
+  #parked(result: ExecutionResult, failure: CheckFailure): AttemptOutcome {
+    const { code, reason, work = { branch: this.#options.worktree.branch, merged: false, verified: false } } = failure;
+    return { ...result, outcome: 'failed', reason: clip(reason, MAX_LINE_CHARS), code, next: 'park', work };
   }
 
   /** Sends feedback to an agent, or reruns a command task on the merged files. */
-  async #retry(reason: string, message: string): Promise<ExecutionResult> {
-    const { report, signal, task, worktree } = this.#options;
-    if (task.isPrompt) {
+  async #retry(verdict: Retry): Promise<ExecutionResult> {
+    const { report, task } = this.#options;
+    const reason = clip(verdict.reason, MAX_LINE_CHARS);
+    if (task.prompt !== undefined) {
       report(`${reason}; sending feedback to the agent\n`);
-      return this.#runAgent(message);
+      return this.#runAgent(await this.#delivery.feedback(verdict));
     }
     report(`${reason}; rerunning the command on the merged files\n`);
-    await beginAgain(worktree, { signal });
+    await this.#delivery.beginAgain();
     return this.#runAgent();
   }
 
@@ -139,10 +151,5 @@ export class WorktreeAttempt {
       `Your checkout changed while the agent was running: ${shown}. If you did not make these changes, the agent wrote outside its worktree.`,
     );
     return result;
-  }
-
-  #isMerged(commit: string): Promise<boolean> {
-    const { place } = this.#options.worktree;
-    return isMergedInto(place, commit, `refs/heads/${resultBranch(place.run)}`);
   }
 }

@@ -1,9 +1,10 @@
-import type { Conflict } from '../../workspace/merge.ts';
+import type { Rejection } from '../../tasks/queue-command.ts';
+import type { Conflict } from '../../workspace/catch-up.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
 /** How much of a check's output an agent receives. The end is kept, where test runners print their summary. */
-const MAX_FEEDBACK_CHARS = 12_000;
+export const MAX_FEEDBACK_CHARS = 12_000;
 /** Paths in a message to an agent or in a note, and in the one line of a reason. */
 const MAX_PATHS = { message: 40, line: 3 } as const;
 
@@ -20,28 +21,47 @@ export function missingIncludeText(pattern: string): string {
   return `.worktreeinclude: no ignored file in the checkout matches ${pattern}\n`;
 }
 
-/** `setup` or `verify` has failed in the clean checkout. */
-interface CleanFailure {
-  readonly reason: string;
-  readonly output: string;
-  /** The checkout also has work of other tasks that the worktree lacked. */
+/** A rejection by the merge queue. */
+interface Described extends Pick<Rejection, 'code' | 'isBaseRed' | 'output' | 'reason'> {
+  /** It was tried together with work of other tasks that the worktree lacked. */
   readonly hasOtherWork: boolean;
-  /** Ignored paths of the task's worktree that the checkout lacks. */
+  /** Ignored paths of the task's worktree that the clean checkout lacks. */
   readonly ignored: readonly string[];
 }
 
 /** One line for the user. */
-export function cleanFailureReason({ hasOtherWork, ignored, reason }: CleanFailure): string {
-  const where = hasOtherWork ? 'after merging with other tasks' : 'in a clean checkout';
-  return `${where}, ${reason}${ignoredClause(ignored)}`;
+export function rejectionReason({ code, hasOtherWork, ignored, reason }: Described): string {
+  if (code === 'MERGE_CONFLICT') return reason;
+  if (code === 'BASE_FAILING') return `${reason}, as it does without this task${ignoredClause(ignored)}`;
+  const where = hasOtherWork ? 'after merging with other tasks, ' : ignored.length > 0 ? 'in a clean checkout, ' : '';
+  return `${where}${reason}${ignoredClause(ignored)}`;
 }
 
 /** For the agent. */
-export function cleanFailureText({ hasOtherWork, ignored, output, reason }: CleanFailure): string {
-  const what = hasOtherWork
-    ? `Other tasks have been merged, and their changes are now in your worktree. After the merge, ${reason}. Fix the failure so that their changes and yours work together.`
-    : `In a clean checkout of your commit, ${reason}. That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
-  return [what, ...ignoredLines(ignored), 'Last lines of output:', outputTail(output)].join('\n');
+export function rejectionText(rejection: Described): string {
+  const { code, ignored, output, reason } = rejection;
+  if (code === 'MERGE_CONFLICT') {
+    return `Your commit could not be merged (${reason}). The changes of other tasks are now in your worktree. Check that both work together.`;
+  }
+  return [whatFailed(rejection), ...ignoredLines(ignored), 'Last lines of output:', outputTail(output)].join('\n');
+}
+
+function whatFailed({ code, hasOtherWork, isBaseRed, reason }: Described): string {
+  const rule = 'Do not delete, skip or weaken tests.';
+  const merged = hasOtherWork ? 'Other tasks have been merged, and their changes are now in your worktree. ' : '';
+  const failed = `${merged}In a clean checkout with your commit, ${reason}.`;
+  if (code === 'BASE_FAILING') {
+    return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing: your work is merged once other tasks have fixed it. ${rule}`;
+  }
+  const base = isBaseRed
+    ? ' It also fails without your changes, but differently. Fix the failures that belong to your task.'
+    : ' Fix the cause.';
+  return `${failed}${base} ${rule} That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
+}
+
+/** For an agent whose worktree could not be prepared. */
+export function setupText({ output, reason }: Pick<Rejection, 'output' | 'reason'>): string {
+  return `${reason}. Last lines of output:\n${outputTail(output)}`;
 }
 
 /** For an agent that has nothing to commit. `ignored`: the paths that it has created. */

@@ -3,11 +3,10 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import { ensureResult } from '../../../src/workspace/check.ts';
 import { type CommitOutcome, commitTask } from '../../../src/workspace/commit.ts';
-import { mergeTask } from '../../../src/workspace/merge.ts';
 import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
 import { commitOf, gitAt, type RunPlace, resultBranch } from '../../../src/workspace/place.ts';
+import { readResultTip } from '../../../src/workspace/result-branch.ts';
 import { stackWork } from '../../../src/workspace/stack.ts';
 import { ownStart, taskOf } from '../../../src/workspace/task-start.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
@@ -54,8 +53,8 @@ export class TestRepository {
   /** The only run: its branch with the merged work, and the tasks in the order of their merges. */
   merges(): { readonly result: string; readonly tasks: readonly (string | undefined)[] } {
     const result = this.git('for-each-ref', '--format=%(refname:short)', 'refs/heads/raft/*/result');
-    const subjects = this.git('log', '--first-parent', '--merges', '--reverse', '--format=%s', result).split('\n');
-    return { result, tasks: subjects.map((subject) => /^Merge task ([\w-]+):/.exec(subject)?.[1]) };
+    const messages = this.git('log', '--first-parent', '--reverse', '--format=%B', result);
+    return { result, tasks: [...messages.matchAll(/^Raft-Task: .+\/(.+)$/gm)].map(([, task]) => task) };
   }
 
   /** Writes files, and commits them all. Returns the commit. */
@@ -70,7 +69,7 @@ export class TestRepository {
 /** A repository with these files committed, and `result` at that commit. */
 export async function startedRun(files: Readonly<Record<string, string>>, name?: string): Promise<TestRepository> {
   const repository = new TestRepository(name);
-  await ensureResult(repository.place, repository.commit(files));
+  await readResultTip(repository.place, { base: repository.commit(files) });
   return repository;
 }
 
@@ -94,13 +93,6 @@ export async function committed(worktree: TaskWorktree, message = 'work'): Promi
   const outcome = await commitWork(worktree, message);
   if ('refused' in outcome || outcome.commit === undefined) throw new Error(JSON.stringify(outcome));
   return outcome.commit;
-}
-
-export async function merged(place: RunPlace, taskId: string, commit: string) {
-  const merge = await mergeTask(place, { taskId, title: `title of ${taskId}`, commit });
-  if (merge.kind !== 'merged') throw new Error(merge.kind);
-  merge.worktree.release();
-  return merge;
 }
 
 /** A task with these files, merged into the result. */

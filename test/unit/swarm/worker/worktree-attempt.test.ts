@@ -21,7 +21,9 @@ test('tasks work beside each other, and all of their changes are merged', async 
     expect(result(swarm, `${id}.txt`)).toBe(id);
   }
   expect(swarm.repository.git('status', '--porcelain')).toBe('');
-  expect(swarm.repository.git('log', '--merges', '--format=%s', 'raft/r1/result').split('\n')).toHaveLength(4);
+  expect(swarm.repository.git('log', '--format=%s', 'main..raft/r1/result').split('\n').sort()).toEqual(
+    ids.map((id) => `do ${id}`).sort(),
+  );
 });
 
 test('a dependent task begins with the merged work', async () => {
@@ -38,7 +40,7 @@ test('a dependent task begins with the merged work', async () => {
 
 describe('verify', () => {
   test('that fails goes back to the same agent with its output', async () => {
-    const swarm = new WorktreeSwarm({ verify: 'grep good a.txt || { echo "a.txt is bad"; exit 1; }' });
+    const swarm = new WorktreeSwarm({ verify: '! grep bad a.txt || { echo "a.txt is bad"; exit 1; }' });
     const script: Script = ({ cwd }, round) => {
       write(cwd, { 'a.txt': round === 3 ? 'good' : `bad ${round}` });
       return 'done';
@@ -49,10 +51,10 @@ describe('verify', () => {
   });
 
   test('that fails after three more rounds leaves the decision to a person, with the commit', async () => {
-    const swarm = new WorktreeSwarm({ verify: 'false' });
+    const swarm = new WorktreeSwarm({ verify: 'test ! -e b.txt' });
     const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
     expect(fix).toMatchObject({ state: 'parked', code: 'VERIFY_FAILED', merged: false, commit: expect.any(String) });
-    expect(fix?.reason).toBe('"false" failed: exit code 1');
+    expect(fix?.reason).toBe('"test ! -e b.txt" failed: exit code 1');
     expect(fix?.diffstat).toEqual({ files: 1, insertions: 1, deletions: 0 });
     expect(swarm.told.get('fix')).toHaveLength(4);
     expect(() => result(swarm, 'b.txt')).toThrow();
@@ -185,9 +187,9 @@ test('an attempt that lost its lease after the merge is not repeated', async () 
   };
   const { fix } = await swarm.work({ fix: edits({ 'b.txt': 'b' }) });
   expect(lost).toBeGreaterThan(0);
-  expect(fix).toMatchObject({ state: 'completed', attempts: 2, merged: true, diffstat: { files: 1 } });
+  expect(fix).toMatchObject({ state: 'completed', attempts: 1, merged: true, diffstat: { files: 1 } });
   expect(swarm.told.get('fix')).toHaveLength(1);
-  expect(swarm.repository.git('rev-list', '--merges', '--count', 'raft/r1/result')).toBe('1');
+  expect(swarm.repository.git('rev-list', '--count', 'main..raft/r1/result')).toBe('1');
 });
 
 test('a usage limit takes no attempt, and the task continues in its worktree', async () => {
@@ -223,7 +225,7 @@ test('what people say while the agent works reaches it before its work is merged
   const say = (text: string) => swarm.execute({ kind: 'comment', taskId: 'fix', by: 'ann', text });
   // The second comment comes while its commit is verified.
   swarm.beforeCommand = ({ kind }) => {
-    if (kind === 'reserve' && swarm.told.get('fix')?.length === 2) void say('and shorter');
+    if (kind === 'decide-merge' && swarm.told.get('fix')?.length === 2) void say('and shorter');
   };
   const { fix } = await swarm.work({
     fix: ({ cwd }, round) => {
@@ -296,11 +298,10 @@ test('agents on several machines share the branches through a remote', async () 
   const merges = swarm.repository.in(
     `${swarm.repository.folder}/origin.git`,
     'log',
-    '--merges',
     '--format=%s',
-    'raft/r1/result',
+    'main..raft/r1/result',
   );
-  expect(merges.split('\n').sort()).toEqual(['Merge task one: one', 'Merge task two: two']);
+  expect(merges.split('\n').sort()).toEqual(['do one', 'do two']);
 });
 
 test('work that was begun on another machine continues at its last commit', async () => {

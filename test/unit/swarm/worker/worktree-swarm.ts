@@ -3,6 +3,8 @@ import type { Execution, ExecutionResult, Executor } from '../../../../src/execu
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
 import { openAttempt } from '../../../../src/swarm/worker/attempt-context.ts';
+import type { AttemptOptions } from '../../../../src/swarm/worker/attempt-options.ts';
+import { mergeSettingsOf } from '../../../../src/swarm/worker/queue-workspace.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/command.ts';
@@ -107,7 +109,7 @@ export class WorktreeSwarm {
     const { machine } = this.log;
     const session = { execute: this.execute } as never;
     const definition = agentOf('---\nname: coder\ndescription: writes code\n---\nWrite code.\n');
-    const runAttempt = createAttemptRunner({
+    const attempts: AttemptOptions = {
       instanceId,
       definition,
       machine,
@@ -119,7 +121,7 @@ export class WorktreeSwarm {
       workspace,
       environment: { PATH },
       status: () => ({ term: 1, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
-    });
+    };
     return new Worker({
       instanceId,
       agent: 'coder',
@@ -128,7 +130,8 @@ export class WorktreeSwarm {
       life: 'first',
       machine,
       session,
-      runAttempt,
+      runAttempt: createAttemptRunner(attempts),
+      merging: mergeSettingsOf(attempts),
       onTrouble: () => undefined,
       openAttempt: (task) =>
         openAttempt({ machine, session, instanceId, blobs: {}, onTrouble: () => undefined } as never, task),

@@ -1,0 +1,42 @@
+/** How an instance verifies and merges the work of a merge queue. */
+import { raftVariables } from '../../hooks/environment.ts';
+import { present } from '../../protocol/present.ts';
+import { locateWorktrees } from '../../workspace/check.ts';
+import type { RunPlace } from '../../workspace/place.ts';
+import { GitWorkspace } from '../merge-queue/git-workspace.ts';
+import type { MergeSettings } from '../merge-queue/keeper.ts';
+import type { AttemptOptions } from './attempt-options.ts';
+
+export function mergeSettingsOf(options: AttemptOptions): MergeSettings {
+  const { verifyJobs: jobs, workspace, worktrees } = options;
+  const placeOf = async (run: string): Promise<RunPlace> => ({
+    ...(await locateWorktrees(workspace, { worktrees })),
+    run,
+  });
+  return { jobs, openWorkspace: (queue) => workspaceOf(options, () => placeOf(queue)) };
+}
+
+export function workspaceOf(options: AttemptOptions, place: () => Promise<RunPlace>): GitWorkspace {
+  const { environment, verifyJobs } = options;
+  const { definition } = options.worktreeAgent ?? options;
+  return new GitWorkspace({
+    environment,
+    place,
+    verifyJobs,
+    variables: ({ runId }) => ({ ...instanceVariables(options, runId), AGENT_NAME: definition.name }),
+  });
+}
+
+/** The variables that tell the commands of a task about the instance, its swarm and the run. */
+export function instanceVariables(options: AttemptOptions, runId: string | undefined) {
+  const { definition, instanceId, life, machine, status, swarmName, swarmRoot } = options;
+  return {
+    AGENT_ID: instanceId,
+    AGENT_NAME: definition.name,
+    SWARM_ID: machine.runs.get(runId ?? '')?.key ?? swarmName,
+    SESSION_ID: life,
+    ...raftVariables(status()),
+    RAFT_MANAGER_DIR: swarmRoot,
+    ...present({ RAFT_MANAGER_RUN: runId }),
+  };
+}
