@@ -1,9 +1,13 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { runPlan, type Work } from '../../../src/index.ts';
 import type { Revert } from '../../../src/runs/revert.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { allGone, json, ok, type Project } from '../../support/process/harness.ts';
+import { allGone, json, MAIN, ok, type Project } from '../../support/process/harness.ts';
+import { connectMcp } from '../../support/process/mcp-client.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 
 async function refusal(project: Project, id: string): Promise<string> {
@@ -114,4 +118,49 @@ test('an agent gets only the reverts that conflict', async () => {
   expect(project.repository.git('log', '-1', '--format=%s', 'main')).toBe('Revert "a"');
   expect(project.repository.git('show', 'main:base.txt')).toBe('resolved');
   await allGone(project);
+});
+
+test('a program reverts a task of a run that its function has executed', async () => {
+  const { files, repository, state } = openRepositoryProject();
+  const called: string[] = [];
+  const executor: Work = ({ taskId, worktree }) => {
+    called.push(taskId);
+    writeFileSync(join(worktree?.path ?? '/nonexistent', taskId), '');
+    return 'written';
+  };
+  const tasks = [
+    { id: 'a', prompt: 'Write.' },
+    { id: 'b', prompt: 'Write.', dependsOn: ['a'] },
+  ];
+  const options = { cwd: repository.top, dir: state, agents: 1, executor, into: 'main', history: 'merge' } as const;
+  const run = await runPlan({ workspace: 'worktree', tasks }, options);
+  await run.result();
+  expect(await run.revert('a')).toMatchObject({ branch: 'main', dependents: ['b'] });
+  expect([files('main'), called]).toEqual([
+    ['b', 'base.txt'],
+    ['a', 'b'],
+  ]);
+  expect(repository.git('log', '-1', '--format=%s', 'main')).toMatch(/^Merge task revert-a: Revert "/);
+  await expect(run.revert('a')).rejects.toMatchObject({ code: 'WRONG_STATE' });
+});
+
+test('a task cannot revert the work of its run, and a session cannot while the swarm is paused', async () => {
+  const project = openRepositoryProject();
+  await ok(project, ['up', '--agents', '1']);
+  const inside = `"${process.execPath}" "${MAIN}" task revert a 2>${project.folder}/rejected || true`;
+  const tasks = [
+    { id: 'a', run: 'touch a' },
+    { id: 'b', run: inside, dependsOn: ['a'] },
+  ];
+  await ok(project, ['run', project.plan({ into: 'main', tasks }), '--agents', '1']);
+  expect(project.read('rejected')).toContain('cannot revert its work');
+
+  const session = await connectMcp(project, { cwd: project.repository.top });
+  const revert = () => session.call<{ run: string }>('task_review', { taskId: 'a', action: 'revert' });
+  await ok(project, ['swarm', 'pause']);
+  await expect(revert()).rejects.toThrow('paused');
+  await ok(project, ['swarm', 'resume']);
+  await ok(project, ['task', 'watch', '--run', (await revert()).run]);
+  expect(project.files('main')).toEqual(['base.txt']);
+  await ok(project, ['down']);
 });
