@@ -58,6 +58,8 @@ export interface DeliveryOptions {
   /** Reports how long `setup` and `merge` take. */
   readonly measure: Measure;
   readonly signal: AbortSignal;
+  /** Whether the user asked for exactly this change, so that the tests it removes need no approval. */
+  isRequested?(commit: string): Promise<boolean>;
   /** User comments that the agent has not received yet. */
   takeComments(): Promise<string | undefined>;
   /** The log index up to which the agent has received comments. */
@@ -218,8 +220,8 @@ export class Delivery {
       const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
       return { kind: 'needs-review', code: 'RESERVED', reason, work };
     }
-    const weakened =
-      approvedCommit === commit ? [] : await weakenedTests({ verify, changes: await readChanges(worktree, commit) });
+    const isApproved = approvedCommit === commit || (await this.#options.isRequested?.(commit));
+    const weakened = isApproved ? [] : await weakenedTests({ verify, changes: await readChanges(worktree, commit) });
     if (weakened.length > 0) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened.join(' '), work };
     const message = await takeComments();
     if (message !== undefined) return { kind: 'commented', message };

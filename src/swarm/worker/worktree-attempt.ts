@@ -13,6 +13,7 @@ import { hasMergeOf } from '../../workspace/task-start.ts';
 import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Merger } from '../merge-queue/merger.ts';
 import { type CheckFailure, Delivery, type DeliveryOptions, type Retry, type Verdict } from './delivery.ts';
+import { RevertRounds } from './revert-rounds.ts';
 import { Revisions } from './revisions.ts';
 import { conflictText } from './worktree-feedback.ts';
 
@@ -23,7 +24,7 @@ export type AttemptOutcome = ExecutionResult & { readonly work?: WorktreeResult 
 const RESERVED_TIMEOUT_MS: Millis = 10 * 60_000;
 const MAX_LISTED_CHANGES = 5;
 
-export interface WorktreeAttemptOptions extends Omit<DeliveryOptions, 'reservedTimeoutMs'> {
+export interface WorktreeAttemptOptions extends Omit<DeliveryOptions, 'isRequested' | 'reservedTimeoutMs'> {
   /** Output of the previous attempt, which is kept if no agent has to work in this one. */
   readonly lastOutput: string;
   /** Lets the agent work. `message` is feedback on its work so far. */
@@ -66,10 +67,14 @@ export async function openTaskWorktree(spec: WorktreeSpec, location: TaskLocatio
 export class WorktreeAttempt {
   readonly #options: WorktreeAttemptOptions;
   readonly #delivery: Delivery;
+  readonly #revert: RevertRounds | undefined;
 
   constructor(options: WorktreeAttemptOptions) {
     this.#options = options;
-    this.#delivery = new Delivery({ ...options, reservedTimeoutMs: RESERVED_TIMEOUT_MS });
+    const { reverts } = options.spec;
+    this.#revert = reverts === undefined ? undefined : new RevertRounds(reverts, options);
+    const isRequested = async (commit: string) => (await this.#revert?.isUnedited(commit)) === true;
+    this.#delivery = new Delivery({ ...options, isRequested, reservedTimeoutMs: RESERVED_TIMEOUT_MS });
   }
 
   async run(): Promise<AttemptOutcome> {
@@ -140,10 +145,13 @@ export class WorktreeAttempt {
   }
 
   /** Runs the agent, and adds a note if the user's checkout changed in the meantime. */
-  async #runAgent(message?: string): Promise<ExecutionResult> {
+  async #runAgent(feedback?: string): Promise<ExecutionResult> {
     const { note, runAgent, worktree } = this.#options;
+    const round =
+      feedback === undefined && this.#revert !== undefined ? await this.#revert.start() : { message: feedback };
+    if ('result' in round) return round.result;
     const changes = await watchCheckout(worktree.place.repository);
-    const result = await runAgent(message);
+    const result = await runAgent(round.message);
     const found = await changes();
     if (found.length === 0) return result;
     const shown = found.slice(0, MAX_LISTED_CHANGES).join('; ') + (found.length > MAX_LISTED_CHANGES ? '; …' : '');
