@@ -1,3 +1,4 @@
+import { MERGE_QUEUE_MUTANTS } from './merge-queue.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node.ts';
 import { RAFT_MUTANTS } from './raft.ts';
@@ -12,5 +13,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...TASK_MUTANTS,
   ...SWARM_MUTANTS,
+  ...MERGE_QUEUE_MUTANTS,
   ...SIBLING_MUTANTS,
 ];

@@ -9,6 +9,10 @@ import { Log } from '../../support/tasks/log.ts';
 const plain = new Packr({ useRecords: false });
 const fence = { taskId: 'a', fence: 7 };
 const hooks = [{ hook: 'post', outcome: 'timed-out', durationMs: 2 ** 40, stdout: 'é\u{1f600}', stderr: '' }];
+const held = { queue: 'r', fence: 9 };
+const [from, to] = ['a'.repeat(40), 'b'.repeat(64)];
+const work = { branch: 'raft/r/task/a', commit: to, merged: false, verified: false };
+const rejection = { code: 'BASE_FAILING', reason: 'red', output: '', head: from };
 
 /** One command of each kind, with and without its optional fields. */
 const COMMANDS = [
@@ -86,6 +90,66 @@ const COMMANDS = [
   { kind: 'pause', reason: 'look', runId: 'r' },
   { kind: 'resume', runId: 'r' },
   { kind: 'configure', runId: 'r', maxTokens: 1 },
+  {
+    kind: 'submit',
+    key: 'k',
+    tasks: [{ id: 'a', worktree: { run: 'r', base: from, history: 'merge', batch: 1, reverts: to } }],
+  },
+  { kind: 'report-phase', ...fence, phase: 'setup', waitsFor: 'a lock' },
+  { kind: 'enqueue', ...fence, work, requested: { commit: to, start: from }, commentsUpTo: 0 },
+  {
+    kind: 'enqueue',
+    ...fence,
+    work,
+    exitCode: 0,
+    hooks,
+    requested: { commit: to, start: from, onto: from },
+    commentsUpTo: 3,
+  },
+  { kind: 'withdraw', ...fence },
+  { kind: 'start-queue', queue: 'r', head: from, task: fence },
+  { kind: 'take-queue', queue: 'r', holder: 'w' },
+  { kind: 'report-queue', ...held },
+  {
+    kind: 'report-queue',
+    ...held,
+    verifying: ['r/a'],
+    waitsFor: '',
+    base: { commit: from, failure: 'red' },
+    output: 'x',
+  },
+  { kind: 'release-queue', ...held },
+  { kind: 'expire-queue', ...held, renewedAt: 9 },
+  {
+    kind: 'decide-merge',
+    ...held,
+    from,
+    to,
+    tasks: [{ taskId: 'a', index: 8, commit: to }],
+    rewritten: [],
+    verified: false,
+  },
+  {
+    kind: 'decide-merge',
+    ...held,
+    from,
+    to,
+    tasks: [],
+    rewritten: [{ from, to }],
+    verified: true,
+    output: '',
+    flaky: 'red',
+  },
+  { kind: 'record-merge', ...held, head: to, notice: 'moved' },
+  { kind: 'reject-merge', ...held, taskId: 'a', index: 8, rejection },
+  {
+    kind: 'reject-merge',
+    ...held,
+    taskId: 'a',
+    index: 8,
+    rejection: { ...rejection, ignored: ['dist'], isBaseRed: true },
+  },
+  { kind: 'decide-landing', ...held, into: 'main', to },
 ];
 
 const envelopeOf = (body: unknown): Envelope => ({

@@ -77,6 +77,16 @@ describe('invalid client input', () => {
     { why: 'an undefined field', input: submit({ id: 'a', run: undefined }), says: 'tasks[0].run: ' },
     { why: 'no tasks', input: { kind: 'submit', key: 'k', tasks: [] }, says: 'tasks: ' },
     { why: 'a lease of a millisecond', input: { kind: 'configure', leaseMs: 1 }, says: 'leaseMs: ' },
+    {
+      why: 'a head that is a branch',
+      input: { kind: 'start-queue', queue: 'r', head: 'main' },
+      says: 'head: expected a full commit id',
+    },
+    {
+      why: 'a batch of 0',
+      input: submit({ id: 'a', worktree: { run: 'r', base: 'a'.repeat(40), batch: 0 } }),
+      says: 'tasks[0].worktree.batch: ',
+    },
     { why: 'a fence of 0', input: { kind: 'start', taskId: 'a', fence: 0 }, says: 'fence: ' },
     {
       why: 'a path outside',

@@ -48,6 +48,17 @@ describe('a role', () => {
     { body: { kind: 'pause', reason: 'x' }, least: 'operate', why: 'brakes' },
     { body: { kind: 'cancel', taskId: 't', reason: 'x' }, least: 'operate', why: "another worker's task" },
     { body: { kind: 'session-open', sessionId: 's' }, least: 'work', why: 'commands that are applied once' },
+    { body: { kind: 'take-queue', queue: 'r', holder: 'c' }, least: 'work', why: 'a claimant merges its work' },
+    {
+      body: { kind: 'decide-landing', queue: 'r', fence: 1, into: 'main', to: 'c' },
+      least: 'operate',
+      why: "the user's branch",
+    },
+    {
+      body: { kind: 'expire-queue', queue: 'r', fence: 1, renewedAt: 1 },
+      least: 'member',
+      why: "another worker's lease",
+    },
     { body: { kind: 'raise-level', level: 2 }, least: 'member', why: 'the level of all members' },
     {
       body: { kind: 'announce', memberId: 'n', url: 'wss://h:1' },
