@@ -32,7 +32,8 @@ export async function archiveRun(client: ClusterClient, folder: SwarmFolder, run
     const [detail, spec] = await Promise.all([client.query({ kind: 'task', id }), client.query({ kind: 'spec', id })]);
     if (detail !== null && spec !== null) tasks.push({ detail: inRun(detail), spec: inRun(spec) });
   }
-  saveArchive(folder, { run, tasks });
+  const queue = run.queue == null ? null : await client.query({ kind: 'queue', name: run.id });
+  saveArchive(folder, { run, tasks, ...(queue !== null && { queue }) });
 }
 
 /** Removes what a run that has ended no longer needs, including a private log. `keep` keeps its directory. */

@@ -5,7 +5,6 @@ import type { Decision } from '../tasks/decision.ts';
 import { hasEnded, RUN_LEVEL, type RunJson } from '../tasks/run.ts';
 import { isPrompt, type TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
-import type { LandOptions } from './actions.ts';
 import type { Decided } from './decide.ts';
 import {
   checkAgentVariables,
@@ -15,6 +14,7 @@ import {
   type WorkerChoice,
   withPromptExecutor,
 } from './delegated-plan.ts';
+import type { LandOptions } from './land-ended.ts';
 import type { Landing } from './landing.ts';
 import { checkNotWorker } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
@@ -51,12 +51,14 @@ export class DelegatedRuns {
 
   /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
   async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
-    const planned = await this.#plan(plan);
+    return this.#service.detach(await this.#withinLimits(await this.#plan(plan)), { ...DETACHED, budget });
+  }
+
+  async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {
     const overview = await this.#checkSwarm();
     checkBudgetLeft('the swarm', overview);
     checkSharedBudget(overview);
-    const settings = { ...planned.settings, sharesBudget: true };
-    return this.#service.detach({ ...planned, settings }, { ...DETACHED, budget });
+    return { ...planned, settings: { ...planned.settings, sharesBudget: true } };
   }
 
   /** Resumes a stopped run, detached, and retries its failed and parked tasks. */
@@ -110,7 +112,7 @@ export class DelegatedRuns {
     const { run, tasks } = await this.#service.get(name);
     const merged = tasks.filter((task) => task.merged);
     checkNotWorker('land', merged, this.#delegate.names);
-    return this.#service.land(run.key, options);
+    return this.#service.land(run.key, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
   }
 
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {

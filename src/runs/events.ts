@@ -22,7 +22,7 @@ export type RunEvent =
   | { readonly type: 'stopped' }
   /** The instances were killed, because `haltSignal` was aborted. */
   | { readonly type: 'halted' }
-  /** Output of the last `verify` before the result lands. */
+  /** Progress of landing, and the output of its `verify`. */
   | { readonly type: 'verify-output'; readonly text: string };
 
 export type RunListener = (event: RunEvent) => void;

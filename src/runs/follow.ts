@@ -20,6 +20,8 @@ interface FollowerOptions {
   readonly notifier?: Pick<Notifier, 'onAccount' | 'onBaseFailure' | 'onTasks'> | undefined;
   /** Whether a user can log in while the run waits. Otherwise the run ends when an expired login blocks all tasks. */
   readonly isAttended?: boolean;
+  /** Called when no task can progress. It may add one, which keeps the run open. `signal`: the run has settled. */
+  beforeClose?(signal: AbortSignal): Promise<void>;
 }
 
 /** How long running tasks may continue after an interrupt before they are released. */
@@ -40,6 +42,7 @@ export class RunFollower {
   /** The notices of the merge queue that were reported, or that precede this execution. */
   readonly #queueNotices = new Set<string>();
   #hasReadQueue = false;
+  readonly #settling = new AbortController();
   #held: RunFence | undefined;
   #phase: 'queueing' | 'following' | 'closing' | 'settled' = 'queueing';
   #resolveSettled: () => void = () => undefined;
@@ -94,6 +97,7 @@ export class RunFollower {
 
   /** Rejects `settled`. */
   fail(error: unknown): void {
+    this.#settling.abort();
     this.#rejectSettled(error);
   }
 
@@ -143,6 +147,7 @@ export class RunFollower {
 
   #settle(): void {
     this.#phase = 'settled';
+    this.#settling.abort();
     this.#resolveSettled();
   }
 
@@ -190,10 +195,13 @@ export class RunFollower {
   async #close(): Promise<void> {
     if (this.#held === undefined) return;
     this.#phase = 'closing';
+    await this.#options.beforeClose?.(this.#settling.signal);
+    if (this.#settling.signal.aborted) return;
     try {
       await this.#options.client.execute({ kind: 'close-run', ...this.#held }, PATIENT);
     } catch (error) {
       if (hasCode(error, 'WRONG_STATE')) {
+        if (this.#settling.signal.aborted) return;
         this.#phase = 'following';
         return this.#catchUp();
       }

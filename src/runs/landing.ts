@@ -1,14 +1,24 @@
-/** Delivers the result branch of a run: into a local branch, or as a pull request. */
+/** Delivers the result of a run: into a local branch, or as a pull request. */
 import type { PullRequestWork } from '../integrations/github/pull-request.ts';
 import { toolNamed } from '../integrations/import/tool.ts';
-import { SwarmError } from '../protocol/errors.ts';
+import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import type { RunResult, TaskSpec } from '../tasks/command.ts';
+import { isFinal } from '../tasks/completion.ts';
+import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
-import { takeResult } from '../workspace/branches.ts';
+import { mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
-import { type RunPlace, resultBranch } from '../workspace/place.ts';
+import { isTransient } from '../workspace/infrastructure.ts';
+import { isMergedInto, resultBranch } from '../workspace/place.ts';
+import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
+import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
+import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
+import { type Blocker, bringUpToDate, includeAdditions, landInto, type Mismatch } from './result-update.ts';
+import type { RunStore } from './run-store.ts';
+import { settingsOf } from './settings.ts';
 
 /** Where the merged work of a run is. */
 export interface Landing {
@@ -26,84 +36,238 @@ export interface Landing {
   readonly record?: RunResult;
 }
 
-interface LandingRequest {
-  /** `all`: no task is left. `pull-request`: some are, so no local branch is updated. `none`: only clean up. */
-  readonly delivery: 'all' | 'pull-request' | 'none';
-  /** A task as it was submitted, by bare id. */
-  specOf(id: string): Promise<TaskSpec | null>;
-  /** The tasks at the end of the run, with bare ids. */
-  readonly tasks: readonly TaskJson[];
-  /** Aborts `verify`, and prevents a pull request. */
+/** `all`: no task is left. `pull-request`: some are, so no local branch is updated. `none`: only the branches follow. */
+export type Delivery = 'all' | 'pull-request' | 'none';
+
+interface LanderOptions {
+  readonly context: RunContext;
+  readonly run: RunJson;
+  /** With the target of this landing. */
+  readonly worktrees: RunWorktrees;
+  readonly store: RunStore;
+  /** The run had ended before this landing. */
+  readonly hasEnded: boolean;
+  /** Aborts `verify` and waiting, and prevents a pull request. */
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
 }
 
-/**
- * Lands the result and removes merged worktrees. A local branch receives the result only if no task is left and the result
- * passes `verify` in a clean checkout.
- */
-export async function landRun(worktrees: RunWorktrees, request: LandingRequest): Promise<Landing> {
-  const { repository, run } = worktrees;
-  // The branches stay until the result is delivered, even if another branch already has it.
-  const isNeeded = request.delivery !== 'all' || request.tasks.some(({ merged }) => merged);
-  const { kept } = await cleanWorktrees(repository, {
-    run,
-    unfinished: new Set(isNeeded ? [run] : []),
-  });
-  const landing = await landResult(worktrees, request);
-  // The worktrees of unfinished tasks are expected to stay.
-  const completed = new Set(request.tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));
-  const lines = kept
-    .filter(({ state, task }) => state === 'uncommitted' && task !== null && completed.has(task))
-    .map(({ path }) => `kept ${path}: it contains uncommitted files (list them with "git status --ignored")`);
-  return { ...landing, lines: [...lines, ...landing.lines] };
-}
+type Outcome = Blocker | { readonly kind: 'interrupted' } | undefined;
 
-async function landResult(worktrees: RunWorktrees, request: LandingRequest): Promise<Landing> {
-  const { delivery, signal, specOf, tasks } = request;
-  const { repository, root, run, into, pullRequest } = worktrees;
-  const place = { repository, root, run };
-  const result = resultBranch(run);
-  const count = tasks.filter((task) => task.merged).length;
-  if (count === 0) return { result, into: null, lines: ['nothing was merged'] };
-  const merged = `merged ${count} of ${tasks.length} tasks`;
-  const notLanded = (...lines: readonly string[]): Landing => ({ result, into: null, lines });
-  if (pullRequest !== undefined && delivery !== 'none' && !signal.aborted) {
-    const specs = await Promise.all(tasks.map(({ id }) => specOf(id)));
-    const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
-    const opened = await landAsPullRequest({ place, plan: pullRequest, tasks, verify });
-    return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
+/** Lands one run. What lands is the head in its log, and the log records each step, so a successor can continue. */
+export class Lander {
+  readonly #options: LanderOptions;
+  readonly #notices = new Set<string>();
+  /** Why `prepare` failed for these commits. It is not verified a second time. */
+  #known: { readonly commits: string; readonly blocker: Blocker } | undefined;
+  #whyNoAgent: string | undefined;
+  #outcome: Outcome;
+
+  constructor(options: LanderOptions) {
+    this.#options = options;
   }
-  if (into === undefined || pullRequest !== undefined || delivery !== 'all') {
+
+  /** Whether `land` gave up because of the signal. */
+  get isInterrupted(): boolean {
+    return this.#outcome?.kind === 'interrupted';
+  }
+
+  /** What kept `land` from succeeding, if an agent can fix it. */
+  get mismatch(): Mismatch | undefined {
+    return isMismatch(this.#outcome) ? this.#outcome : undefined;
+  }
+
+  /**
+   * Brings the result of a running run up to date, if no task is left and its target has moved.
+   *
+   * @returns the task that the run needs before it can land.
+   */
+  async prepare(signal: AbortSignal): Promise<TaskSpec | undefined> {
+    const { context, store, worktrees } = this.#options;
+    const { into, pullRequest } = worktrees;
+    if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
+    const tasks = await store.tasks();
+    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#containsTarget(into))) return undefined;
+    const outcome = await this.#attempt(signal, async (result) => {
+      const commits = await this.#commits(into);
+      const blocker = await bringUpToDate(result, into);
+      this.#known = blocker && { commits, blocker };
+      return blocker;
+    });
+    if (!isMismatch(outcome) || signal.aborted) return undefined;
+    const task = whyNoMoreTasks(tasks) ?? (await planLandingTask(outcome, { context, run: await store.run(), store }));
+    this.#whyNoAgent = typeof task === 'string' ? task : undefined;
+    return typeof task === 'string' ? undefined : task;
+  }
+
+  /** Lets the branches follow the log, delivers the result, and records the outcome. A failure is in `record.error`. */
+  async land(delivery: Delivery): Promise<Landing> {
+    const { hasEnded, store } = this.#options;
+    const shown = new Set(hasEnded ? (await store.queue())?.notices : []);
+    const landing = await this.#deliver(delivery);
+    if (landing.record !== undefined) await store.recordResult(landing.record);
+    const notices = new Set([
+      ...((await store.queue())?.notices ?? []).filter((one) => !shown.has(one)),
+      ...this.#notices,
+    ]);
+    return { ...landing, lines: [...notices, ...landing.lines] };
+  }
+
+  /** Removes merged worktrees, and the branches unless they are still needed. Adds what it kept to the lines. */
+  async cleanUp(landing: Landing, delivery: Delivery): Promise<Landing> {
+    const { store, worktrees } = this.#options;
+    const { repository, run } = worktrees;
+    const tasks = await store.tasks();
+    // The branches stay until the result is delivered, even if another branch already has it.
+    const isNeeded = landing.into === null && (delivery !== 'all' || tasks.some(({ merged }) => merged));
+    const { kept } = await cleanWorktrees(repository, { run, unfinished: new Set(isNeeded ? [run] : []) });
+    // The worktrees of unfinished tasks are expected to stay.
+    const completed = new Set(tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));
+    const lines = kept
+      .filter(({ state, task }) => state === 'uncommitted' && task !== null && completed.has(task))
+      .map(({ path }) => `kept ${path}: it contains uncommitted files (list them with "git status --ignored")`);
+    return { ...landing, lines: [...lines, ...landing.lines] };
+  }
+
+  async #deliver(delivery: Delivery): Promise<Landing> {
+    const { signal, store, worktrees } = this.#options;
+    const { into, pullRequest, run } = worktrees;
+    const result = resultBranch(run);
+    const tasks = await store.tasks();
+    const count = tasks.filter((task) => task.merged).length;
+    const merged = `merged ${count} of ${tasks.length} tasks`;
+    const notLanded = (...lines: readonly string[]): Landing => ({ result, into: null, lines });
+    if (count > 0 && pullRequest !== undefined && (delivery === 'all' || (delivery !== 'none' && !signal.aborted))) {
+      const opened = await this.#openPullRequest(pullRequest, tasks);
+      return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
+    }
+    if (count > 0 && into !== undefined && pullRequest === undefined && delivery === 'all') {
+      const isKnown = this.#known?.commits === (await this.#commits(into));
+      this.#outcome = isKnown ? this.#known?.blocker : await this.#attempt(signal, (held) => landInto(held, into));
+      if (this.#outcome === undefined) return { result, into, lines: [`${merged} into ${into}`], record: { into } };
+      const { advice, reason, ...rest } = await this.#explain(this.#outcome);
+      const error = `${into} was not updated: ${reason}`;
+      return { ...notLanded(`${merged} into ${result}, but ${error}`, ...advice), record: { error }, ...rest };
+    }
+    await this.follow();
+    if (count === 0) return notLanded('nothing was merged');
+    const open = tasks.find((task) => isLandingTask(task) && task.state !== 'completed');
+    if (open !== undefined && into !== undefined && delivery === 'pull-request') {
+      const error = `${into} was not updated: it has new commits, and task ${open.id} is ${open.state}`;
+      const advice = `to merge the result: ${await mergeCommand(worktrees, into, result)}`;
+      return { ...notLanded(`${merged} into ${result}, but ${error}`, advice), record: { error } };
+    }
     const land =
       delivery === 'all' ? [`to land it on the current branch and clean up: raft-manager runs land ${run}`] : [];
     return notLanded(`${merged} into ${result}`, ...land, `to merge the result: git merge ${result}`);
   }
-  const outcome = await takeResult(place, { into, check: (commit) => verifyLanding(place, commit, request) });
-  if (outcome.kind === 'rejected' || outcome.kind === 'by-hand') {
-    const failure = `${merged} into ${result}, but ${into} was not updated: ${outcome.reason}`;
-    const record = { error: `${into} was not updated: ${outcome.reason}` };
-    if (outcome.kind === 'by-hand') return { ...notLanded(failure, `to merge the result: ${outcome.command}`), record };
-    return { ...notLanded(failure, `fix the failure on ${result}, then merge that branch`), record, verified: false };
+
+  /** Lets the branches follow the log, without waiting for a lock or a remote. Returns notices for the user. */
+  async follow(): Promise<readonly string[]> {
+    const { run, store } = this.#options;
+    if ((await store.queue()) === undefined) return [];
+    await withResult(this.#resultOptions(AbortSignal.abort()), async () => undefined).catch((error: unknown) => {
+      if (!hasCode(error, 'STOPPED', 'BAD_INPUT')) throw error;
+      const reason = messageOf(error);
+      this.#notices.add(`${resultBranch(run.id)} may lack merged work until the run is resumed or landed: ${reason}`);
+    });
+    return [...this.#notices];
   }
-  await cleanWorktrees(repository, { run });
-  return { result, into, lines: [`${merged} into ${into}`], record: { into } };
+
+  async #openPullRequest(
+    plan: PullRequestWork['plan'],
+    tasks: readonly TaskJson[],
+  ): Promise<Omit<Landing, 'into' | 'result'>> {
+    const { signal, store, worktrees } = this.#options;
+    const outcome = await this.#attempt(signal, async (held) => held.edit && includeAdditions(held));
+    this.#outcome = outcome ?? (signal.aborted ? { kind: 'interrupted' } : undefined);
+    if (this.#outcome !== undefined) {
+      const { advice, reason, ...rest } = await this.#explain(this.#outcome);
+      const error = `failed to open a pull request: ${reason}`;
+      return { lines: [error, ...advice], record: { error }, ...rest };
+    }
+    const specs = await Promise.all(tasks.map(({ id }) => store.spec(id)));
+    const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
+    const { repository, root, run } = worktrees;
+    const place = { repository, root, run, head: (await store.queue())?.head };
+    return landAsPullRequest({ place, plan, tasks, verify });
+  }
+
+  async #explain(
+    outcome: NonNullable<Outcome>,
+  ): Promise<{ readonly reason: string; readonly advice: readonly string[]; readonly verified?: false }> {
+    const { hasEnded, run, worktrees } = this.#options;
+    const land = `raft-manager runs land ${run.id}`;
+    if (outcome.kind === 'interrupted') {
+      return {
+        reason: 'interrupted',
+        advice: [`to continue: ${hasEnded ? land : `raft-manager runs resume ${run.id}`}`],
+      };
+    }
+    const verified = outcome.kind === 'failing' || outcome.kind === 'incompatible' ? (false as const) : undefined;
+    if (!isMismatch(outcome))
+      return { reason: outcome.reason, advice: outcome.advice.split('\n'), ...present({ verified }) };
+    const reason =
+      outcome.kind === 'conflict'
+        ? `its new commits conflict with the result in ${filesText(outcome.files)}`
+        : `with its new commits, ${outcome.reason}`;
+    const agent =
+      this.#whyNoAgent === undefined
+        ? `to let an agent fix this: ${land}`
+        : `no agent can fix this: ${this.#whyNoAgent}`;
+    const merge = `to merge the result: ${await mergeCommand(worktrees, outcome.into, resultBranch(run.id))}`;
+    return { reason, advice: hasEnded ? [merge] : [agent, merge], ...present({ verified }) };
+  }
+
+  /** An error of git is a reason not to land. An error of the log is thrown. */
+  async #attempt(signal: AbortSignal, use: (result: HeldResult) => Promise<Blocker | undefined>): Promise<Outcome> {
+    try {
+      return await withResult(this.#resultOptions(signal), use);
+    } catch (error) {
+      if (signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
+      if (!hasCode(error, 'BAD_INPUT') && !isTransient(error)) throw error;
+      const advice = `to try again: raft-manager runs land ${this.#options.run.id}`;
+      return { kind: 'obstacle', reason: messageOf(error), advice };
+    }
+  }
+
+  #resultOptions(signal: AbortSignal): ResultOptions {
+    const { context, hasEnded, onEvent, run, store, worktrees } = this.#options;
+    const settings = settingsOf(context.project, run);
+    return {
+      place: { repository: worktrees.repository, root: worktrees.root, run: run.id },
+      base: run.base ?? 'HEAD',
+      remote: settings.worktrees?.remote,
+      environment: context.environment,
+      verifyJobs: settings.roster.verifyJobs,
+      onNotice: (notice) => this.#notices.add(notice),
+      ...{ hasEnded, onEvent, signal, store },
+    };
+  }
+
+  async #commits(into: string): Promise<string> {
+    const { store, worktrees } = this.#options;
+    return `${(await store.queue())?.head} ${await tipOf(worktrees, into)}`;
+  }
+
+  /** False if that is not known. */
+  async #containsTarget(into: string): Promise<boolean> {
+    const { store, worktrees } = this.#options;
+    const [queue, target] = await Promise.all([store.queue(), tipOf(worktrees, into)]);
+    if (target === undefined) return true;
+    return queue !== undefined && isMergedInto(worktrees, target, queue.head).catch(() => false);
+  }
 }
 
-/** Runs the `setup` and `verify` of the last verified task on the result. Returns the cause of a failure. */
-async function verifyLanding(
-  place: RunPlace,
-  commit: string,
-  { onEvent, signal, specOf, tasks }: LandingRequest,
-): Promise<string | undefined> {
-  const { verifyResult } = await import('../swarm/worker/verify-result.ts');
-  const last = tasks
-    .filter(({ verified }) => verified)
-    .toSorted((a, b) => (b.finishedIndex ?? 0) - (a.finishedIndex ?? 0))
-    .at(0);
-  const task = (last && (await specOf(last.id))) ?? undefined;
-  const onOutput = (text: string): void => onEvent({ type: 'verify-output', text });
-  return task && verifyResult(place, commit, { task, signal, onOutput });
+function isMismatch(outcome: Outcome): outcome is Mismatch {
+  return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
+}
+
+const MAX_NAMED_FILES = 5;
+
+function filesText(files: readonly string[]): string {
+  const more = files.length > MAX_NAMED_FILES ? ` and ${files.length - MAX_NAMED_FILES} more files` : '';
+  return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
 }
 
 async function landAsPullRequest(work: PullRequestWork): Promise<Pick<Landing, 'lines' | 'pullRequest' | 'record'>> {

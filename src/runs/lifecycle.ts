@@ -5,25 +5,27 @@ import { hasCode, ifCode, ifSwarmError, isInputError, messageOf, SwarmError } fr
 import { present } from '../protocol/present.ts';
 import { rmSync } from '../shell/files.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
-import { findRun } from '../swarm/client/run-scope.ts';
 import { type Host, openHost } from '../swarm/cluster/host.ts';
 import { withStartLock } from '../swarm/cluster/start-lock.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { saveRunCosts } from '../swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, removeRun, runFolderOf, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
 import type { RunFence } from '../tasks/command.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
+import { hasEnded } from '../tasks/run.ts';
 import { spendingOf } from '../tasks/spending.ts';
+import type { TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
+import { readResultTip } from '../workspace/result-branch.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { RunFollower } from './follow.ts';
-import { landRun } from './landing.ts';
+import { Lander } from './landing.ts';
 import { takeRunLock } from './lock.ts';
 import { placeRun } from './placement.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './report.ts';
+import { logStore } from './run-store.ts';
 import { worktreesOf } from './settings.ts';
 import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
 
@@ -89,7 +91,8 @@ export async function executeRun(
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     else saveFailureOutput(folder, report.tasks);
     // A user who interrupts a run needs no notification of its end.
-    await notifier?.end(host.signal.aborted ? undefined : summaryOf(report));
+    const summary = [summaryOf(report), ...(report.landing?.record?.error === undefined ? [] : ['not landed'])];
+    await notifier?.end(host.signal.aborted ? undefined : summary.join(', '));
     return report;
   } catch (error) {
     await notifier?.end(messageOf(error));
@@ -118,6 +121,9 @@ class HostedRun {
   /** The parts of the session that exist so far. */
   #parts: Partial<Session> = {};
   #mayBeInLog: boolean;
+  #lander: Lander | undefined;
+  /** The latest update of the result before the run closes. */
+  #preparing: Promise<void> | undefined;
 
   constructor(run: PlannedRun, execution: Execution) {
     this.#run = run;
@@ -163,7 +169,11 @@ class HostedRun {
       onNotice: (notice) => follower.onNotice(notice),
       onRelinked: () => follower.onReconnected(),
     });
-    const follower = new RunFollower({ ...this.#execution, client, key: run.key });
+    const beforeClose = (settled: AbortSignal): Promise<void> => {
+      this.#preparing = this.#prepareLanding(client, settled);
+      return this.#preparing;
+    };
+    const follower = new RunFollower({ ...this.#execution, beforeClose, client, key: run.key });
     const host = await openHost({
       folder: swarm,
       assignment: { runKey: run.key, workers: run.settings.roster, ...present({ staleFence: run.staleFence }) },
@@ -200,6 +210,8 @@ class HostedRun {
     const { runId } = held;
     const start = async (): Promise<void> => {
       await follower.begin(held);
+      this.#lander = await this.#openLander(client, held);
+      await startResult(this.#run, runId);
       await queueTasks(client, this.#run, { review, runId, warn: context.warn });
       const { changed, name, resumedIn } = this.#run;
       if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);
@@ -213,29 +225,50 @@ class HostedRun {
     await Promise.race([follower.settled, whenAborted(signal).then(() => follower.drain())]);
   }
 
+  /** Undefined for a run without worktrees. */
+  async #openLander(client: ClusterClient, { runId }: RunFence): Promise<Lander | undefined> {
+    const { context, onEvent, signal } = this.#execution;
+    const store = logStore(client, runId);
+    if (this.#run.settings.worktrees === undefined) return undefined;
+    const run = await store.run();
+    const worktrees = worktreesOf(context.project, run);
+    return worktrees && new Lander({ context, hasEnded: false, onEvent, run, signal, store, worktrees });
+  }
+
+  /** A conflict with the target needs an agent, so the result is updated while the run still takes tasks. */
+  async #prepareLanding(client: ClusterClient, settled: AbortSignal): Promise<void> {
+    const task = await this.#lander?.prepare(AbortSignal.any([this.#execution.signal, settled]));
+    if (task === undefined) return;
+    // The run may have been cancelled.
+    await client
+      .execute({ kind: 'submit', key: `landing/${task.id}`, tasks: [task] }, PATIENT)
+      .catch(ifCode('WRONG_STATE'));
+  }
+
   async #conclude({ client, follower, held, host }: Session): Promise<RunReport> {
     const { context, onEvent, signal, withPatches } = this.#execution;
-    const read = async (): Promise<RunJson> =>
-      findRun(await client.query({ kind: 'runs', runId: held.runId }, PATIENT), held.runId);
+    const store = logStore(client, held.runId);
+    await this.#preparing;
     const isLanding = await closeOrStop(client, held);
-    const tasks = await client.query({ kind: 'tasks' }, PATIENT);
     const { coordinator = null, elections, term } = follower.leadership;
     const durationMs = Date.now() - this.#startedAt;
+    // Draining releases the tasks that are still running.
+    const stopped = await store.tasks();
     onEvent({ type: 'stopping' });
-    const closed = await read();
-    const worktrees = worktreesOf(context.project, closed);
+    const closed = await store.run();
+    const lander = this.#lander;
     // Workers remove their worktrees after they have reported a task.
-    if (worktrees !== undefined) await host.drain();
-    // Landing may delete the branches.
-    const changes = worktrees && withPatches ? await readPatches(worktrees, tasks) : undefined;
-    const specOf = (id: string) => client.query({ kind: 'spec', id }, PATIENT);
+    if (lander !== undefined) await host.drain();
     const isHalted = signal.aborted || closed.state === 'cancelled';
     const delivery = isLanding ? 'all' : isHalted ? 'none' : 'pull-request';
-    const landing = worktrees && (await landRun(worktrees, { delivery, onEvent, signal, specOf, tasks }));
-    const result = landing?.record;
-    if (result !== undefined) await client.execute({ kind: 'land-run', runId: held.runId, result }, PATIENT);
-    if (isLanding) await client.execute({ kind: 'finish-run', ...held }, PATIENT);
-    const run = await read();
+    const landed = await lander?.land(delivery);
+    const tasks = lander === undefined ? stopped : withMerged(stopped, await store.tasks());
+    const worktrees = worktreesOf(context.project, closed);
+    // Cleaning up may delete the branches.
+    const changes = worktrees && withPatches ? await readPatches(worktrees, tasks) : undefined;
+    const landing = landed && (await lander?.cleanUp(landed, delivery));
+    if (isLanding) await client.execute({ kind: lander?.isInterrupted ? 'stop-run' : 'finish-run', ...held }, PATIENT);
+    const run = await store.run();
     await archiveRun(client, this.#folder, run);
     const outcome = {
       run,
@@ -259,6 +292,19 @@ class HostedRun {
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
     return new SwarmError(error.code, `${error.message}; ${remedy}`);
   }
+}
+
+/** The first task would start the result at its own base, which may not be that of the run. */
+async function startResult({ base, settings, tasks }: PlannedRun, run: string): Promise<void> {
+  if (base === undefined || settings.worktrees === undefined) return;
+  if (tasks.every(({ worktree }) => worktree === undefined || worktree.base === base)) return;
+  await readResultTip({ ...settings.worktrees, run }, { base });
+}
+
+/** Landing completes tasks whose merge was decided, and gives restacked tasks new commits. */
+function withMerged(stopped: readonly TaskJson[], latest: readonly TaskJson[]): readonly TaskJson[] {
+  const merged = new Map(latest.filter((task) => task.merged).map((task) => [task.id, task]));
+  return stopped.map((task) => merged.get(task.id) ?? task);
 }
 
 /** Returns whether the run is landing. Tasks may have finished during the grace period of an interrupt. */

@@ -1,6 +1,7 @@
 /** The outcome of a run, in the forms that all surfaces share. */
 import { join } from 'node:path';
 import { elapsed } from '../protocol/duration.ts';
+import { present } from '../protocol/present.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
@@ -37,9 +38,9 @@ export interface RunChanges {
   readonly omitted: number;
 }
 
-/** Whether all tasks are completed and the result has not failed verification. */
+/** Whether all tasks are completed and the result has landed if it was to. */
 export function hasSucceeded({ landing, run, tasks }: RunReport): boolean {
-  return run.state !== 'cancelled' && allCompleted(tasks) && landing?.verified !== false;
+  return run.state === 'finished' && allCompleted(tasks) && landing?.record?.error === undefined;
 }
 
 /** The state of a task after its run has stopped, when no task is running. */
@@ -72,12 +73,13 @@ export function reportJson(report: RunReport): unknown {
   const { completed, failed, cancelled, blocked, parked } = countStates(tasks);
   const summary = { completed, failed, cancelled, blocked, parked };
   const priced = tasks.map((task) => ({ ...task, costUsd: task.usage === null ? null : costUsdOf(task.usage) }));
-  const { lines: _lines, record: _record, ...result } = landing ?? { lines: [] };
+  const { lines: _lines, record, ...result } = landing ?? { lines: [], record: undefined };
   return {
     run: run.id,
     state: run.state,
     ...rest,
     ...result,
+    ...present({ landingError: record?.error }),
     tasks: priced,
     usage: sumUsage(tasks),
     budgetExhausted,

@@ -5,10 +5,10 @@ import type { TaskSpec } from '../tasks/command.ts';
 import type { Decision } from '../tasks/decision.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import type { LandOptions } from './actions.ts';
 import { withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { DecideContext, Decided } from './decide.ts';
+import type { LandOptions } from './land-ended.ts';
 import type { Landing } from './landing.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
 import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf } from './plan.ts';
@@ -144,7 +144,7 @@ export class RunService {
 
   /** See `landEndedRun`. */
   async land(name: string, options: LandOptions = {}): Promise<Landing> {
-    const { landEndedRun } = await import('./actions.ts');
+    const { landEndedRun } = await import('./land-ended.ts');
     return landEndedRun(this.#context, name, options);
   }
 

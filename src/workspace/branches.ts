@@ -1,6 +1,7 @@
-import { SwarmError } from '../protocol/errors.ts';
+import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
+import { lockError } from './infrastructure.ts';
 import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -11,44 +12,54 @@ export interface Obstacle {
   readonly command: string;
 }
 
-/** `commit`: the tip of `into`, which has all work of the run. */
-export type TakeOutcome =
-  | { readonly kind: 'taken'; readonly commit: string }
-  | ({ readonly kind: 'by-hand' } & Obstacle)
-  /** By `check`. */
-  | { readonly kind: 'rejected'; readonly reason: string };
+/** A branch may be given as `refs/heads/NAME`. */
+function shortName(branch: string): string {
+  return branch.replace(/^refs\/heads\//, '');
+}
 
-export interface TakeOptions {
-  readonly into: string;
-  /** Called before the branch moves to `commit`. Returns why it must not. */
-  check?(commit: string): Promise<string | undefined>;
+/** The tip of a local branch; undefined if it does not exist. */
+export function tipOf(place: Repository, branch: string): Promise<string | undefined> {
+  return commitOf(place, `refs/heads/${shortName(branch)}`);
 }
 
 /**
- * Fast-forwards a branch to the result of a run, creating it if needed. If that is impossible or would overwrite the
- * user's changes, the outcome has the command to run manually.
+ * Moves a branch of the user to `to` if it is still at `from`, which `to` contains. Without `from` it creates the branch.
  *
- * @throws SwarmError BAD_INPUT when the name cannot be that of a branch, or as `moveForward`.
+ * @returns `stale` if another process has moved the branch.
+ * @throws SwarmError BAD_INPUT, which is transient if the branch or the index of its checkout is locked.
  */
-export async function takeResult(place: RunPlace, { check, into }: TakeOptions): Promise<TakeOutcome> {
-  const branch = into.replace(/^refs\/heads\//, '');
-  const result = resultBranch(place.run);
-  const to = (await gitAt(place, ['rev-parse', '--verify', `refs/heads/${result}`])).stdout.trim();
-  const from = await commitOf(place, `refs/heads/${branch}`);
-  if (from !== undefined && (await isMergedInto(place, to, from))) return { kind: 'taken', commit: from };
-  if (from !== undefined && !(await isMergedInto(place, from, to))) {
-    const checkout = (await checkoutOf(place, branch)) ?? place.repository;
-    const command = `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${result}`;
-    return { kind: 'by-hand', reason: `${branch} has commits that are not in the result branch`, command };
+export async function advanceBranch(
+  place: Repository,
+  name: string,
+  { from, to }: { readonly from: string | undefined; readonly to: string },
+): Promise<'moved' | 'stale' | Obstacle> {
+  const branch = shortName(name);
+  const isStale = async (): Promise<boolean> => (await tipOf(place, branch)) !== from;
+  if (await isStale()) return 'stale';
+  try {
+    if (from === undefined) await gitAt(place, ['branch', '--no-track', branch, to]);
+    const obstacle = from === undefined ? undefined : await moveForward(place, branch, { from, to });
+    if (obstacle === undefined) return 'moved';
+    const locked = lockError(`update ${branch}`, obstacle.reason);
+    if (locked !== undefined) throw locked;
+    return (await isStale()) ? 'stale' : obstacle;
+  } catch (error) {
+    if (hasCode(error, 'BAD_INPUT') && (await isStale())) return 'stale';
+    throw error;
   }
-  const reason = await check?.(to);
-  if (reason !== undefined) return { kind: 'rejected', reason };
-  if (from === undefined) {
-    await gitAt(place, ['branch', '--no-track', branch, to]);
-    return { kind: 'taken', commit: to };
-  }
-  const obstacle = await moveForward(place, branch, { from, to });
-  return obstacle === undefined ? { kind: 'taken', commit: to } : { kind: 'by-hand', ...obstacle };
+}
+
+/** The command with which the user merges `source` into a branch. */
+export async function mergeCommand(place: Repository, name: string, source: string): Promise<string> {
+  const branch = shortName(name);
+  const checkout = (await checkoutOf(place, branch)) ?? place.repository;
+  return `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${source}`;
+}
+
+/** Whether two commits have the same tree. */
+export async function haveSameFiles(place: Repository, commits: readonly [string, string]): Promise<boolean> {
+  const { stdout } = await gitAt(place, ['rev-parse', ...commits.map((commit) => `${commit}^{tree}`)]);
+  return new Set(stdout.trim().split('\n')).size === 1;
 }
 
 /**
@@ -70,7 +81,7 @@ export async function moveForward(
   }
   const command = `git -C ${shellWord(checkout)} merge --ff-only --no-overwrite-ignore ${to}`;
   const status = await runGit(['status', '--porcelain', '--untracked-files=no'], { cwd: checkout });
-  if (status.stdout !== '') {
+  if (status.stdout !== '' && !(await hasFilesOf(checkout, to))) {
     return { reason: `${branch} is checked out in ${checkout} and has uncommitted changes`, command };
   }
   // By default git replaces an ignored file of the user with a committed one of the same name.
@@ -80,6 +91,15 @@ export async function moveForward(
     exitCodes: [1, 128],
   });
   return exitCode === 0 ? undefined : { reason: `git merge failed in ${checkout}: ${output.trim()}`, command };
+}
+
+/** Git updates the files before the branch, so a fast-forward that was killed or met a lock leaves this state. */
+async function hasFilesOf(checkout: string, commit: string): Promise<boolean> {
+  for (const against of [['--cached', commit], []]) {
+    const { exitCode } = await runGit(['diff', '--quiet', ...against, '--'], { cwd: checkout, exitCodes: [1] });
+    if (exitCode !== 0) return false;
+  }
+  return true;
 }
 
 /** The directory in which a branch is checked out. */

@@ -1,12 +1,11 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ifMissing } from '../protocol/errors.ts';
-import { rm, writeFile } from '../shell/files.ts';
+import { rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
 import { removeAll } from './clean-up.ts';
-import { gitIn, type RunPlace, type Worktree } from './place.ts';
-import { changeRecord, recordFolder } from './record.ts';
-import { MERGE_FOLDER, type OpenOptions, populate, writeExcludes } from './worktree.ts';
+import { gitIn, type Worktree } from './place.ts';
+import { changeRecord } from './record.ts';
+import { type OpenOptions, populate, writeExcludes } from './worktree.ts';
 
 /**
  * Deletes everything in a worktree, then checks out `commit` and copies the files of `.worktreeinclude`. The next
@@ -23,18 +22,4 @@ export async function makeClean(worktree: Worktree, commit: string, { signal }: 
   await writeExcludes(place, record);
   await gitIn(worktree, ['update-ref', '--no-deref', 'HEAD', commit], { signal });
   await populate(worktree, signal);
-}
-
-/** Records that `commit` has passed `verify` in a clean checkout. The caller has opened the run's merge folder. */
-export async function markVerified(place: RunPlace, commit: string): Promise<void> {
-  await writeFile(markOf(place), `${commit}\n`, { mode: 0o600 });
-}
-
-/** True if `commit` is the last one that has passed `verify` in the run's clean checkout on this machine. */
-export async function isVerified(place: RunPlace, commit: string): Promise<boolean> {
-  return (await readFile(markOf(place), 'utf8').catch(ifMissing)) === `${commit}\n`;
-}
-
-function markOf(place: RunPlace): string {
-  return join(recordFolder(place, MERGE_FOLDER), 'verified');
 }

@@ -42,7 +42,9 @@ export const STORIES = [
   'service',
   'standby',
   'worktrees',
-].map((name) => `test/e2e/cli/${name}.test.ts`);
+]
+  .map((name) => `test/e2e/cli/${name}.test.ts`)
+  .concat('test/e2e/runs/land-ended.test.ts', 'test/e2e/runs/landing.test.ts');
 
 /** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
 export const LINUX_ONLY = [

@@ -1,13 +1,13 @@
 import { Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { LandOptions } from '../../runs/actions.ts';
 import { describeRun } from '../../runs/history.ts';
+import type { LandOptions } from '../../runs/land-ended.ts';
 import type { ResumeOptions } from '../../runs/resume.ts';
 import { RunService } from '../../runs/service.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
 import { compactOption } from '../compact-etcd.ts';
-import { Interrupts } from '../exit.ts';
+import { Interrupts, warn } from '../exit.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
@@ -35,7 +35,7 @@ export function defineRuns(runs: Command): void {
     withReach(new Command('land'), 'raft-manager runs land plan-1226-0605 --into main')
       .description('merge the result of a finished or cancelled run into a branch, or open a pull request')
       .argument('<run>', RUN)
-      .option('--into <branch>', "branch to fast-forward (default: the run's target, or the current branch)")
+      .option('--into <branch>', "branch to land on (default: the run's target, or the current branch)")
       .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
       .action(landRun),
     withReach(new Command('delete'), 'raft-manager runs delete plan-1226-0605')
@@ -116,7 +116,10 @@ async function landRun(name: string, options: ReachOptions & Pick<LandOptions, '
       into: options.into,
       pr: options.pr,
       signal: interrupts.signal,
-      onEvent: (event) => void (event.type === 'verify-output' && process.stderr.write(event.text)),
+      onEvent(event) {
+        if (event.type === 'verify-output') process.stderr.write(event.text);
+        if (event.type === 'warning') warn(event.text);
+      },
     });
     printResult(options, { run: id, result, into, pullRequest: pullRequest ?? null }, () =>
       lines.flatMap((line) => plainLines(line)),

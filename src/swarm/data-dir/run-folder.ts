@@ -6,6 +6,7 @@ import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdirSync, rmSync } from '../../shell/files.ts';
 import { holderOf, lockFolder } from '../../storage/folder-lock.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
+import type { QueueRecord } from '../../tasks/queue-record.ts';
 import type { RunJson } from '../../tasks/run.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { readIfThere, writeWhole } from './files.ts';
@@ -56,6 +57,8 @@ export interface RunArchive {
   readonly run: RunJson;
   /** With full ids. */
   readonly tasks: readonly { readonly detail: TaskDetail; readonly spec: TaskSpec }[];
+  /** Its merge queue, with which it can still land. */
+  readonly queue?: QueueRecord;
 }
 
 const ORDER = 'order.json';

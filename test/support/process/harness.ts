@@ -46,6 +46,7 @@ export interface Command {
   readonly pid: number;
   /** What it has written so far. */
   stdout(): string;
+  stderr(): string;
   readonly ended: Promise<Ended>;
   signal(name: NodeJS.Signals): void;
 }
@@ -142,6 +143,7 @@ function follow(child: ChildProcess): Command {
   return {
     pid: child.pid ?? 0,
     stdout: () => stdout,
+    stderr: () => stderr,
     get ended() {
       return waitFor(describe, ended);
     },

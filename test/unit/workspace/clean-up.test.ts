@@ -1,7 +1,6 @@
 import { chmodSync, cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { takeResult } from '../../../src/workspace/branches.ts';
 import { cleanWorktrees, closeWorktree, listWorktrees, sizesOf } from '../../../src/workspace/clean-up.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { committed, finish, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
@@ -46,7 +45,7 @@ test('lists what each run has left, and removes all of a run once its result was
     { reason: expect.stringContaining('uncommitted changes') },
   ]);
   rmSync(join(open.path, 'c.txt'));
-  expect(await takeResult(place, { into: 'main' })).toMatchObject({ kind: 'taken' });
+  repository.git('merge', '--quiet', '--ff-only', 'raft/r1/result');
   expect((await cleanWorktrees(top, { run: 'r1' })).branches).toHaveLength(3);
   expect(repository.git('branch', '--format=%(refname:short)')).toBe('main');
   expect(existsSync(place.root)).toBe(false);
@@ -186,37 +185,6 @@ test('a copied repository does not remove the worktrees of the original', async 
   await cleanWorktrees(copy, { run: 'r1', force: true });
   expect(existsSync(join(worktree.path, 'a.txt'))).toBe(true);
   expect(await listWorktrees(repository.top)).toMatchObject([{ task: null }, { task: 't', path: worktree.path }]);
-});
-
-test('the result is taken only where nothing of a person is in the way', async () => {
-  const repository = await startedRun({ 'a.txt': 'a\n' });
-  const { place, top } = repository;
-  (await finish(place, 't', { 'a.txt': 'b\n' })).release();
-  const result = repository.git('rev-parse', 'raft/r1/result');
-  const taken = { kind: 'taken', commit: result };
-
-  write(top, { 'a.txt': 'mine\n' });
-  expect(await takeResult(place, { into: 'main' })).toEqual({
-    kind: 'by-hand',
-    reason: expect.stringContaining('uncommitted changes'),
-    command: `git -C ${top} merge --ff-only --no-overwrite-ignore ${result}`,
-  });
-  repository.git('checkout', '--quiet', 'a.txt');
-  expect(await takeResult(place, { into: 'main' })).toEqual(taken);
-  expect(repository.git('status', '--porcelain')).toBe('');
-  expect(await takeResult(place, { into: 'main' })).toEqual(taken);
-  expect(await takeResult(place, { into: 'new/branch' })).toEqual(taken);
-
-  repository.git('branch', 'behind', 'main~1');
-  expect(await takeResult(place, { into: 'behind' })).toEqual(taken);
-  expect(repository.git('rev-parse', 'behind')).toBe(result);
-
-  repository.git('checkout', '--quiet', '-b', 'other', 'main~1');
-  repository.commit({ 'c.txt': '' });
-  expect(await takeResult(place, { into: 'other' })).toMatchObject({
-    kind: 'by-hand',
-    command: expect.stringContaining('git merge raft/r1/result'),
-  });
 });
 
 test('removes folders that may not be written to', async () => {

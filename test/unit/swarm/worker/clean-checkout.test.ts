@@ -1,9 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { landRun } from '../../../../src/runs/landing.ts';
-import { isFinal } from '../../../../src/tasks/completion.ts';
-import { toJson } from '../../../../src/tasks/task.ts';
 import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
@@ -21,16 +18,10 @@ const NEEDS_IGNORED = { 'src/lib/util.sh': 'true\n', 'main.sh': '. src/lib/util.
 
 const worktreeOf = ({ repository }: WorktreeSwarm, id: string): string => join(repository.place.root, 'r1', id);
 
-/** As `run` ends with `into: main`. */
-function end({ log, repository }: WorktreeSwarm) {
-  const records = [...log.machine.tasks.values()];
-  const specOf = async (id: string) => log.machine.tasks.get(id)?.spec ?? null;
-  const tasks = records.map(toJson);
-  const { signal } = new AbortController();
-  return landRun(
-    { ...repository.place, into: 'main' },
-    { delivery: isFinal(tasks) ? 'all' : 'none', signal, specOf, tasks, onEvent: () => undefined },
-  );
+/** Merges the result by hand and cleans up. Returns the worktrees that are kept. */
+async function end({ repository }: WorktreeSwarm): Promise<readonly (string | null)[]> {
+  repository.git('merge', '--quiet', '--ff-only', 'raft/r1/result');
+  return (await cleanWorktrees(repository.top, { run: 'r1' })).kept.map(({ path }) => path);
 }
 
 describe('work that needs a file which git ignores', () => {
@@ -61,7 +52,7 @@ describe('work that needs a file which git ignores', () => {
       expect.stringContaining('were not committed: src/lib/util.sh\n'),
     ]);
     await swarm.stop('agent-1');
-    expect(await end(swarm)).toMatchObject({ into: 'main', lines: ['merged 1 of 1 tasks into main'] });
+    expect(await end(swarm)).toEqual([]);
     expect(read(swarm.repository.top, 'src/lib/util.sh')).toBe('true\n');
     expect(existsSync(worktreeOf(swarm, 'fix'))).toBe(false);
   });
@@ -70,8 +61,7 @@ describe('work that needs a file which git ignores', () => {
     const swarm = new WorktreeSwarm(PLAN);
     await swarm.work({ fix: writes(NEEDS_IGNORED, { 'main.sh': ': inlined\n' }) });
     await swarm.stop('agent-1');
-    const { into, lines } = await end(swarm);
-    expect([into, lines[0]]).toEqual(['main', expect.stringContaining(`kept ${worktreeOf(swarm, 'fix')}: `)]);
+    expect(await end(swarm)).toEqual([worktreeOf(swarm, 'fix')]);
     expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
   });
 
@@ -116,35 +106,4 @@ test.each([
   const { first, second } = await swarm.work({ first: writes({ 'b.txt': '' }), second: remove }, specs);
   expect(first?.state).toBe('completed');
   expect(second).toMatchObject({ state: 'parked', reason: expect.stringMatching(/^in a clean checkout, /) });
-});
-
-describe('into', () => {
-  test.each([
-    { why: 'the merge is not verified again', text: undefined, runs: 2, into: 'main' },
-    { why: 'a later commit on the result is verified', text: ': fine\n', runs: 3, into: 'main' },
-    { why: 'a later commit that fails does not land', text: 'false\n', runs: 3, into: null },
-  ])('$why', async ({ into, runs, text }) => {
-    const swarm = new WorktreeSwarm({ ...PLAN, verify: 'echo >> "$RUNS"; cat main.* | bash' });
-    const { repository } = swarm;
-    const env = { RUNS: join(repository.folder, 'runs') };
-    await swarm.work({ fix: writes({ 'b.txt': '' }) }, { fix: { env } });
-    await swarm.stop('agent-1');
-    if (text !== undefined) {
-      repository.git('switch', '--quiet', 'raft/r1/result');
-      repository.commit({ 'main.sh': text });
-      repository.git('switch', '--quiet', 'main');
-    }
-    expect(await end(swarm)).toMatchObject(into === null ? { into, verified: false } : { into });
-    expect(read(env.RUNS)).toHaveLength(runs);
-    expect(existsSync(join(repository.top, 'b.txt'))).toBe(into !== null);
-  });
-
-  test('does not overwrite an ignored file of the user', async () => {
-    const swarm = new WorktreeSwarm(PLAN);
-    write(swarm.repository.top, { 'lib/util.sh': 'mine' });
-    await swarm.work({ fix: writes({ '.gitignore': '', 'lib/util.sh': 'theirs' }) });
-    await swarm.stop('agent-1');
-    expect(await end(swarm)).toMatchObject({ into: null });
-    expect(read(swarm.repository.top, 'lib/util.sh')).toBe('mine');
-  });
 });

@@ -1,0 +1,157 @@
+/** Lands a run that has ended, from outside its host. */
+import { SwarmError } from '../protocol/errors.ts';
+import { shellWord } from '../shell/processes.ts';
+import { hasUnfinishedSwarm, type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import { hasEnded, type RunJson } from '../tasks/run.ts';
+import type { TaskJson } from '../tasks/task.ts';
+import { checkBranchName, currentBranch, hasCommits, tipOf } from '../workspace/branches.ts';
+import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
+import { type RunEntry, withCatalog } from './catalog.ts';
+import { withRunClient } from './connect.ts';
+import type { RunContext } from './context.ts';
+import type { RunListener } from './events.ts';
+import { Lander, type Landing } from './landing.ts';
+import { hostLandingRun, planLandingRun } from './landing-run.ts';
+import { takeRunLock } from './lock.ts';
+import { checkOutsideRun } from './own-work.ts';
+import type { PlannedRun } from './plan.ts';
+import { archiveStore, logStore, type RunStore } from './run-store.ts';
+import { worktreesOf } from './settings.ts';
+import { findPullRequestTarget } from './worktree-plan.ts';
+
+export interface LandOptions {
+  /** Default: the `into` of the run, else the branch that is checked out. */
+  readonly into?: string | undefined;
+  /** Open a pull request instead of updating a local branch. */
+  readonly pr?: true | undefined;
+  /** Aborts `verify`, and interrupts an agent. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onEvent?: RunListener | undefined;
+  /** Called before a run is started to resolve a conflict. May restrict that run, or throw to prevent it. */
+  beforeAgent?(run: PlannedRun): Promise<PlannedRun>;
+}
+
+/** One try. `agent`: the run that can make it succeed, or why there is none. */
+interface Attempt {
+  readonly landing: Landing;
+  readonly agent?: PlannedRun | string;
+}
+
+/**
+ * Lands the result of a run that has ended. Landing it again has no effect. If the result does not work with new commits on
+ * the target, this hosts a further run in which an agent fixes that.
+ *
+ * @throws SwarmError UNKNOWN_RUN; BAD_INPUT for an invalid target; WRONG_STATE if the run is unfinished, has nothing to land,
+ *   or its result was not accepted.
+ */
+export async function landEndedRun(context: RunContext, name: string, options: LandOptions): Promise<Landing> {
+  const entry = await withCatalog(context, (catalog) => catalog.run(name));
+  const { id, key } = entry.run;
+  checkOutsideRun('land', id, context.environment);
+  checkLandable(entry.run);
+  const unlock = await takeRunLock(context, key);
+  try {
+    const landing = await landWithAgent(context, entry, options);
+    if (landing.into !== null || landing.pullRequest !== undefined) return landing;
+    throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${landing.lines.join('\n')}`);
+  } finally {
+    unlock();
+    removeIfOnlyLock(runFolderOf(context.project, key));
+  }
+}
+
+function checkLandable({ branch, id, state }: RunJson): void {
+  if (branch === null) throw new SwarmError('WRONG_STATE', `run ${id} has nothing to land: its tasks use no worktrees`);
+  if (hasEnded(state)) return;
+  const next = {
+    running: 'wait for it to finish',
+    'needs-review': 'decide on its tasks with "raft-manager review"',
+    interrupted: `resume it with "raft-manager runs resume ${id}"`,
+  }[state];
+  const message = `run ${id} has unfinished tasks; ${next}, or cancel it to land the work that is already merged`;
+  throw new SwarmError('WRONG_STATE', message);
+}
+
+async function landWithAgent(context: RunContext, entry: RunEntry, options: LandOptions): Promise<Landing> {
+  const attempt = (given: LandOptions) => withStore(context, entry, (store) => landOnce(context, store, given));
+  const { agent, landing } = await attempt(options);
+  if (agent === undefined) return landing;
+  const failed = (reason: string): Landing => ({ ...landing, lines: [...landing.lines, reason] });
+  if (typeof agent === 'string') return failed(`no agent can fix this: ${agent}`);
+  const { run } = await hostLandingRun((await options.beforeAgent?.(agent)) ?? agent, context, options);
+  if (run.result?.into == null) {
+    return failed(`run ${run.id} was started to fix this, and did not land; see "raft-manager runs show ${run.id}"`);
+  }
+  // The target now contains the result, which remains to be recorded.
+  const { landing: landed } = await attempt({ ...options, into: run.result.into });
+  return { ...landed, lines: [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines] };
+}
+
+/** The last host of a run may have replaced its private log with an archive since `entry` was read. */
+function withStore<T>(context: RunContext, entry: RunEntry, use: (store: RunStore) => Promise<T>): Promise<T> {
+  if (entry.kind !== 'project' && !hasUnfinishedSwarm(entry.folder)) return use(archiveStore(entry.folder));
+  return withRunClient(context, entry, (client) => use(logStore(client, entry.run.id)));
+}
+
+async function landOnce(context: RunContext, store: RunStore, options: LandOptions): Promise<Attempt> {
+  const { onEvent = () => undefined, signal = new AbortController().signal } = options;
+  const run = await store.run();
+  const stored = worktreesOf(context.project, run);
+  if (stored === undefined) throw new SwarmError('DATA_DAMAGED', `the settings of run ${run.id} name no repository`);
+  if (await isGone(run, stored)) {
+    const landing = await landedEarlier(run, { options, tasks: await store.tasks(), worktrees: stored });
+    if (landing.record !== undefined) await store.recordResult(landing.record);
+    return { landing };
+  }
+  const worktrees = await targetOf(stored, options);
+  const isNew = worktrees.into !== undefined && (await tipOf(worktrees, worktrees.into)) === undefined;
+  const lander = new Lander({ context, hasEnded: true, onEvent, run, signal, store, worktrees });
+  const landing = await lander.cleanUp(await lander.land('all'), 'all');
+  const { mismatch } = lander;
+  if (mismatch !== undefined) return { landing, agent: await planLandingRun(mismatch, { context, run, store }) };
+  const created = isNew && landing.into !== null ? [`created branch ${landing.into}`] : [];
+  return { landing: { ...landing, lines: [...created, ...landing.lines] } };
+}
+
+/** The refs of a result are deleted once it has landed, whether through this program or by hand, or was discarded. */
+async function isGone({ id, result }: RunJson, worktrees: RunWorktrees): Promise<boolean> {
+  if ((await tipOf(worktrees, resultBranch(id))) !== undefined) return false;
+  return result?.into != null || (await commitOf(worktrees, headRef(id))) === undefined;
+}
+
+async function landedEarlier(
+  run: RunJson,
+  {
+    options,
+    tasks,
+    worktrees,
+  }: { readonly options: LandOptions; readonly tasks: readonly TaskJson[]; readonly worktrees: RunWorktrees },
+): Promise<Landing> {
+  const result = resultBranch(run.id);
+  const earlier = run.result?.into ?? undefined;
+  const into = options.pr ? undefined : (options.into ?? earlier ?? worktrees.into ?? (await currentBranch(worktrees)));
+  const commits = tasks.flatMap(({ commit, merged }) => (merged && commit !== null ? [commit] : []));
+  if (into !== undefined && into === earlier) return { result, into, lines: [`already merged into ${into}`] };
+  if (into !== undefined && commits.length > 0 && (await hasCommits(worktrees, into, commits))) {
+    return { result, into, lines: [`already merged into ${into}`], record: { into } };
+  }
+  const cause = commits.length === 0 ? 'nothing was merged' : `${result} no longer exists`;
+  const line =
+    earlier === undefined
+      ? cause
+      : `it has landed on ${earlier}; to merge that branch: git merge ${shellWord(earlier)}`;
+  return { result, into: null, lines: [line] };
+}
+
+async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: LandOptions): Promise<RunWorktrees> {
+  const { into = worktrees.into, pr } = options;
+  if (into !== undefined) await checkBranchName(worktrees, into);
+  if (pr) return { ...worktrees, pullRequest: await findPullRequestTarget(worktrees.repository, into) };
+  if (pullRequest !== undefined && options.into === undefined) return { ...worktrees, pullRequest };
+  const branch = into ?? (await currentBranch(worktrees));
+  if (branch === resultBranch(worktrees.run)) {
+    throw new SwarmError('BAD_INPUT', `${branch} is the result itself; specify the branch to land on with --into`);
+  }
+  if (branch !== undefined) return { ...worktrees, into: branch };
+  throw new SwarmError('BAD_INPUT', 'no branch is checked out; specify the branch to land on with --into');
+}
