@@ -92,7 +92,8 @@ async function firstFollowUp(
  * the claim is renewed. Repeatable with the same fence.
  *
  * @throws SwarmError that says what to fix, after which the task stays claimed: VERIFY_FAILED, MERGE_CONFLICT,
- *   BASE_FAILING, MERGE_FAILED, NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL if the task was parked for review.
+ *   NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL, BASE_FAILING or MERGE_FAILED if the
+ *   task was parked.
  *   Otherwise as `withClaimAttempt`.
  */
 export async function completeClaim(context: ClaimContext, given: TaskFence, result: ClaimResult): Promise<void> {
@@ -142,7 +143,7 @@ async function tryToComplete(
     await finish(context, { attempt, claim }, { ...result, work: verdict.work });
     return undefined;
   }
-  if (verdict.kind === 'needs-review' && verdict.code === 'NEEDS_APPROVAL') {
+  if (verdict.kind === 'needs-review' && verdict.code !== 'RESERVED') {
     const { code, reason, work } = verdict;
     await fail(context, claim, { ...result, code, reason, next: 'park', ...present({ work }) });
     const remedy = 'A user decides with "raft-manager review"';
@@ -162,7 +163,11 @@ async function deliver(attempt: ClaimAttempt, delivery: Delivery, result: ClaimR
   const failure = await delivery.prepare(attempt.untracked);
   // The clean checkout decides whether `setup` works: here it may fail on files that are about to be regenerated.
   if (failure !== undefined) attempt.options.report(`${failure.reason}\n`);
-  return delivery.deliver(result);
+  const verdict = await delivery.deliver(result);
+  if (verdict.kind !== 'retry' || verdict.about !== 'base') return verdict;
+  // Completing the same commit again says that the base's failure is not this task's to fix.
+  const isFinal = earlier?.kind === 'retry' && earlier.about === 'base' && earlier.work?.commit === verdict.work?.commit;
+  return isFinal ? { ...verdict, kind: 'needs-review' } : { ...verdict, code: 'VERIFY_FAILED' };
 }
 
 async function feedbackOf(delivery: Delivery, verdict: Exclude<Verdict, { readonly kind: 'done' }>): Promise<string> {

@@ -23,6 +23,11 @@ interface Plan {
   readonly verify?: string;
   readonly setup?: string;
   readonly agents?: number;
+  readonly history?: 'linear' | 'merge';
+  readonly batch?: number;
+  readonly verifyJobs?: number;
+  /** Of the log. Default: 6. */
+  readonly level?: number;
   /** Each agent works on a machine of its own, with a clone of the repository. */
   readonly machines?: 'one' | 'several';
 }
@@ -34,18 +39,29 @@ export class WorktreeSwarm {
   /** What each agent was told, by task. */
   readonly told = new Map<string, (string | undefined)[]>();
   readonly #workers = new Map<string, Worker>();
-  readonly #spec: Readonly<Record<string, string>>;
+  readonly #spec: Readonly<Record<string, string | number>>;
+  readonly #verifyJobs: number | undefined;
+  /** The tasks in the order in which agents were called for them. */
+  readonly calls: string[] = [];
   readonly scripts = new Map<string, Script>();
   #onChange: () => void = () => undefined;
   /** Called before a command of a worker is applied. */
   beforeCommand: (command: TaskCommand) => void = () => undefined;
 
-  constructor({ files = { 'a.txt': 'a\n' }, agents = 1, machines = 'one', ...steps }: Plan = {}) {
+  constructor({
+    files = { 'a.txt': 'a\n' },
+    agents = 1,
+    machines = 'one',
+    level = 6,
+    verifyJobs,
+    ...steps
+  }: Plan = {}) {
+    this.#verifyJobs = verifyJobs;
     const base = this.repository.commit(files);
     const remote = machines === 'one' ? {} : { remote: 'origin' };
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();
-    this.log.ok({ kind: 'raise-level', level: 6 });
+    this.log.ok({ kind: 'raise-level', level });
     this.#spec = { run: 'r1', base, ...remote, ...steps };
     for (let agent = 1; agent <= agents; agent++) {
       const top = machines === 'one' || agent === 1 ? this.repository.top : this.#clone(agent);
@@ -119,7 +135,8 @@ export class WorktreeSwarm {
       life: 'first',
       hooks: { kind: 'allowed' },
       workspace,
-      environment: { PATH },
+      verifyJobs: this.#verifyJobs,
+      environment: { PATH, HOME: this.repository.folder },
       status: () => ({ term: 1, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
     };
     return new Worker({
@@ -144,6 +161,7 @@ export class WorktreeSwarm {
     execute: async (execution) => {
       const told = this.told.get(execution.taskId) ?? [];
       this.told.set(execution.taskId, told);
+      this.calls.push(execution.taskId);
       told.push(execution.followUp);
       const answer = this.scripts.get(execution.taskId)?.(execution, told.length) ?? '';
       const done = { outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output: '' } as const;
