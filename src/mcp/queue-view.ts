@@ -1,5 +1,5 @@
 /** Renders a merge queue for a model. */
-import { QUEUE_LISTS, queueProblems, queueSummary } from '../tasks/queue-text.ts';
+import { currentNotices, QUEUE_LISTS, queueProblems, queueSummary } from '../tasks/queue-text.ts';
 import type { QueueJson } from '../tasks/queue-view.ts';
 import { asData, clip } from '../tasks/text.ts';
 
@@ -12,7 +12,9 @@ const MAX_NOTICE_CHARS = 600;
 export function queueRow(queue: QueueJson) {
   const { baseFailure, holder, name, waitsFor } = queue;
   const lists = Object.fromEntries(QUEUE_LISTS.map((list) => [list, queue[list].slice(0, MAX_IDS)]));
-  const notices = queue.notices.slice(-MAX_NOTICES).map((notice) => clip(notice, MAX_NOTICE_CHARS));
+  const notices = currentNotices(queue)
+    .slice(-MAX_NOTICES)
+    .map((notice) => clip(notice, MAX_NOTICE_CHARS));
   return { name, summary: queueSummary(queue), holder, ...lists, baseFailure, waitsFor, notices };
 }
 

@@ -4,7 +4,7 @@ import { present } from '../protocol/present.ts';
 import { accept, type Change, findHeld, putQueue, putTask, refuse } from './change.ts';
 import type { CommandOf, Refusal, TaskResult } from './command.ts';
 import type { QueueFence } from './queue-command.ts';
-import { isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
+import { BASE_FAILS, isInQueue, type MergeRequest, type QueueRecord } from './queue-record.ts';
 import type { MachineState } from './state.ts';
 import { leaseOf, type TaskRecord } from './task.ts';
 import { clip } from './text.ts';
@@ -55,7 +55,7 @@ export function reportQueue(change: Change, command: CommandOf<'report-queue'>):
 
 function putBase(change: Change, { failure: known, ...queue }: QueueRecord, failure: string | undefined): void {
   const isNew = failure !== undefined && failure !== known;
-  const notice = `the base fails without any new work: ${failure}. Only work that makes it pass is merged`;
+  const notice = `${BASE_FAILS}: ${failure}. Only work that makes it pass is merged`;
   // Tasks can have different commands, so a head that has passed one may fail another.
   const verified = queue.verified || failure === undefined;
   putQueue(change, { ...queue, verified, ...present({ failure }) }, isNew ? { notice } : {});

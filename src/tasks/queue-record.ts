@@ -5,6 +5,9 @@ import type { Rejection, RequestedWork, Rewrite } from './queue-command.ts';
 /** First level with merge queues. */
 export const QUEUE_LEVEL = 6;
 
+/** Starts the notice about a failing base. */
+export const BASE_FAILS = 'the base fails without any new work';
+
 /** A merge that is decided, and that the branches may not show yet. */
 export interface MergeDecision extends Rewrite {
   /** The branches of these tasks move too. */

@@ -1,4 +1,5 @@
 /** How all surfaces name the phase of a task and the state of a merge queue. */
+import { BASE_FAILS } from './queue-record.ts';
 import type { QueueJson } from './queue-view.ts';
 import { countsText, type TaskJson } from './task.ts';
 
@@ -35,7 +36,12 @@ export function queueProblems({ baseFailure, waitsFor }: QueueJson, quote = (tex
   ];
 }
 
+/** The notices except those about a failing base, which may pass by now. `baseFailure` is its current state. */
+export function currentNotices({ notices }: QueueJson): readonly string[] {
+  return notices.filter((notice) => !notice.startsWith(BASE_FAILS));
+}
+
 /** True if a run's queue is worth showing: it is in use, or has something to report. */
 export function isQueueNotable(queue: QueueJson | null | undefined): queue is QueueJson {
-  return queue != null && (!isQueueIdle(queue) || queue.notices.length > 0);
+  return queue != null && (!isQueueIdle(queue) || currentNotices(queue).length > 0);
 }

@@ -1,6 +1,6 @@
 /** A merge queue in `status` and `runs show`. */
 import { plain } from '../../shell/plain-text.ts';
-import { QUEUE_LISTS, queueSummary } from '../../tasks/queue-text.ts';
+import { currentNotices, QUEUE_LISTS, queueSummary } from '../../tasks/queue-text.ts';
 import type { QueueJson } from '../../tasks/queue-view.ts';
 import { bareId } from '../../tasks/task-id.ts';
 
@@ -15,15 +15,15 @@ const REMARKS = {
 
 /** A blank line, a summary, and a row for each list that has tasks, each problem and the latest `maxNotices` notices. */
 export function queueLines(queue: QueueJson, maxNotices = Number.POSITIVE_INFINITY): readonly string[] {
-  const { baseFailure, name, notices, waitsFor } = queue;
+  const { baseFailure, name, waitsFor } = queue;
   const lists = QUEUE_LISTS.filter((list) => queue[list].length > 0);
-  // The row of a failing base replaces its notice.
-  const news = notices.filter((notice) => baseFailure === null || !notice.includes(baseFailure));
   const rows: readonly (readonly [string, string])[] = [
     ...lists.map((list) => [list, idsText(queue[list].map(bareId)) + REMARKS[list]] as const),
     ...(baseFailure === null ? [] : [['base fails', baseFailure] as const]),
     ...(waitsFor === null ? [] : [['delayed', waitsFor] as const]),
-    ...news.slice(-maxNotices).map((notice) => ['notice', notice] as const),
+    ...currentNotices(queue)
+      .slice(-maxNotices)
+      .map((notice) => ['notice', notice] as const),
   ];
   return [
     '',

@@ -1,6 +1,7 @@
 import { plain } from '../../shell/plain-text.ts';
 import { accountNames, holdWords } from '../../swarm/client/account-holds.ts';
 import type { AccountHold } from '../../tasks/command.ts';
+import { BASE_FAILS } from '../../tasks/queue-record.ts';
 
 /** An event that may require action from the user. */
 export type Notification =
@@ -31,7 +32,7 @@ export function messageFor(run: string, events: readonly Notification[], now: nu
   const nameOf = accountNames(events.flatMap((event) => (event.type === 'account-waits' ? event.account : [])));
   const lines = events.map((event) => {
     if (event.type === 'account-waits') return holdWords(nameOf(event.account), event, now);
-    if (event.type === 'base-fails') return `the base fails without any new work: ${plain(event.reason)}`;
+    if (event.type === 'base-fails') return `${BASE_FAILS}: ${plain(event.reason)}`;
     if (event.type === 'run-ended') return `run finished: ${event.summary}`;
     return `${event.task} needs review: ${plain(event.reason)}`;
   });

@@ -58,6 +58,7 @@ test('a function works in worktrees, a decision inside the event loop resumes th
   }
   const milestones = ['first completed', 'ask parked', 'run needs-review', 'ask completed', 'run finished'];
   expect(lines.filter((line) => milestones.includes(line))).toEqual(milestones);
+  expect(lines).toContain('ask is verifying');
   expect(lines.at(-1)).toBe('run finished');
 
   const merged = { state: 'completed', merged: true, verified: true };

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
+import { overviewOf } from '../../../../src/swarm/server/queries.ts';
 import { SwarmMetrics, type SwarmView } from '../../../../src/swarm/telemetry/swarm-metrics.ts';
 import { toJson } from '../../../../src/tasks/task.ts';
 import { NO_USAGE } from '../../../../src/tasks/usage.ts';
 import { Log } from '../../../support/tasks/log.ts';
+import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
 
 /** Applies commands, and tells the metrics what happened. */
 function watched(log: Log, metrics: SwarmMetrics): (body: Parameters<Log['apply']>[0]) => void {
@@ -108,4 +110,18 @@ test('names say the type, as Prometheus wants it', async () => {
   const types = [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name = '', type = '']) => ({ name, type }));
   expect(types.length).toBeGreaterThan(40);
   expect(types.filter(({ name, type }) => name.endsWith('_total') !== (type === 'counter'))).toEqual([]);
+});
+
+test('work in a merge queue is counted there, and not for its agent', async () => {
+  const log = new ShownQueue('a', 'b', 'c');
+  log.enqueue('a', 'b', 'c');
+  log.verify('a');
+  const text = await new SwarmMetrics('1', log.at).text({ ...viewOf(log), overview: overviewOf(log.machine, log.at) });
+  expect(valuesIn(text)).toEqual(
+    expect.arrayContaining([
+      'raft_manager_merge_queue_tasks{status="verifying"} 1',
+      'raft_manager_merge_queue_tasks{status="waiting"} 2',
+      'raft_manager_agent_tasks{agent="coder"} 0',
+    ]),
+  );
 });
