@@ -95,7 +95,8 @@ export class Build {
     const { onto, requests } = this.batch;
     const isHeadAlone = requests.length === 0 && onto === undefined;
     const isBlameless = isHeadAlone || this.#signal.aborted || this.#workspace.isTransient(error);
-    if (isBlameless || !(error instanceof SwarmError)) return { kind: 'error', error };
+    // Another clone may have the commits that this one lacks.
+    if (isBlameless || !(error instanceof SwarmError) || 'missing' in error.details) return { kind: 'error', error };
     // The commit that a request asks the result to move onto is part of its work.
     if (requests.length === 0) return { kind: 'empty' };
     return { kind: 'failed', failure: { code: 'MERGE_FAILED', reason: lineOf(error), output: '' } };

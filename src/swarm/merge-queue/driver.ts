@@ -10,6 +10,7 @@ import { isMergeable } from '../../tasks/queue-record.ts';
 import type { QueueView, RequestView } from '../../tasks/queue-view.ts';
 import { clip } from '../../tasks/text.ts';
 import { failsAlike } from '../../workspace/failure-signature.ts';
+import { isRetriable } from '../client/retry.ts';
 import { backOffMs, delayOf } from './back-off.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
@@ -27,9 +28,14 @@ export interface DriverOptions {
   readonly clock?: Clock | undefined;
 }
 
+/** Consecutive errors after which the queue is left to another worker, because the cause may be this machine. */
+const MAX_ERRORS = 3;
+/** The same for errors that pass with time: about two minutes. */
+const MAX_OUTAGE_ERRORS = 28;
+
 /**
- * Merges the requests of a queue until `isDone`, until the lease ends or `hold.signal` is aborted, or until a request needs
- * another machine. Operational errors cause a back-off, with the reason in the log; only bugs are thrown.
+ * Merges the requests of a queue until `isDone`, until the lease ends or `hold.signal` is aborted, or until another machine
+ * should try. Operational errors cause a back-off, with the reason in the log; only bugs are thrown.
  */
 export function driveQueue(hold: QueueHold, options: DriverOptions): Promise<void> {
   return new Driver(hold, options).run();
@@ -204,7 +210,8 @@ class Driver {
     // The log rejects a decision for work that has just left the queue, which is no delay.
     if (error.code !== 'WRONG_STATE') await report({ waitsFor: delayOf(error) }).catch(() => undefined);
     await pause(clock, backOffMs(this.#errors), signal);
-    return undefined;
+    const isOutage = this.#options.workspace.isTransient(error) || isRetriable(error);
+    return this.#errors < (isOutage ? MAX_OUTAGE_ERRORS : MAX_ERRORS) ? undefined : 'stop';
   }
 
   async #recover(view: QueueView): Promise<undefined> {

@@ -6,7 +6,7 @@ import type { Millis } from '../../protocol/ids.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import { isWaiting } from '../../tasks/merge-policy.ts';
 import { isInQueue } from '../../tasks/queue-record.ts';
-import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
+import type { CheckedTask, QueueView, RequestView } from '../../tasks/queue-view.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
 import type { MergeWorkspace } from './port.ts';
@@ -21,6 +21,8 @@ export interface MergeSettings {
 
 interface KeeperOptions extends MergeSettings {
   readonly instanceId: string;
+  /** 0: the instance is assigned no tasks. */
+  readonly capacity: number;
   /** The key of the run whose tasks the worker takes. Default: it takes the tasks without a run. */
   readonly runKey?: string | undefined;
   readonly machine: TaskMachine;
@@ -64,13 +66,16 @@ export class QueueKeeper {
   }
 
   #isNeeded(name: string, { hasAttempt, workspace }: { hasAttempt: boolean; workspace: MergeWorkspace }): boolean {
-    const { machine, queues, runKey } = this.#options;
+    const { capacity, machine, queues, runKey } = this.#options;
     const { view } = queues.read(name);
     if (view === undefined) return false;
     const isOurs = ({ runId }: CheckedTask): boolean => runKey === (runId && machine.runs.get(runId)?.key);
     // The decision of a cancelled run outlives its requests.
     if (view.decision !== undefined && runKey !== undefined && machine.runs.get(name)?.key === runKey) return true;
-    if (!hasAttempt && !view.requests.some((request) => isInQueue(request) && isOurs(request))) return false;
+    // An instance that takes no tasks leaves the queue to claimants, unless one has gone and left its work there.
+    const isWanted = (request: RequestView): boolean => capacity > 0 || request.lease === undefined;
+    const hasWork = view.requests.some((request) => isInQueue(request) && isOurs(request) && isWanted(request));
+    if (!hasWork && !(hasAttempt && capacity > 0)) return false;
     const waiting = view.requests.find(isWaiting);
     // A worker that cannot verify the work takes the queue only to report why.
     return waiting === undefined || view.waitsFor === undefined || workspace.whyUnable(waiting) === undefined;

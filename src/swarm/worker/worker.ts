@@ -100,7 +100,7 @@ export class Worker {
       onTrouble: (error) => this.#onRefused(error),
     });
     const queues = new LocalQueues(options.machine, options.session);
-    const isWorking = (): boolean => options.capacity > 0 && this.#phase === 'working';
+    const isWorking = (): boolean => this.#phase === 'working';
     this.#queues = queues;
     this.#keeper = options.merging && new QueueKeeper({ ...options, ...options.merging, isWorking, queues });
   }

@@ -194,7 +194,7 @@ describe('a work function', () => {
       return 'done';
     });
     expect(outcome).toEqual({ outcome: 'failed', state: 'parked', reason: expect.stringContaining('"false" failed') });
-    expect(await client.task('t')).toMatchObject({ code: 'VERIFY_FAILED', commit: expect.any(String), merged: false });
+    expect(await client.task('t')).toMatchObject({ code: 'BASE_FAILING', commit: expect.any(String), merged: false });
   });
 });
 

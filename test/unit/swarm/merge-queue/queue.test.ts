@@ -1,6 +1,7 @@
 import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { toJson } from '../../../../src/tasks/task.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
@@ -126,6 +127,24 @@ test('submitted work is merged by another worker when its own has stopped', asyn
   open(swarm);
   expect((await work).a).toMatchObject({ state: 'completed', attempts: 1, losses: 0, output: 'done by agent-1' });
   expect(swarm.calls).toEqual(['a']);
+});
+
+test('a holder whose clone lacks the commits leaves the queue to another, and blames no work', async () => {
+  const swarm = new WorktreeSwarm({ verify: GATED, agents: 2, machines: 'several' });
+  const worktree = { run: 'r1', base: swarm.repository.git('rev-parse', 'main'), verify: GATED };
+  const work = swarm.work(ownFiles('a'), { a: { worktree } });
+  await expect.poll(() => batchesOf(swarm)).toEqual(['a']);
+  const holders: string[] = [];
+  swarm.beforeCommand = (command) => {
+    if (command.kind !== 'take-queue') return;
+    if (command.holder === 'agent-1' && holders.length === 0) throw new SwarmError('RESERVED', 'the other was first');
+    holders.push(command.holder);
+  };
+  const { fence = 0 } = swarm.log.machine.queues.get('r1')?.lease ?? {};
+  await swarm.execute({ kind: 'release-queue', queue: 'r1', fence });
+  open(swarm);
+  expect((await work).a).toMatchObject({ state: 'completed', attempts: 1 });
+  expect([holders[0], holders.at(-1), swarm.calls]).toEqual(['agent-2', 'agent-1', ['a']]);
 });
 
 test('an unreachable remote delays a merge with a visible reason, and verify does not run again', async () => {
