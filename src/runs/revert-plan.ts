@@ -50,7 +50,8 @@ export async function planRevert(context: RunContext, name: string, runName?: st
   });
   const { task } = entry;
   for (const one of [entry.run, run]) checkOutsideRun('revert', one?.id ?? null, context.environment);
-  checkRevertible(task, tasks);
+  const isNewRun = run !== undefined && hasEnded(run.state);
+  checkRevertible(task, tasks, isNewRun ? undefined : run?.id);
   if (spec?.worktree === undefined || task.commit === null) {
     throw new SwarmError('WRONG_STATE', `cannot revert ${task.id}: the log has no commit for it`);
   }
@@ -59,7 +60,6 @@ export async function planRevert(context: RunContext, name: string, runName?: st
     (run && settingsOf(context.project, run).worktrees) ?? (await checkRepository(context.cwd));
   const place = { repository, root, run: worktree.run };
   const found = await findTaskCommit(place, { taskId: bareId(task.id), commit: task.commit, worktree });
-  const isNewRun = run !== undefined && hasEnded(run.state);
   const siblings = isNewRun ? [] : tasks.filter(({ runId = null }) => runId === (run?.id ?? null));
   const result = run === undefined || run.id === entry.run?.id ? worktree.run : run.id;
   const revert = revertSpec(

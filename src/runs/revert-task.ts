@@ -3,7 +3,7 @@ import { configuresAgent } from '../executors/variables.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
-import { isFinished, isPrompt, type TaskJson } from '../tasks/task.ts';
+import { isFinished, isPrompt, isSettled, type TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 
 /** Leaves room for the prefix and a number in an id of 64 characters. */
@@ -15,11 +15,11 @@ function sourceOf({ id, submittedIndex }: TaskJson): string {
 }
 
 /**
- * `tasks`: all of the project, with full ids.
+ * `tasks`: all of the project, with full ids. `openRun`: the id of the unfinished run that would get the revert.
  *
  * @throws SwarmError WRONG_STATE if the task is not merged, is reverted, or has an unfinished revert.
  */
-export function checkRevertible(task: TaskJson, tasks: readonly TaskJson[]): void {
+export function checkRevertible(task: TaskJson, tasks: readonly TaskJson[], openRun?: string): void {
   const { id, merged, state } = task;
   if (state !== 'completed' || !merged) {
     const remedy = isFinished(state) ? '' : `; to stop it, run: raft-manager task cancel ${id}`;
@@ -35,9 +35,12 @@ export function checkRevertible(task: TaskJson, tasks: readonly TaskJson[]): voi
     const message = `${id} is already reverted by ${done.id}; to restore it, run: raft-manager task revert ${done.id}`;
     throw new SwarmError('WRONG_STATE', message);
   }
-  const pending = revertsOf(task).find((revert) => !isFinished(revert.state));
+  // A failed task keeps its run from landing until it is retried or dropped.
+  const isOpen = (revert: TaskJson): boolean =>
+    revert.state === 'failed' && openRun !== undefined && revert.runId === openRun;
+  const pending = revertsOf(task).find((revert) => !isFinished(revert.state) || isOpen(revert));
   if (pending === undefined) return;
-  const message = `${id} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager task show ${pending.id}"`;
+  const message = `${id} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager ${isSettled(pending.state) ? 'review' : `task show ${pending.id}`}"`;
   throw new SwarmError('WRONG_STATE', message);
 }
 

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/tasks/run.ts';
+import { runPlan } from '../../../src/index.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
-import { allGone, json, ok } from '../../support/process/harness.ts';
+import { json, ok } from '../../support/process/harness.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 
 const RESULT = 'raft/tasks/result';
@@ -53,8 +53,8 @@ test('a task that is added to a run inherits its history and batch, and starts f
     history: 'merge',
     tasks: [{ id: 'a', run: `${project.until('go')}; touch a` }],
   });
-  const start = ['run', plan, '--agents', '1', '--batch', '2', '--remote', 'origin', '--detach'];
-  const { id } = await json<RunJson>(project, start);
+  const run = await runPlan(plan, { cwd: repository.top, dir: project.state, agents: 1, batch: 2, remote: 'origin' });
+  const { id } = run;
   const newer = repository.commit({ 'new.txt': 'new\n' });
   repository.git('checkout', '--quiet', '-b', 'feature');
   repository.commit({ 'feature.txt': 'unfinished\n' });
@@ -64,7 +64,7 @@ test('a task that is added to a run inherits its history and batch, and starts f
   expect(repository.in(remote, 'rev-parse', `raft/${id}/base`)).toBe(newer);
   expect(repository.in(remote, 'rev-parse', `raft/${id}/result`)).not.toBe(newer);
   project.write('go', '');
-  await allGone(project);
+  expect(await run.result()).toMatchObject({ succeeded: true });
   expect(project.files('main')).toEqual(['a', 'b', 'base.txt', 'new.txt']);
   expect(repository.git('log', '--first-parent', '--format=%s', 'main')).toMatch(/Merge task b.*Merge task a/s);
 });

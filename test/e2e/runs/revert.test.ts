@@ -85,7 +85,7 @@ test('without an agent, a revert that conflicts or fails verify is parked, and c
   await project.add('b', 'echo b >base.txt', '--depends-on', 'a');
   await project.add('c', 'touch c', '--verify', 'test -e c');
   for (const task of ['b', 'c']) await ok(project, ['task', 'watch', task]);
-  expect(await refusal(project, 'c')).toMatch(/revert-c is parked: .*verify/);
+  expect(await refusal(project, 'c')).toMatch(/revert-c is parked: "test -e c" failed/);
   expect(await refusal(project, 'a')).toMatch(/revert-a is parked: the revert conflicts.*base\.txt/);
   expect(await refusal(project, 'a')).toContain('already being reverted by revert-a');
 
@@ -100,7 +100,8 @@ test('without an agent, a revert that conflicts or fails verify is parked, and c
 test('an agent gets only the reverts that conflict', async () => {
   const api = await startClaudeApi([
     says('Resolved.'),
-    wants(use('Bash', { command: 'echo resolved >base.txt' })),
+    wants(use('Read', { file_path: 'base.txt' })),
+    wants(use('Write', { file_path: 'base.txt', content: 'resolved\n' })),
     says('Now it is resolved.'),
   ]);
   const project = openRepositoryProject({ ANTHROPIC_API_KEY: 'sk-test', ANTHROPIC_BASE_URL: api.url });

@@ -42,7 +42,9 @@ test('a task can be reverted again once its revert has failed or is reverted', (
   const restore = merged('revert-revert-a', { source: revertOf(revert).source ?? null });
   expect(() => checkRevertible(task, [task, revert])).toThrow('already reverted by revert-a');
   expect(() => checkRevertible(task, [task, revert, restore])).not.toThrow();
-  expect(() => checkRevertible(task, [task, { ...revert, state: 'failed', merged: false }])).not.toThrow();
+  const failed = { ...revert, state: 'failed', merged: false, runId: 'r' } as const;
+  expect(() => checkRevertible(task, [task, failed])).not.toThrow();
+  expect(() => checkRevertible(task, [task, failed], 'r')).toThrow('revert-a, which is failed');
   expect(() => checkRevertible({ ...task, submittedIndex: 9 }, [revert])).not.toThrow();
 });
 
