@@ -13,9 +13,9 @@ function commitOnResult({ git, repository }: LandingProject, run: string, files:
 
 test.each(['log', 'archive'])('a run in the %s is restacked, verified and landed once', async (store) => {
   const story = new LandingProject();
-  // A lease that differs from that of the project's swarm gives the run a private one.
+  // An option that conflicts with the project's swarm gives the run a private one.
   if (store === 'archive') await ok(story.project, ['up', '--agents', '1']);
-  const { run } = await story.run(...(store === 'archive' ? ['--lease', '47s'] : []));
+  const { run } = await story.run(...(store === 'archive' ? ['--verify-every', '1h'] : []));
   const files = readdirSync(join(story.project.state, 'runs'), { recursive: true, encoding: 'utf8' });
   expect(files.some((file) => file.endsWith('history.json'))).toBe(store === 'archive');
   story.repository.commit({ 'user.txt': '' });
