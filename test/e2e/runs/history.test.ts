@@ -49,7 +49,7 @@ test('a landed run keeps its history, is followed up, and is counted once until 
   expect(live && typesIn(live.transcript)).toEqual(['prompt', 'tool-call', 'tool-result']);
   expect(live?.costs.total.usage.turns).toBe(1);
 
-  const commit = repository.git('rev-parse', 'main^2');
+  const commit = repository.git('rev-parse', 'main');
   expect(repository.git('for-each-ref', 'refs/heads/raft')).toBe('');
   repository.git('gc', '--quiet', '--prune=now');
   const diffstat = { files: 2, insertions: 3, deletions: 0 };

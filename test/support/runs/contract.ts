@@ -144,9 +144,9 @@ async function answerStory(openDriver: OpenDriver): Promise<void> {
   await driver.land(run, 'main');
   expect(files('main')).toEqual(['ask.txt', 'base.txt', 'held.txt']);
   expect(git('show', 'main:ask.txt')).toBe('Use port 8080');
-  expect(git('log', '--merges', '--reverse', '--format=%s', 'main').match(/^Merge task \w+/gm)).toEqual([
-    'Merge task held',
-    'Merge task ask',
+  expect(git('log', '--reverse', '--format=%B', 'main').match(/(?<=^Raft-Task: ).+/gm)).toEqual([
+    `${run}/held`,
+    `${run}/ask`,
   ]);
   expect(git('status', '--porcelain')).toBe('');
   expect(await driver.list()).toMatchObject([{ id: run, state: 'finished' }]);
