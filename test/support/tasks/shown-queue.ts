@@ -9,7 +9,7 @@ import { RunLog } from './run-log.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export const BASE = 'b'.repeat(40);
+const BASE = 'b'.repeat(40);
 const COMMIT = 'c'.repeat(40);
 export const FAILURE = '"npm test" failed: exit code 1';
 
