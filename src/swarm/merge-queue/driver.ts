@@ -42,7 +42,7 @@ export function driveQueue(hold: QueueHold, options: DriverOptions): Promise<voi
 }
 
 /** Lets the branches follow the pending decision of a queue, and records that. Any holder may do it, also repeatedly. */
-export async function finishDecision(hold: QueueHold, workspace: MergeWorkspace, view: QueueView): Promise<void> {
+async function finishDecision(hold: QueueHold, workspace: MergeWorkspace, view: QueueView): Promise<void> {
   const notice = await workspace.follow(view, { signal: hold.signal, confirm: () => hold.report() });
   await hold.log.execute({ kind: 'record-merge', ...hold.fence, head: view.head, ...present({ notice }) });
 }
