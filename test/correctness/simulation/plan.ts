@@ -94,6 +94,8 @@ export interface InstancePlan {
   readonly clockJumpEveryMs: Millis | undefined;
   /** The number of concurrent runs. */
   readonly hosts: number;
+  /** Some tasks run in worktrees, and go through a merge queue. */
+  readonly hasMerges: boolean;
 }
 
 export interface SteeringPlan {

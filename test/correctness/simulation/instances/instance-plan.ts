@@ -48,6 +48,7 @@ export function drawInstancePlan(chance: Chance): Plan {
       userPauseMs: { min: 1, max: pace.pauseMs },
       clockJumpEveryMs: chance.happens(0.3) ? 4_000 : undefined,
       hosts: chance.pick([0, 0, 0, 2, 3]),
+      hasMerges: chance.stream('merges').happens(0.3),
     },
   };
 }

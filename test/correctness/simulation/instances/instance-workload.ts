@@ -19,11 +19,15 @@ import type { End } from './client-network.ts';
 import { Crews } from './crews.ts';
 import { Host } from './hosts.ts';
 import { Ledger } from './ledger.ts';
+import { Merges } from './merges.ts';
 import { Book, User } from './users.ts';
 
 import { type InstanceProgram, WholeInstances } from './whole-instances.ts';
 
-type InstanceWorkloadOptions = Omit<ConstructorParameters<typeof WholeInstances>[0], 'attempts' | 'crews' | 'ledger'>;
+type InstanceWorkloadOptions = Omit<
+  ConstructorParameters<typeof WholeInstances>[0],
+  'attempts' | 'crews' | 'ledger' | 'merges'
+>;
 
 /** Whole instances, hosts of runs, and users who submit tasks, claim them, reserve paths and change shared documents. */
 export class InstanceWorkload implements Workload<InstanceProgram> {
@@ -31,6 +35,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   readonly #machines: WholeInstances;
   readonly #attempts: Attempts;
   readonly #ledger: Ledger;
+  readonly #merges: Merges | undefined;
   readonly #book: Book;
   readonly #users: readonly User[];
   readonly #crews: Crews;
@@ -42,10 +47,11 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
     const { chance, count, instances, onAlarm, swarm, time } = options;
     this.#options = options;
     this.#attempts = new Attempts(count, onAlarm);
-    this.#ledger = new Ledger({ time, attempts: this.#attempts });
+    this.#merges = instances.hasMerges ? new Merges({ ...options, chance: chance.stream('merges') }) : undefined;
+    this.#ledger = new Ledger({ time, attempts: this.#attempts, merges: this.#merges });
     this.#book = new Book(this.#ledger);
     this.#crews = new Crews({ time, swarm, chance: chance.stream('crews') });
-    const parts = { attempts: this.#attempts, crews: this.#crews, ledger: this.#ledger };
+    const parts = { attempts: this.#attempts, crews: this.#crews, ledger: this.#ledger, merges: this.#merges };
     this.#machines = new WholeInstances({ ...options, ...parts });
     const deleted: string[] = [];
     this.#hosts = Array.from({ length: instances.hosts }, (_, at) => this.#createHost(`host${at + 1}`, deleted));
@@ -105,6 +111,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   begin(): void {
     for (const user of [...this.#users, ...this.#hosts]) user.begin();
     if (this.#hosts.length > 0) this.#crews.begin();
+    this.#merges?.submit(this.#openClient('planner'), this.#operator).catch(this.#options.onAlarm);
     const { clockJumpEveryMs, snapshotEveryMs } = this.#options.instances;
     this.#disturb('clock jumps', clockJumpEveryMs, (id, chance) => this.#setClock(id, chance));
     this.#disturb('snapshots asked for', snapshotEveryMs, (id) => this.#takeSnapshots(id));
@@ -155,14 +162,17 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
 
   /** A person decides whatever waits for one: continues a paused swarm, opens gates, and retries parked tasks. */
   async #operate(): Promise<void> {
-    const { chance } = this.#options;
-    const end: End = { id: nodeId('operator'), isAlive: () => true };
-    const client = new ClusterClient(this.#machines.clientOf(end, this.#operator, chance.stream('operator')));
+    const client = this.#openClient('operator');
     for (;;) {
       await new Promise<void>((resolve) => this.#operator.setTimer(this.#operator.now() + 500, resolve));
       if (this.unfinished() === undefined) continue;
       await tolerate(() => decideAll(client));
     }
+  }
+
+  #openClient(name: string): ClusterClient {
+    const end: End = { id: nodeId(name), isAlive: () => true };
+    return new ClusterClient(this.#machines.clientOf(end, this.#operator, this.#options.chance.stream(name)));
   }
 
   onCommitted(_entry: Entry): void {
@@ -204,7 +214,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   }
 
   unfinished(): string | undefined {
-    const doing = [...this.#users, ...this.#hosts].flatMap((user) => user.doing ?? []);
+    const doing = [...this.#users, ...this.#hosts, this.#merges].flatMap((user) => user?.doing ?? []);
     if (doing.length > 0) return `users still wait: ${doing.join()}`;
     if (!this.#crews.isSettled) return 'workers of ended runs are still running';
     const { swarm } = this.#options;
@@ -269,6 +279,7 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   checkAtEnd(): void {
     this.#book.checkRefused();
     this.#checkHits();
+    this.#merges?.checkAtEnd();
     const machines = this.#members.map(({ machine }) => machine);
     const states = new Set(
       machines.map((machine) => Buffer.concat([...asIterable(machine.capture())]).toString('latin1')),

@@ -30,6 +30,8 @@ const REQUIRED_EVENTS = [
   'run die ok',
   'run delete ok',
   'run add after the end WRONG_STATE',
+  'decide-merge',
+  'reject-merge',
   'clock jumps',
   'snapshots installed',
   'submit ok',
@@ -77,8 +79,11 @@ describe('seeds that found a bug', () => {
   test.each([
     { seed: 100_025, why: 'an instance that got the level of the log from a snapshot did not publish its URL' },
   ])('$seed: $why', async ({ seed }) => {
-    // They were found without runs, which give a seed another history.
-    const adjust = (plan: Plan): Plan => ({ ...plan, instances: plan.instances && { ...plan.instances, hosts: 0 } });
+    // They were found without runs and merges, which give a seed another history.
+    const adjust = (plan: Plan): Plan => ({
+      ...plan,
+      instances: plan.instances && { ...plan.instances, hosts: 0, hasMerges: false },
+    });
     const report = await simulate({ seed, instances: true, adjust });
     expect(report.failure, describeFailure(report)).toBeUndefined();
   });

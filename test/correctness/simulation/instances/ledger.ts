@@ -9,6 +9,7 @@ import { leaseOf } from '../../../../src/tasks/task.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts } from './attempts.ts';
+import type { Merges } from './merges.ts';
 import { RunLedger } from './run-ledger.ts';
 
 interface Lease {
@@ -30,6 +31,8 @@ interface Applied {
 interface LedgerOptions {
   readonly time: VirtualTime;
   readonly attempts: Attempts;
+  /** Checks the tasks in worktrees, if there are any. */
+  readonly merges?: Pick<Merges, 'onAccepted'> | undefined;
 }
 
 /** Clocks run at most 3 % apart. */
@@ -76,6 +79,7 @@ export class Ledger {
     if (this.#isRepeated(index, envelope, events)) return;
     for (const event of events) this.#onEvent(event, { index, body: envelope.body, machine });
     this.#runs.onApplied(envelope.body, { events, result }, machine);
+    if (result.ok) this.#options.merges?.onAccepted(envelope.body, events, machine);
     const hasEffect = events.length > 0 || envelope.body.kind === 'renew';
     if (result.ok && hasEffect) this.#renew(envelope.body, result);
   }
@@ -116,7 +120,7 @@ export class Ledger {
       const { durationMs, fence, holder } = lease;
       this.#leases.set(taskId, { durationMs, fence, holder, renewedAt: this.#options.time.now });
     }
-    if (to === 'completed') this.#onCompleted(taskId, { index, body });
+    if (to === 'completed') this.#onCompleted(taskId, { index, body, machine });
   }
 
   /** The lease has ended by this command. */
@@ -132,12 +136,13 @@ export class Ledger {
     throw new Violation('Leases last', message);
   }
 
-  #onCompleted(taskId: string, { body, index }: { readonly index: number; readonly body: TaskCommand }): void {
+  #onCompleted(taskId: string, { body, index, machine }: Applied): void {
     const before = this.#completed.get(taskId);
     this.#completed.set(taskId, index);
     if (before !== undefined) {
       throw new Violation('Completed once', `${taskId} was completed at ${before} and again at ${index}`);
     }
+    if (machine.tasks.get(taskId)?.spec.worktree !== undefined) return;
     if (body.kind !== 'complete') throw new Violation('Done is proven', `"${body.kind}" completed ${taskId}`);
     this.#options.attempts.checkCompletion(taskId, body.fence);
   }

@@ -17,10 +17,10 @@ import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
 import { Instance } from '../../../../src/swarm/server/instance.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
 import { Service } from '../../../../src/swarm/server/service.ts';
-import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import { type AttemptRunner, createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { type ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
-import { PROMPT_WORK } from '../../../../src/tasks/task.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
 import { createPeerMonitor } from '../../../../src/transport/inbound-filter.ts';
 import type { Transport } from '../../../../src/transport/port.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
@@ -35,6 +35,7 @@ import { ClientNetwork, type End } from './client-network.ts';
 import type { Crews } from './crews.ts';
 import { DocumentDisk } from './document-disk.ts';
 import type { Ledger } from './ledger.ts';
+import type { Merges } from './merges.ts';
 import { createProcessClock } from './process-clock.ts';
 
 /** A whole instance: node, state machine, coordinator, worker, siblings, and the service for clients. */
@@ -58,6 +59,7 @@ interface WholeInstancesOptions {
   readonly attempts: Attempts;
   readonly ledger: Ledger;
   readonly crews: Pick<Crews, 'keyOf'>;
+  readonly merges: Pick<Merges, 'partsOf'> | undefined;
   readonly swarm: () => SimulatedSwarm<InstanceProgram>;
   readonly note: (who: string, what: string) => void;
   readonly count: Count;
@@ -144,6 +146,17 @@ export class WholeInstances {
     this.#placeOf(id).wallShiftMs += shiftMs;
   }
 
+  /** Tasks in worktrees run on a model of git, and the others with `plain`. */
+  #withMerges(
+    process: { readonly id: NodeId; readonly clock: Clock; readonly machine: TaskMachine },
+    plain: AttemptRunner,
+  ) {
+    const parts = this.#options.merges?.partsOf(process.id, process);
+    if (parts === undefined) return { runAttempt: plain };
+    const runAttempt: AttemptRunner = (attempt) => (attempt.record.spec.worktree ? parts.runAttempt : plain)(attempt);
+    return { runAttempt, merging: parts.merging };
+  }
+
   start(station: Station): InstanceProgram {
     const { attempts, chance, count, crews, instances, ledger, plan, time } = this.#options;
     const { disk, id, isFormer, node: settings, plan: machinePlan } = station;
@@ -184,7 +197,7 @@ export class WholeInstances {
       onTrouble,
       blobStore: place.blobs,
       agent: AGENT.name,
-      capabilities: [PROMPT_WORK],
+      capabilities: [PROMPT_WORK, WORKTREE_WORK],
       capacity: 1 + (this.#starts % 2),
       leaseMs: instances.leaseMs,
       verifyEveryMs: instances.verifyEveryMs,
@@ -207,19 +220,22 @@ export class WholeInstances {
         const there = this.#urls.get(nodeId(peer));
         return there === undefined ? undefined : new ClusterClient({ ...shared, url: there });
       },
-      runAttempt: createAttemptRunner({
-        instanceId: id,
-        swarmName: 'simulated',
-        swarmRoot: FOLDER.root,
-        life,
-        definition: AGENT,
-        machine,
-        executor: attempts.executorOf(life, clock, runKey),
-        hooks: { kind: 'allowed' },
-        workspace: '/',
-        environment: {},
-        status: () => instance.status(),
-      }),
+      ...this.#withMerges(
+        { id, clock, machine },
+        createAttemptRunner({
+          instanceId: id,
+          swarmName: 'simulated',
+          swarmRoot: FOLDER.root,
+          life,
+          definition: AGENT,
+          machine,
+          executor: attempts.executorOf(life, clock, runKey),
+          hooks: { kind: 'allowed' },
+          workspace: '/',
+          environment: {},
+          status: () => instance.status(),
+        }),
+      ),
       plugins: [
         (host) => createQuorumManager({ ...host, changeMembership: (changes) => this.#change(host, changes) }),
         monitorPeers,

@@ -28,7 +28,7 @@ const RETRY_MS = 300;
 export function modelAttempts(setting: Setting): AttemptRunner {
   return (attempt) =>
     new ModelAttempt(setting, attempt).run().catch((error: unknown): AttemptEnd => {
-      if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'UNKNOWN_TASK')) setting.world.fail(error);
+      if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
       return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
     });
 }
@@ -61,8 +61,8 @@ class ModelAttempt {
     const { host, world } = this.#setting;
     await this.#persist(async () => {
       await host.git(this.#signal);
-      await host.execute({ kind: 'start-queue', queue: QUEUE, head: world.repository.branch, task: this.#task });
-      await host.execute({ kind: 'report-phase', ...this.#task, phase: 'working' });
+      await this.#log.execute({ kind: 'start-queue', queue: QUEUE, head: world.repository.branch, task: this.#task });
+      await this.#log.execute({ kind: 'report-phase', ...this.#task, phase: 'working' });
     });
     const told = new Set<Rejection['code']>();
     for (;;) {
@@ -104,7 +104,7 @@ class ModelAttempt {
   async #submit(requested: RequestedWork): Promise<RequestView> {
     const work = { branch: this.#task.taskId, commit: requested.commit, merged: false, verified: false };
     const fields = { ...this.#task, output: '', hooks: [], work, requested, commentsUpTo: this.#commentsUpTo };
-    const { index } = await this.#persist(() => this.#setting.host.execute({ kind: 'enqueue', ...fields }));
+    const { index } = await this.#persist(() => this.#log.execute({ kind: 'enqueue', ...fields }));
     for (;;) {
       this.#signal.throwIfAborted();
       const { changed, view } = await this.#log.read();

@@ -143,6 +143,7 @@ export class QueueLedger {
       throw new Violation('Completed means merged', `the head is ${queue.head}, but ${this.#head} was decided`);
     }
     for (const record of machine.tasks.values()) {
+      if (record.spec.worktree === undefined) continue;
       this.#checkMerged(record);
       const before = this.#submitted.get(record.id) ?? record;
       if (record.attempts > before.attempts || record.failures > before.failures || record.losses > before.losses) {
@@ -165,7 +166,9 @@ export class QueueLedger {
   }
 
   #isNewWork({ from, taskId, to }: Extract<TaskEvent, { readonly type: 'task' }>): boolean {
-    return from === 'queued' && (to === 'assigned' || to === 'running') && this.#task(taskId).merge === undefined;
+    if (from !== 'queued' || (to !== 'assigned' && to !== 'running')) return false;
+    const { merge, spec } = this.#task(taskId);
+    return spec.worktree !== undefined && merge === undefined;
   }
 
   #checkReturnedFirst(): void {

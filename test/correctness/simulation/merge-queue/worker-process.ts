@@ -89,7 +89,7 @@ export class WorkerProcess implements Host {
   }
 
   /** A command whose response is lost may be applied after the caller has continued. */
-  readonly execute: Host['execute'] = async (command, options) => {
+  readonly execute: CommandSession['execute'] = async (command, options) => {
     const { losesResponse, onStep, world } = this.#surroundings;
     if (command.kind === 'renew') return this.#session.execute(command, options);
     parseCommand(command);

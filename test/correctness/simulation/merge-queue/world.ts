@@ -1,7 +1,6 @@
 /** What the parts of one simulation share. */
 import type { Clock } from '../../../../src/node/port.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
-import type { QueueLog } from '../../../../src/swarm/merge-queue/port.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { QueuePlan } from './plan.ts';
@@ -22,7 +21,6 @@ export interface World {
 export interface Host {
   readonly id: string;
   readonly clock: Clock;
-  readonly execute: QueueLog['execute'];
   /** Lets some time pass, during which any fault may occur. Never resolves if the process is killed. */
   step(maxMs: Millis, signal?: AbortSignal): Promise<void>;
   /** As `step`. @throws SwarmError TIMEOUT during an outage of the remote, or while a ref is locked. */

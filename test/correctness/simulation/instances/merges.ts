@@ -1,0 +1,109 @@
+/** Tasks in worktrees for whole instances, on the model of git of the merge queue's simulation. */
+import { pause } from '../../../../src/node/clock.ts';
+import type { Clock } from '../../../../src/node/port.ts';
+import { SwarmError } from '../../../../src/protocol/errors.ts';
+import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
+import { tolerate } from '../../../../src/swarm/client/retry.ts';
+import type { MergeSettings } from '../../../../src/swarm/merge-queue/keeper.ts';
+import type { AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import type { TaskEvent } from '../../../../src/tasks/change.ts';
+import type { TaskCommand, TaskSpec } from '../../../../src/tasks/command.ts';
+import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import type { Chance } from '../../../support/simulation/chance.ts';
+import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
+import type { Count } from '../clients.ts';
+import { modelAttempts } from '../merge-queue/attempt.ts';
+import { QueueLedger } from '../merge-queue/ledger.ts';
+import { MAIN_VERIFY, type PlannedTask, planOf, QUEUE } from '../merge-queue/plan.ts';
+import { Repository } from '../merge-queue/repository.ts';
+import { ModelWorkspace } from '../merge-queue/workspace.ts';
+import type { Host, World } from '../merge-queue/world.ts';
+import { Violation } from '../violation.ts';
+
+interface MergesOptions {
+  readonly time: VirtualTime;
+  readonly chance: Chance;
+  readonly count: Count;
+  readonly note: (who: string, what: string) => void;
+  readonly onAlarm: (error: unknown) => void;
+}
+
+const BATCH = 4;
+/** Agents and tests are this much faster here, because the faults last only some seconds. */
+const SPEED = 5;
+
+export class Merges {
+  /** Undefined once all tasks are submitted. */
+  doing: string | undefined = 'submit tasks in worktrees';
+  readonly #world: World;
+  readonly #ledger: QueueLedger;
+  readonly #tried = new Set<string>();
+  /** That of the node that was the first to apply the latest command. */
+  #machine = new TaskMachine();
+
+  constructor({ chance, count, note, onAlarm, time }: MergesOptions) {
+    const drawn = planOf(chance);
+    // The operator retries parked tasks until all have ended.
+    const tasks = drawn.tasks.map((task) => ({
+      ...task,
+      id: `merge-${task.id}`,
+      verify: MAIN_VERIFY,
+      isStubborn: false,
+      dependsOn: [],
+    }));
+    this.#world = {
+      time,
+      chance,
+      plan: { ...drawn, tasks, batch: BATCH, capacities: [Number.POSITIVE_INFINITY] },
+      repository: new Repository([]),
+      note: (who, event, details) => {
+        count(event, 1);
+        note(who, `${event} ${details?.() ?? ''}`);
+      },
+      fail: onAlarm,
+    };
+    this.#ledger = new QueueLedger(this.#world, () => this.#machine);
+  }
+
+  /** What one process needs for tasks in worktrees. */
+  partsOf(id: string, { clock, machine }: { readonly clock: Clock; readonly machine: TaskMachine }) {
+    const world = this.#world;
+    const step: Host['step'] = (maxMs, signal) => pause(clock, world.chance.integer(1, maxMs / SPEED), signal);
+    const git: Host['git'] = async (signal) => {
+      await step(50, signal);
+      if (signal?.aborted) throw new SwarmError('STOPPED', 'git was interrupted');
+    };
+    const host = { id, clock, git, step };
+    const runAttempt: AttemptRunner = modelAttempts({ world, host, machine, ledger: this.#ledger });
+    const openWorkspace = () => new ModelWorkspace(world, host, this.#tried);
+    return { runAttempt, merging: { openWorkspace, jobs: world.plan.jobs } satisfies MergeSettings };
+  }
+
+  /** Submits one task after another. `batch` makes the log reject them until it has the level of merge queues. */
+  async submit(client: ClusterClient, clock: Clock): Promise<void> {
+    for (const task of this.#world.plan.tasks) {
+      const command = { kind: 'submit', key: task.id, tasks: [this.#specOf(task)] } as const;
+      do await pause(clock, this.#world.chance.integer(1, 1_500));
+      while ((await tolerate(() => client.execute(command))) === undefined);
+    }
+    this.doing = undefined;
+  }
+
+  #specOf({ id }: PlannedTask): TaskSpec {
+    const worktree = { run: QUEUE, base: this.#world.repository.base, verify: MAIN_VERIFY, batch: BATCH };
+    return { id, title: id, prompt: 'work', requires: [], env: {}, priority: 'normal', dependsOn: [], worktree };
+  }
+
+  /** The log has accepted a command for the first time. */
+  onAccepted(command: TaskCommand, events: readonly TaskEvent[], machine: TaskMachine): void {
+    this.#machine = machine;
+    if (command.kind === 'decide-merge' || command.kind === 'reject-merge') this.#world.note('log', command.kind);
+    this.#ledger.onAccepted(command, events);
+    this.#ledger.checkRefs();
+  }
+
+  checkAtEnd(): void {
+    const { branch } = this.#world.repository;
+    if (branch !== this.#ledger.head) throw new Violation('Completed means merged', `the result branch is ${branch}`);
+  }
+}
