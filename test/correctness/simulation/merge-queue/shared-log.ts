@@ -8,7 +8,7 @@ import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { TaskMachine } from '../../../../src/tasks/machine.ts';
 import { parseCommand } from '../../../../src/tasks/schema.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
-import { bytesOf, iterated, replay } from '../../../support/tasks/log.ts';
+import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
 import { Violation } from '../violation.ts';
 import { QueueLedger } from './ledger.ts';
 import { LEASE_MS } from './plan.ts';
@@ -57,7 +57,7 @@ export class SharedLog {
   }
 
   /** Applies a command of a user or of the coordinator immediately. */
-  execute(command: { readonly kind: TaskCommand['kind'] } & Readonly<Record<string, unknown>>): TaskResult {
+  execute(command: TaskCommand | Parameters<Log['apply']>[0]): TaskResult {
     return this.append(encodeEnvelope({ at: this.#world.time.now, body: parseCommand(command) }));
   }
 
