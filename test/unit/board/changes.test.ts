@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { changesIn, readTaskChanges } from '../../../src/board/changes.ts';
-import { checkRepository, ensureResult } from '../../../src/workspace/check.ts';
+import { checkRepository } from '../../../src/workspace/check.ts';
+import { readResultTip } from '../../../src/workspace/result-branch.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { commitWork, TestRepository, write } from '../../support/workspace/repository.ts';
 
@@ -16,7 +17,7 @@ test('changes are those in the worktree while the agent works, and then those of
   });
   const { root } = await checkRepository(repository.top, { base });
   const place = { repository: repository.top, root, run: 'r1' };
-  await ensureResult(place, base);
+  await readResultTip(place, { base });
   const worktree = await openWorktree(place, 'fix', {});
   const look = (commit: string | null) =>
     readTaskChanges({ id: 'fix', commit, worktree: { run: 'r1' } }, repository.top, NOT_ABORTED);
