@@ -54,7 +54,6 @@ export class ClaimLease {
     this.#keep({ kind: 'task', id: taskId, fence, durationMs: leaseMs });
     this.#stopChecks = every(systemClock, CHECK_INTERVAL_MS, () => void tolerate(() => this.task()));
     const lock = new MergeLock({
-      taskId,
       holder: this.holder,
       reservations: () => swarm.query({ kind: 'reservations' }),
       swarm: { reserve: (paths, mode) => this.#reserve(paths, mode), release: (id) => this.#release(id) },

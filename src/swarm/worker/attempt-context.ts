@@ -26,7 +26,7 @@ export function openAttempt(options: AttemptContextOptions, task: TaskFence): At
   return {
     checkpoint: new TaskCheckpoint(options, task),
     swarm,
-    mergeLock: new MergeLock({ holder, reservations, swarm, taskId: task.taskId }),
+    mergeLock: new MergeLock({ holder, reservations, swarm }),
     reportProgress: (text) => feed.add(text),
     close: (end) => feed.close(end),
   };

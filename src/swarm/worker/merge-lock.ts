@@ -5,7 +5,6 @@ import type { Millis } from '../../protocol/ids.ts';
 import { MERGE, mayMean } from '../../tasks/glob.ts';
 
 interface MergeLockOptions {
-  readonly taskId: string;
   /** The instance or claimant that works on the task. */
   readonly holder: string;
   readonly swarm: Pick<SwarmTools, 'reserve' | 'release'>;
