@@ -166,7 +166,8 @@ async function deliver(attempt: ClaimAttempt, delivery: Delivery, result: ClaimR
   const verdict = await delivery.deliver(result);
   if (verdict.kind !== 'retry' || verdict.about !== 'base') return verdict;
   // Completing the same commit again says that the base's failure is not this task's to fix.
-  const isFinal = earlier?.kind === 'retry' && earlier.about === 'base' && earlier.work?.commit === verdict.work?.commit;
+  const isFinal =
+    earlier?.kind === 'retry' && earlier.about === 'base' && earlier.work?.commit === verdict.work?.commit;
   return isFinal ? { ...verdict, kind: 'needs-review' } : { ...verdict, code: 'VERIFY_FAILED' };
 }
 
