@@ -51,6 +51,13 @@ export interface Command {
   signal(name: NodeJS.Signals): void;
 }
 
+/** Where and how a command runs. */
+interface Place {
+  readonly cwd: string;
+  /** The words that stand for `raft-manager`. Default: this build. */
+  readonly program?: readonly [string, ...(readonly string[])];
+}
+
 /** A temporary folder in which commands are run, and everything that they leave behind. */
 export interface Project {
   /** Where commands and tasks run. */
@@ -63,9 +70,9 @@ export interface Project {
   write(name: string, text: string): string;
   read(name: string): string;
   /** Starts `raft-manager ARGS`. */
-  start(args: readonly string[], place?: { readonly cwd: string }): Command;
+  start(args: readonly string[], place?: Place): Command;
   /** Runs it to its end. */
-  run(args: readonly string[], place?: { readonly cwd: string }): Promise<Ended>;
+  run(args: readonly string[], place?: Place): Promise<Ended>;
   /** Live processes that this test has to answer for: commands, nodes, tasks, hooks. */
   processes(): readonly number[];
 }
@@ -89,8 +96,8 @@ export function openProject(more: NodeJS.ProcessEnv = {}): Project {
     RAFT_MANAGER_TRUST_DIR: join(folder, 'trust'),
     ...more,
   };
-  const start: Project['start'] = (args, { cwd } = { cwd: folder }) =>
-    follow(spawn(process.execPath, [MAIN, ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }));
+  const start: Project['start'] = (args, { cwd, program = [process.execPath, MAIN] } = { cwd: folder }) =>
+    follow(spawn(program[0], [...program.slice(1), ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }));
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(logsIn(folder));
     await killAll(folder);

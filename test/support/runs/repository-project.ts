@@ -20,7 +20,7 @@ export function openRepositoryProject(environment: NodeJS.ProcessEnv = {}): Repo
   repository.commit({ 'base.txt': 'base\n' });
   const opened = openProject(environment);
   for (const key of ['user.name', 'user.email']) repository.git('config', key, repository.git('config', key));
-  const project: Project = { ...opened, run: (args) => opened.run(args, { cwd: repository.top }) };
+  const project: Project = { ...opened, run: (args, place = { cwd: repository.top }) => opened.run(args, place) };
   return {
     ...project,
     repository,
