@@ -32,7 +32,7 @@ export function withWorktrees(command: Command): Command {
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')
     .option(
       '--verify-jobs <n>',
-      'number of tasks to verify concurrently (default: 1)',
+      'number of batches of tasks to verify concurrently (default: 1)',
       parseInteger(1, MAX_VERIFY_JOBS),
     );
   return withSteps(command);
