@@ -291,7 +291,16 @@ async function nestedRepository(worktree: Worktree, staged: readonly StagedChang
   return `${nested.join(', ')}: cannot commit the files of a nested git repository. Remove its .git directory, or remove the whole directory.`;
 }
 
-/** Of the files that differ from both sides of a merge, those with conflict markers. */
+/** Not `=======`, which also underlines headings. */
+const MARKER = /^(?:<{7}|\|{7}|>{7}) .*$/gm;
+
+/** Documentation and tests may contain such lines. */
+async function markersIn(worktree: Worktree, commit: string, path: string): Promise<readonly string[]> {
+  const { stdout } = await gitIn(worktree, ['cat-file', 'blob', `${commit}:${path}`], { exitCodes: [128] });
+  return stdout.match(MARKER) ?? [];
+}
+
+/** Of the files that differ from both sides of a merge, those with a conflict marker that neither side has. */
 async function leftMarkers(
   worktree: Worktree,
   staged: readonly StagedChange[],
@@ -302,7 +311,10 @@ async function leftMarkers(
   for (const { path } of staged) {
     if (!theirs.has(path)) continue;
     const text = await readFile(join(worktree.path, path), 'utf8').catch(ifMissing);
-    if (text !== undefined && /^<{7} /m.test(text) && /^>{7} /m.test(text)) marked.push(path);
+    const markers = text?.match(MARKER) ?? [];
+    if (markers.length === 0) continue;
+    const known = new Set([...(await markersIn(worktree, 'HEAD', path)), ...(await markersIn(worktree, other, path))]);
+    if (markers.some((marker) => !known.has(marker))) marked.push(path);
   }
   if (marked.length === 0) return undefined;
   return `Conflict markers remain in ${marked.join(', ')}. Resolve each conflict and remove the lines that start with <<<<<<<, |||||||, ======= and >>>>>>>.`;

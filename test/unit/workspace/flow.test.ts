@@ -31,6 +31,8 @@ test('a conflict is brought to the agent with both sides, and ends with its next
   expect(conflicts).toEqual([{ file: 'a.txt', theirs: expect.stringMatching(/^\w+ work$/) }]);
   expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
+  write(ours.path, { 'a.txt': 'one\nours\n||||||| 9bde562\ntwo\ntheirs\n' });
+  expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   write(ours.path, { 'a.txt': 'one\nboth\n' });
   expect(await changedPaths(ours, await committed(ours))).toEqual(['a.txt']);
   for (const worktree of [ours, theirs]) worktree.release();
