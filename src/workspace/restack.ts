@@ -37,20 +37,32 @@ interface Replay {
   readonly last?: string;
 }
 
+interface Replayed {
+  readonly tip: Tip;
+  readonly rewritten: readonly Rewrite[];
+  /** A commit has received the changes of later ones, because it took a file from `resolved` that they change too. */
+  readonly isMisattributed: boolean;
+}
+
 /** Replays a chain of commits with their authors and messages. A commit that becomes empty is kept. */
 export async function replay(
   merger: TreeMerger,
   commits: readonly Commit[],
   { last, onto, resolved }: Replay,
-): Promise<{ readonly tip: Tip; readonly rewritten: readonly Rewrite[] }> {
+): Promise<Replayed> {
   let tip = onto;
+  let isMisattributed = false;
   const rewritten: Rewrite[] = [];
   for (const commit of commits) {
     const isGiven = last !== undefined && commit === commits.at(-1);
     const merged = isGiven ? { tree: last } : await merger.apply(tip, commit.parents.join(), commit);
     const tree = 'tree' in merged ? merged.tree : await merger.resolve(merged.conflicts, resolved);
+    if ('conflicts' in merged && !isMisattributed) {
+      const later = ['rev-list', '--max-count=1', `${commit.id}..${commits.at(-1)?.id}`, '--', ...merged.conflicts];
+      isMisattributed = (await merger.git(['--literal-pathspecs', ...later])).stdout !== '';
+    }
     tip = await merger.write({ ...commit, tree, parents: [tip.id] });
     rewritten.push({ from: commit.id, to: tip.id });
   }
-  return { tip, rewritten };
+  return { tip, rewritten, isMisattributed };
 }

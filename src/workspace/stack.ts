@@ -126,8 +126,9 @@ async function stackOnto(context: Context, tip: Tip, submission: Submission, ont
   if ('conflicts' in merged) return merged;
   const { tree } = merged;
   const commits = await commitsToReplay(context, tip, onto);
-  if (commits !== undefined) {
-    const { rewritten, tip: moved } = await replay(merger, commits, { onto, resolved: tree });
+  const replayed = commits && (await replay(merger, commits, { onto, resolved: tree }));
+  if (replayed !== undefined && !replayed.isMisattributed) {
+    const { rewritten, tip: moved } = replayed;
     return { ...(await commitWork(context, submission, { tree, parents: [moved.id] })), rewritten };
   }
   const update = await merger.merge(tip, onto);
