@@ -122,9 +122,10 @@ export class Delivery {
     // An earlier attempt may have stopped while its agent was resolving conflicts.
     if (!worktree.isNew || head === undefined) return openConflicts(worktree, { signal });
     const { conflicts } = await catchUpWithHead(worktree, { head, base: spec.base, environment, signal });
-    if (conflicts.length === 0 || task.prompt !== undefined) return conflicts;
+    // A revert is made by git, like the work of a command.
+    if (conflicts.length === 0 || (task.prompt !== undefined && spec.reverts === undefined)) return conflicts;
     await this.#options.note(
-      `${spec.base.slice(0, 12)} conflicts with the result, so the command runs without that commit.`,
+      `${spec.base.slice(0, 12)} conflicts with the result, so the task starts without that commit.`,
     );
     await beginAgain(worktree, { head, base: spec.base, signal });
     return [];

@@ -12,7 +12,7 @@ export function conflictText(conflicts: readonly Conflict[]): string {
   const files = conflicts.map(({ file, theirs }) => `${file}, changed by:\n${theirs}`);
   return [
     'Other tasks have been merged and changed the same lines as you. The files below now contain conflict markers.',
-    'Resolve each conflict so that both their changes and yours are kept, and remove the markers. Do not run git merge, rebase or stash.',
+    'Resolve each conflict so that both their changes and yours are kept, and remove the markers. Do not run git merge, rebase or stash. Then finish whatever is left of your task.',
     ...files,
   ].join('\n');
 }

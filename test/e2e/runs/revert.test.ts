@@ -121,6 +121,22 @@ test('an agent gets only the reverts that conflict', async () => {
   await allGone(project);
 });
 
+test('a revert is made by git even if new commits of the user conflict with the result', async () => {
+  const project = openRepositoryProject();
+  const tasks = [
+    { id: 'a', run: 'echo a >base.txt' },
+    { id: 'b', run: 'touch b' },
+    { id: 'fails', run: 'false', retries: 0, dependsOn: ['a', 'b'] },
+  ];
+  const flags = ['--agents', '1', '--executor', 'exec: true {promptFile}'];
+  await project.run(['run', project.plan({ into: 'main', tasks }), ...flags]);
+  project.repository.commit({ 'base.txt': 'by the user\n' });
+  const { branch } = await json<Revert>(project, ['task', 'revert', 'b']);
+  await allGone(project);
+  expect(project.files(branch)).toEqual(['base.txt']);
+  expect(project.repository.git('show', `${branch}:base.txt`)).toBe('a');
+});
+
 test('a program reverts a task of a run that its function has executed', async () => {
   const { files, repository, state } = openRepositoryProject();
   const called: string[] = [];
