@@ -6,7 +6,7 @@ import { hasCode, ifSwarmError, invariant, SwarmError } from '../protocol/errors
 import type { Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
+import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
 import type { QueueRecord } from '../tasks/queue-record.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { tipOf } from '../workspace/branches.ts';
@@ -149,10 +149,14 @@ export class HeldResult {
     this.#options.onEvent({ type: 'verify-output', text: `${line}\n` });
   }
 
-  /** With the commands of the last merged task that has a `verify`. @throws SwarmError STOPPED after the signal. */
-  async verify(commit: string): Promise<Verdict> {
+  /**
+   * With the commands of `given`, or else of the last merged task that has a `verify`.
+   *
+   * @throws SwarmError STOPPED after the signal.
+   */
+  async verify(commit: string, given?: TaskSpec): Promise<Verdict> {
     const { environment, onEvent, place, store, verifyJobs } = this.#options;
-    const task = await lastMerged(store, ({ worktree }) => worktree?.verify !== undefined);
+    const task = given ?? (await lastMerged(store, ({ worktree }) => worktree?.verify !== undefined));
     if (task === undefined) return { kind: 'unchecked' };
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);

@@ -12,6 +12,7 @@ import { mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
 import { isMergedInto, resultBranch } from '../workspace/place.ts';
+import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
@@ -77,6 +78,12 @@ export class Lander {
     return isMismatch(this.#outcome) ? this.#outcome : undefined;
   }
 
+  /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */
+  async fixBase(signal: AbortSignal): Promise<void> {
+    const fix = signal.aborted ? undefined : await findBaseFix(this.#options.context, this.#options.store);
+    if (fix !== undefined) await this.#attempt(signal, (result) => adoptBaseFix(result, fix));
+  }
+
   /**
    * Brings the result of a running run up to date, if no task is left and its target has moved.
    *
@@ -85,6 +92,7 @@ export class Lander {
   async prepare(signal: AbortSignal): Promise<TaskSpec | undefined> {
     const { context, store, worktrees } = this.#options;
     const { into, pullRequest } = worktrees;
+    await this.fixBase(signal);
     if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
     const tasks = await store.tasks();
     if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#containsTarget(into))) return undefined;

@@ -212,6 +212,8 @@ class HostedRun {
       await follower.begin(held);
       this.#lander = await this.#openLander(client, held);
       await startResult(this.#run, runId);
+      // Otherwise the agents of parked tasks would be called again on the same base.
+      if (this.#run.resumedIn !== undefined) await this.#lander?.fixBase(signal);
       await queueTasks(client, this.#run, { review, runId, warn: context.warn });
       const { changed, name, resumedIn } = this.#run;
       if (changed.length > 0) await client.execute({ kind: 'resume' }, PATIENT);

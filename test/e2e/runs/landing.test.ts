@@ -66,7 +66,34 @@ describe('a target with new commits', () => {
   });
 });
 
+describe('a base that fails', () => {
+  const verify = 'test -e fix.txt || { echo "1 failed"; exit 1; }';
+
+  test('is replaced by the fix of the user when the run is resumed, without calling the agent again', async () => {
+    const story = new LandingProject({ verify });
+    expect((await story.run(...INTO)).tasks[0]).toMatchObject({ state: 'parked', code: 'BASE_FAILING' });
+    story.repository.commit({ 'fix.txt': '' });
+    expect(await story.command('runs', 'resume')).toMatchObject({ exitCode: 0 });
+    expect(story.history()).toEqual(['work', 'work', 'a', 'b']);
+    expect((await story.show()).tasks[0]).toMatchObject({ merged: true, attempts: 1 });
+  });
+
+  test('is replaced by a fix that the user has committed during the run', async () => {
+    const story = new LandingProject({ verify: `[ -e "$top/fix.txt" ] || commit_on_main fix.txt fix; ${verify}` });
+    expect(await story.run(...INTO)).toMatchObject({ exitCode: 0 });
+    expect(story.history()).toEqual(['work', 'user: fix.txt', 'a', 'b']);
+  });
+});
+
 describe('an agent', () => {
+  test('resolves a conflict with several tasks in a merge commit, so that each keeps its own change', async () => {
+    const story = new LandingProject({ during: `echo b >> a.txt; ${CONFLICTS}`, land: 'echo all > a.txt' });
+    const { exitCode, tasks } = await story.run(...INTO);
+    expect(exitCode).toBe(0);
+    expect(tasks.map(({ commit }) => story.git('show', `${commit}:a.txt`))).toEqual(['a', 'a\nb', 'all']);
+    expect(story.git('log', '-1', '--format=%s', 'main^2')).toBe('user: a.txt');
+  });
+
   test('resolves a conflict before the run closes', async () => {
     const story = new LandingProject({ during: CONFLICTS, land: 'grep -q "<<<<" a.txt && echo both > a.txt' });
     const { exitCode, tasks } = await story.run(...INTO);
