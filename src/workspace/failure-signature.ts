@@ -56,7 +56,9 @@ function linesOf(output: string): readonly string[] {
 const IRRELEVANT: readonly RegExp[] = [
   // Passed, skipped and announced tests, whose names may contain any word.
   /^(?:ok\b|[\u2713\u2714\u221a\u2193\u25b6]|PASS(?:ED)?\b|--- (?:PASS|SKIP)|=== (?:RUN|PAUSE|CONT)|# Subtest:)/,
-  /\.\.\. (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b|# (?:TODO|SKIP)\b/,
+  /\.\.\. (?:ok|OK|ignored|skipped)\b|\s(?:PASSED|SKIPPED|XFAIL)\b/,
+  // The directives of TAP, which are case-insensitive.
+  /# (?:todo|skip)\b/i,
   // Totals and progress.
   /^(?:#|\u2139) \w+ [\d.]+$|^1\.\.\d+$|^(?:Ran|running|Found) \d+ |^FAILED \(\w+=\d|^[.FEsx]+$/,
   /^(?:Tests|Test Files|Test Suites):? +\d|^test result: |^\u276f .*\(\d+ tests?\b|Failed (?:Tests|Suites) \d/,

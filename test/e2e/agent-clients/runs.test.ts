@@ -139,7 +139,7 @@ test('a subagent starts a run that outlives its client and the coordinator, and 
   conversation = finishRun();
   expect(await client('Finish the run.')).toContain(`${QUESTION}; merged 3 of 3 tasks into main`);
   for (const id of IDS) expect(repository.git('show', `main:${id}.txt`)).toBe(id);
-  const merges = repository.git('log', '--merges', '--format=%s', 'main').match(/(?<=^Merge task )\w+/gm);
+  const merges = repository.git('log', '--format=%B', 'main').match(/(?<=^Raft-Task: .+\/)\w+/gm);
   expect(merges?.toSorted()).toEqual(IDS);
   expect(repository.git('status', '--porcelain')).toBe('');
   expect(workerTools).toContain('Write');
