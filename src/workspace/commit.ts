@@ -96,10 +96,23 @@ export async function commitTask(worktree: TaskWorktree, options: CommitOptions)
   return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
 }
 
-/** The latest subjects in the history of the worktree, without merges: examples of the repository's style. */
+/**
+ * The latest subjects in the history of the worktree, as examples of the repository's style. Merges and the commits of tasks
+ * are left out: an agent must neither imitate other agents nor mistake their tasks for its own.
+ */
 export async function recentSubjects(worktree: Worktree): Promise<readonly string[]> {
   const options = ['--no-merges', '--no-show-signature', '--encoding=UTF-8', `--max-count=${RECENT_SUBJECTS}`];
-  const { stdout } = await gitIn(worktree, ['log', ...options, '-z', '--format=%s', 'HEAD', '--']);
+  const { stdout } = await gitIn(worktree, [
+    'log',
+    ...options,
+    '--invert-grep',
+    '--grep=^Raft-Task: ',
+    '--basic-regexp',
+    '-z',
+    '--format=%s',
+    'HEAD',
+    '--',
+  ]);
   const subjects = stdout.split('\0').map((subject) => asSubject(subject, MAX_RECENT_SUBJECT_CHARS));
   return subjects.filter((subject) => subject !== '');
 }

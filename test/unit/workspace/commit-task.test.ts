@@ -202,5 +202,6 @@ test('warns up front about a key that needs a prompt, and runs no program of the
 test('lists recent subjects, cleaned and clipped', async () => {
   const { commitAsAgent, worktree } = await openTask();
   for (const subject of ['1', '2', '3', '\u001b[1m4', 'x'.repeat(300)]) commitAsAgent(subject);
+  commitAsAgent('Another task\n\nRaft-Task: r1/other');
   expect(await recentSubjects(worktree)).toEqual(['x'.repeat(100), '4', '3', '2', '1']);
 });
