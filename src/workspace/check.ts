@@ -5,6 +5,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
+import { factAbout } from './known-facts.ts';
 import { commitOf, gitAt, gitFolder, type RunPlace } from './place.ts';
 import { signingNote } from './signing.ts';
 
@@ -137,7 +138,9 @@ function existingPart(path: string): string {
 
 /** Packages that `setup` installs come on top, and are not known. */
 async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count: number): Promise<void> {
-  const needed = count * (await sizeOf(place, base)) + DISK_RESERVE_BYTES;
+  const about = { repository: place.repository, question: 'size', commits: [base] };
+  const size = Number(await factAbout(about, async () => String(await sizeOf(place, base))));
+  const needed = count * size + DISK_RESERVE_BYTES;
   const { bavail, bsize } = await statfs(existingPart(place.root));
   if (bavail * bsize >= needed) return;
   const inMiB = (bytes: number): number => Math.ceil(bytes / 2 ** 20);

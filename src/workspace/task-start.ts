@@ -1,5 +1,6 @@
 /** Finds the commit that separates a task's own change from the work that it builds on. */
 import { basename } from 'node:path';
+import { factAbout } from './known-facts.ts';
 import { gitAt, idOf, type RunPlace, resultTip, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 
@@ -37,7 +38,7 @@ export function taskOf(record: string): string {
 export async function findStart(place: RunPlace, work: TaskCommit): Promise<string> {
   const { base, commit, starts = [] } = work;
   const result = (await resultTip(place)) ?? (await successorOf(place, commit));
-  const fork = (await gitAt(place, ['merge-base', result, commit])).stdout.trim();
+  const fork = await mergeBase(place, [result, commit]);
   if (fork === starts[0]) return fork;
   if (fork === commit) return startOfLanded(place, work, result);
   // The merge base is too early if the result was restacked, or if the task builds on newer commits of the user.
@@ -48,6 +49,11 @@ export async function findStart(place: RunPlace, work: TaskCommit): Promise<stri
     if (start !== undefined && (await isStart(start))) return start;
   }
   return fork;
+}
+
+async function mergeBase(place: RunPlace, commits: readonly [string, string]): Promise<string> {
+  const compute = async (): Promise<string> => (await gitAt(place, ['merge-base', ...commits])).stdout.trim();
+  return factAbout({ repository: place.repository, question: 'merge-base', commits }, compute);
 }
 
 /** What stands in for a deleted result: a branch of the user that has taken `commit`, or else the user's HEAD. */

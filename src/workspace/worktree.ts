@@ -182,6 +182,7 @@ async function register(
 ): Promise<WorktreeRecord> {
   const start = isThere ? undefined : await startOfNew(place, branch);
   const origin = start === undefined ? { starts: known?.starts, base: known?.base } : { starts: [start] };
+  await writeExcludes(place, record);
   // Concurrent calls would fail on git's config lock, and slots are machine-wide.
   const unlock = await lockOneOf([machineFolder('slots')], { signal, hasHeartbeat: true });
   try {
@@ -189,7 +190,6 @@ async function register(
     const registered = { path, slot, openedAt: Date.now(), isReady, ...origin };
     await writeRecord(record, registered);
     if (!isThere) await addWorktree(place, { path, branch, signal, start });
-    await writeExcludes(place, record);
     return registered;
   } finally {
     unlock();

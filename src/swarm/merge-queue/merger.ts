@@ -78,7 +78,9 @@ export class Merger {
       const start = { kind: 'start-queue', queue: log.name, head, task } as const;
       ({ head } = await retry(() => log.execute(start), { signal }));
     }
-    if (head !== this.#head) await fetchCommits(place, [head], { remote, signal });
+    // Without a remote there is nothing to fetch, and the first call has shown that this clone has the result.
+    const isHere = head === this.#head || (remote === undefined && this.#head !== undefined);
+    if (!isHere) await fetchCommits(place, [head], { remote, signal });
     this.#head = head;
     return head;
   }
