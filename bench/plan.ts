@@ -9,7 +9,7 @@ import { runSerialQueue } from './plan/serial-queue.ts';
 
 /**
  * `npm run bench:plan [-- SECTION...]`: the time from `run` to verified work on `main`, against its ideal and a plain serial
- * queue. All sections take about 15 minutes.
+ * queue. All sections take about 20 minutes.
  */
 
 const USUAL: Workload = { tasks: 24, agents: 8, work: 10, setup: 1, verify: 5 };
