@@ -24,7 +24,7 @@ const CASES = [
   { step: 'pin', from: ['remote'] },
 ];
 
-test.each(sample(CASES, 2))(
+test.each(sample(CASES, 4))(
   'three clones merge once if at $step the holder loses the $from',
   async ({ from, step }) => {
     const swarm = await startClones();

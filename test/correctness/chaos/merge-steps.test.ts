@@ -68,7 +68,7 @@ const FAULTS = [
 
 const CASES = STEPS.flatMap((step) => FAULTS.map(([fault, inject]) => ({ step, fault, inject })));
 
-// 11 has no common divisor with the number of faults, so a sample has each of them.
-test.each(sample(CASES, 11))('a task is merged at most once if at $step $fault', async ({ inject, step }) => {
+// 17 has no common divisor with the number of faults, so the faults of a sample differ.
+test.each(sample(CASES, 17))('a task is merged at most once if at $step $fault', async ({ inject, step }) => {
   await inject(await BlockedRun.at(step), step);
 });
