@@ -59,7 +59,7 @@ export class MergePolicy {
     this.#failsAlike = failsAlike;
   }
 
-  /** `running`: the batches being verified, each on top of the one before. A batch that is returned goes on top of them. */
+  /** `running`: the batches being verified, each on top of the one before. The next batch is stacked on them. */
   next(queue: QueueView, running: readonly Batch[]): PolicyStep {
     this.#moveTo(queue.head);
     const taken = new Set(running.flatMap(({ requests }) => requests.map(({ index }) => index)));

@@ -2,8 +2,8 @@
 import { runGit } from '../shell/git.ts';
 import { currentBranch } from './branches.ts';
 import { hasLanded } from './landed.ts';
-import { commitOf, gitAt, isMergedInto, type RunPlace } from './place.ts';
-import { branchPrefix, privatePrefix, readRefs, updateRefs } from './refs.ts';
+import { commitOf, gitAt, isMergedInto, privatePrefix, type RunPlace } from './place.ts';
+import { branchPrefix, readRefs, updateRefs } from './refs.ts';
 import { hasObjects, listRemote, pushRefs } from './remote-refs.ts';
 import { fetchCommits } from './result-branch.ts';
 

@@ -39,7 +39,7 @@ export function headRef(run: string): string {
 }
 
 /** The prefix of a run's refs that are not branches. */
-function privatePrefix(run: string): string {
+export function privatePrefix(run: string): string {
   return `refs/raft-manager/${refName(run)}/`;
 }
 

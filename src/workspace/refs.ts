@@ -30,11 +30,6 @@ export function branchPrefix(run: string): string {
   return `refs/heads/raft/${refName(run)}/`;
 }
 
-/** Prefix of a run's local refs that are not branches. */
-export function privatePrefix(run: string): string {
-  return `refs/raft-manager/${refName(run)}/`;
-}
-
 /** The local refs with these full names or prefixes, by full name. */
 export async function readRefs(
   place: RunPlace,

@@ -1,3 +1,4 @@
+import { MAX_REWRITES } from '../protocol/limits.ts';
 import { type RunPlace, refName } from './place.ts';
 import type { Commit, Tip, TreeMerger } from './tree-merger.ts';
 
@@ -7,9 +8,6 @@ export interface Rewrite {
   readonly to: string;
 }
 
-/** A longer result is not rewritten, which bounds the time and the size of the log entry. */
-const MAX_RESTACKED = 2000;
-
 /**
  * The commits of `head` that `onto` lacks, oldest first. Undefined if they must not be rewritten: they include a merge, are
  * too many, or a tag, a remote-tracking branch or a branch of the user contains one.
@@ -18,10 +16,10 @@ export async function rewritableCommits(
   merger: TreeMerger,
   { head, onto, run }: Pick<RunPlace, 'run'> & { readonly head: string; readonly onto: string },
 ): Promise<readonly Commit[] | undefined> {
-  const commits = await merger.list(`--max-count=${MAX_RESTACKED + 1}`, '--reverse', `${onto}..${head}`);
+  const commits = await merger.list(`--max-count=${MAX_REWRITES + 1}`, '--reverse', `${onto}..${head}`);
   const [oldest] = commits;
   if (oldest === undefined) return [];
-  if (commits.length > MAX_RESTACKED || commits.some(({ parents }) => parents.length !== 1)) return undefined;
+  if (commits.length > MAX_REWRITES || commits.some(({ parents }) => parents.length !== 1)) return undefined;
   const refs = ['refs/heads', 'refs/tags', 'refs/remotes'];
   const { stdout } = await merger.git(['for-each-ref', '--format=%(refname)', `--contains=${oldest.id}`, ...refs]);
   const own = `refs/heads/raft/${refName(run)}/`;

@@ -1,7 +1,7 @@
 /** Finds what the user has done to the result branch of a run after it last followed the head. */
 import { ifSwarmError } from '../protocol/errors.ts';
-import { isMergedInto, type RunPlace } from './place.ts';
-import { branchPrefix, privatePrefix, readRefs } from './refs.ts';
+import { isMergedInto, privatePrefix, type RunPlace } from './place.ts';
+import { branchPrefix, readRefs } from './refs.ts';
 import { readResultTip } from './result-branch.ts';
 
 /** `added`: `tip` contains the head. `rewritten`: it does not, after a rebase or a reset. */

@@ -2,8 +2,7 @@
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
 import { asSubject } from './commit-message.ts';
-import { commitOf, gitAt, gitIn, type RunPlace } from './place.ts';
-import { privatePrefix } from './refs.ts';
+import { commitOf, gitAt, gitIn, privatePrefix, type RunPlace } from './place.ts';
 import { fetchCommits } from './result-branch.ts';
 import { isAncestor } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';

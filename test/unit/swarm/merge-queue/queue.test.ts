@@ -35,7 +35,7 @@ async function queueUp(swarm: WorktreeSwarm, scripts: Readonly<Record<string, Sc
   return work;
 }
 
-test('one agent goes on to further tasks, and their work is verified together and merged linearly', async () => {
+test('one agent continues with further tasks, and their work is verified together and merged linearly', async () => {
   const swarm = new WorktreeSwarm({ verify: GATED });
   const tasks = await queueUp(swarm, ownFiles('a', 'b', 'c'));
   expect(batchesOf(swarm).join(' ')).toBe('a b c');
