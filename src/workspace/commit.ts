@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, ifMissing } from '../protocol/errors.ts';
+import { hasCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
@@ -19,10 +18,13 @@ import {
   proposedMessage,
   withTrailersOf,
 } from './commit-message.ts';
+import { nestedRepository } from './nested-repositories.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
 import { gitIn, resultBranch, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
+import { leftMarkers, whereElse } from './resolution.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
+import { changesSince, stageWork } from './stage.ts';
 import { ownStart } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
 import { removeStaleLocks, type TaskWorktree } from './worktree.ts';
@@ -135,8 +137,8 @@ async function stageAll(
   if (elsewhere !== undefined) return { refused: elsewhere };
   // The agent has exited, and may have been killed during a commit.
   await removeStaleLocks(worktree.place, worktree.path, worktree.branch);
-  const added = await gitIn(worktree, ['add', '--all'], { signal, exitCodes: [1, 128] });
-  if (added.exitCode !== 0) return { refused: added.output.trim() };
+  const error = await stageWork(worktree, signal);
+  if (error !== undefined) return { refused: error };
   const staged = await changesSince(worktree, 'HEAD');
   const isMerge = existsSync(gitFile(worktree, 'MERGE_HEAD'));
   const other = ['MERGE_HEAD', 'REVERT_HEAD'].find((name) => existsSync(gitFile(worktree, name)));
@@ -266,69 +268,4 @@ export async function changedPaths(worktree: Worktree, commit: string): Promise<
   const start = await ownStart(worktree, commit);
   const asked = ['diff-tree', '-r', '-z', '--name-only', '--no-renames', start, commit];
   return (await gitIn(worktree, asked)).stdout.split('\0').filter((path) => path !== '');
-}
-
-/** What the agent is told when its commits would not get to the task's branch. */
-async function whereElse(worktree: TaskWorktree): Promise<string | undefined> {
-  const folder = gitFolderOf(worktree.path) ?? '';
-  if (['rebase-merge', 'rebase-apply'].some((name) => existsSync(join(folder, name)))) {
-    return 'A rebase is in progress. Finish it with "git rebase --continue", or abort it with "git rebase --abort".';
-  }
-  const { stdout } = await gitIn(worktree, ['symbolic-ref', '--quiet', 'HEAD'], { exitCodes: [1] });
-  const branch = stdout.trim().replace(/^refs\/heads\//, '');
-  if (branch === worktree.branch) return undefined;
-  const at = branch === '' ? 'a detached HEAD' : `branch ${branch}`;
-  return `This worktree is on ${at}, but the work must be on ${worktree.branch}. Run "git switch ${worktree.branch}" and merge any commits that you made elsewhere.`;
-}
-
-interface StagedChange {
-  readonly path: string;
-  readonly isNewRepository: boolean;
-}
-
-/** Differences between a commit and the index. */
-async function changesSince(worktree: Worktree, commit: string): Promise<readonly StagedChange[]> {
-  const { stdout } = await gitIn(worktree, ['diff-index', '--cached', '--raw', '--no-renames', '-z', commit]);
-  const fields = stdout.split('\0');
-  return fields.flatMap((path, at) =>
-    at % 2 === 0 ? [] : [{ path, isNewRepository: /^:000000 160000/.test(fields[at - 1] ?? '') }],
-  );
-}
-
-/** Git would commit only a reference to a repository inside of this one, and none of its files. */
-async function nestedRepository(worktree: Worktree, staged: readonly StagedChange[]): Promise<string | undefined> {
-  const nested = staged.filter(({ isNewRepository }) => isNewRepository).map(({ path }) => path);
-  // `git submodule add` changes this file, too.
-  if (nested.length === 0 || staged.some(({ path }) => path === '.gitmodules')) return undefined;
-  await gitIn(worktree, ['--literal-pathspecs', 'reset', '--quiet', '--', ...nested]);
-  return `${nested.join(', ')}: cannot commit the files of a nested git repository. Remove its .git directory, or remove the whole directory.`;
-}
-
-/** Not `=======`, which also underlines headings. */
-const MARKER = /^(?:<{7}|\|{7}|>{7}) .*$/gm;
-
-/** Documentation and tests may contain such lines. */
-async function markersIn(worktree: Worktree, commit: string, path: string): Promise<readonly string[]> {
-  const { stdout } = await gitIn(worktree, ['cat-file', 'blob', `${commit}:${path}`], { exitCodes: [128] });
-  return stdout.match(MARKER) ?? [];
-}
-
-/** Of the files that differ from both sides of a merge, those with a conflict marker that neither side has. */
-async function leftMarkers(
-  worktree: Worktree,
-  staged: readonly StagedChange[],
-  other: string,
-): Promise<string | undefined> {
-  const theirs = new Set((await changesSince(worktree, other)).map(({ path }) => path));
-  const marked: string[] = [];
-  for (const { path } of staged) {
-    if (!theirs.has(path)) continue;
-    const text = await readFile(join(worktree.path, path), 'utf8').catch(ifMissing);
-    const markers = text?.match(MARKER) ?? [];
-    if (markers.length === 0) continue;
-    const known = new Set([...(await markersIn(worktree, 'HEAD', path)), ...(await markersIn(worktree, other, path))]);
-    if (markers.some((marker) => !known.has(marker))) marked.push(path);
-  }
-  if (marked.length === 0) return undefined;
-  return `Conflict markers remain in ${marked.join(', ')}. Resolve each conflict and remove the lines that start with <<<<<<<, |||||||, ======= and >>>>>>>.`;
 }
