@@ -57,9 +57,12 @@ function executorOf(work: Work): Executor {
 
 function assignmentOf(execution: Execution): Omit<Assignment, 'signal'> {
   const { attempt, fence, instanceId, notes, prompt, run, swarm, taskId, title } = execution;
-  const { cwd: path, followUp, worktree: own } = execution;
+  const { cwd, followUp, worktree: own } = execution;
   const note = (text: string): Promise<void> => swarm.note(text);
-  const extras = present({ followUp, worktree: own && { path, verify: own.verify } });
+  const extras = present({
+    followUp,
+    worktree: own && { path: own.root ?? cwd, verify: own.verify, ...(own.root !== undefined && { cwd }) },
+  });
   return { taskId, title, prompt, run, worker: instanceId, fence, attempt, notes, note, ...extras };
 }
 

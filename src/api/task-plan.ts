@@ -5,6 +5,11 @@ import type { Priority } from '../tasks/command.ts';
 interface WorkspaceKeys {
   /** `worktree`: in a separate git worktree, whose changes are committed, verified and merged. Default: `shared`. */
   readonly workspace?: 'shared' | 'worktree';
+  /**
+   * Where the agent, `setup` and `verify` run, from the top of the repository: `packages/web`, or `/` for the top. Default:
+   * where the run was started.
+   */
+  readonly directory?: string;
   /** A shell command that prepares a new worktree, such as `npm ci`. */
   readonly setup?: string;
   /** A shell command that must succeed before the changes are merged, such as `npm test`. */
@@ -41,7 +46,7 @@ export interface PlanTask extends WorkspaceKeys {
   readonly maxCostUsd?: number;
 }
 
-/** The content of a task file. `retries`, `workspace`, `setup` and `verify` apply to tasks without their own. */
+/** The content of a task file. `retries`, `workspace`, `directory`, `setup` and `verify` apply to tasks without their own. */
 export interface TaskPlan extends WorkspaceKeys {
   readonly tasks: readonly PlanTask[];
   readonly retries?: number;

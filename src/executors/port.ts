@@ -121,8 +121,10 @@ export interface Execution {
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Set when `cwd` is a git worktree dedicated to this task. Edits in it need no permission. */
+  /** Set when `cwd` is in a git worktree dedicated to this task. Edits in it need no permission. */
   readonly worktree?: {
+    /** The top of the worktree, if the task has a directory in it. Default: `cwd`. */
+    readonly root?: string;
     /** The command that must pass afterwards. The agent may run it, too. */
     readonly verify: string | undefined;
     /** The latest commit subjects of the repository, as examples for the message that the agent proposes. */

@@ -1,4 +1,5 @@
 /** What happens around a claim, for every surface: a task in a worktree gets it, and is verified and merged. */
+
 import type { ExecutionResult } from '../executors/port.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
@@ -16,6 +17,7 @@ import { type TaskDetail, WORKTREE_WORK } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
 import { closeWorktree } from '../workspace/clean-up.ts';
+import { enterDirectory, whyNoDirectory } from '../workspace/directory.ts';
 import { commitOf } from '../workspace/place.ts';
 import { type ClaimSwarm, isHeld } from './claim-lease.ts';
 import { type ClaimAttempt, type ClaimContext, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
@@ -24,6 +26,8 @@ import { type ClaimAttempt, type ClaimContext, type WorktreeClaim, withClaimAtte
 export interface AssignedWorktree {
   /** Absolute path. Change files only here; raft-manager commits and merges them. */
   readonly path: string;
+  /** Absolute path of the task's directory in it, where `setup` and `verify` run. Absent if that is the top. */
+  readonly cwd?: string;
   /** The command that must pass before the changes are merged; undefined if there is none. */
   readonly verify: string | undefined;
 }
@@ -41,7 +45,8 @@ export type ClaimResult = Pick<AttemptResult, 'exitCode' | 'output' | 'usage'>;
 /**
  * Opens the worktree of a task that was just claimed, and runs `setup`. Does nothing for other tasks. Repeatable.
  *
- * @throws SwarmError SETUP_FAILED, which counts as a failed attempt. After any other error the task is released.
+ * @throws SwarmError SETUP_FAILED, which counts as a failed attempt; BAD_INPUT if its directory is missing, which fails
+ *   the task. After any other error the task is released.
  */
 export async function openClaim(context: ClaimContext, claim: TaskFence, task: TaskDetail): Promise<OpenedClaim> {
   const { worktree: spec } = task;
@@ -49,6 +54,11 @@ export async function openClaim(context: ClaimContext, claim: TaskFence, task: T
   const opened = await withClaimAttempt(context, { claim, spec, task }, async (attempt) => {
     const delivery = deliveryOf(attempt);
     const conflicts = await delivery.open();
+    const missing = await whyNoDirectory(attempt.options.worktree, spec.directory);
+    if (missing !== undefined) {
+      const state = await fail(context, claim, { code: 'BAD_INPUT', output: '', reason: missing, next: 'final' });
+      return new SwarmError('BAD_INPUT', lines(`${task.id} is now ${state}: ${missing}`));
+    }
     const failure = await delivery.prepare();
     if (failure !== undefined && conflicts.length === 0) {
       const { code, output, reason } = failure;
@@ -239,7 +249,9 @@ function deliveryOf({ options }: ClaimAttempt): Delivery {
 }
 
 function assignedWorktree({ options }: ClaimAttempt): AssignedWorktree {
-  return { path: options.worktree.path, verify: options.spec.verify };
+  const { spec, worktree } = options;
+  const cwd = spec.directory === undefined ? undefined : enterDirectory(worktree, spec.directory);
+  return { path: worktree.path, verify: spec.verify, ...present({ cwd }) };
 }
 
 type Recorded = ClaimResult & { readonly work?: WorktreeResult };

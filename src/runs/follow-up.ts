@@ -1,8 +1,10 @@
 /** Continues the conversation of a finished task as a new task. */
+
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { TaskSpec } from '../tasks/command.ts';
+import { TOP_DIRECTORY } from '../tasks/directory.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { bareId, qualifiedId } from '../tasks/task-id.ts';
@@ -84,7 +86,8 @@ async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefi
   if (worktree.run === run?.id) return spec;
   const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
   if (result !== undefined && worktree.run !== SINGLE_TASKS) return spec;
-  return { ...task, workspace: 'worktree', ...present({ setup: worktree.setup, verify: worktree.verify }) };
+  const { directory = TOP_DIRECTORY, setup, verify } = worktree;
+  return { ...task, workspace: 'worktree', ...present({ directory, setup, verify }) };
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

@@ -1,4 +1,5 @@
 /** Prepares a stopped run for another start. Nothing is changed, and no process is started. */
+
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -18,6 +19,7 @@ import { type Catalog, type RunEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
+import { checkDirectories } from './task-directories.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
 
 /** A run by name, or the latest stopped run of a task file. Default: the latest stopped run. */
@@ -124,13 +126,16 @@ async function withEdits(
     return run;
   }
   const read = await readTaskFile(file, settings.besides);
-  const remote = settings.worktrees?.remote;
+  const { directory, remote, repository } = settings.worktrees ?? {};
   const merging = mergingAfter(read, settings, warn);
   const taskFile =
-    base === undefined ? read : inWorktrees(read, { run: name, base, ...present({ remote }), ...merging.effective });
+    base === undefined
+      ? read
+      : inWorktrees(read, { run: name, base, ...present({ directory, remote }), ...merging.effective });
   if (workforce !== undefined) checkWork(taskFile, workforce);
   checkVariables(taskFile, environment);
   const { added, changed, tasks } = compareTasks(run.tasks, taskFile.tasks);
+  if (repository !== undefined) for (const warning of await checkDirectories(repository, changed)) warn(warning);
   if (added.length > 0) warn(`ignoring tasks that were added after the run started: ${added.join(', ')}`);
   return { ...run, settings: { ...settings, defaults: read.defaults, merging }, changed, tasks };
 }

@@ -11,6 +11,7 @@ import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts'
 import type { RunJson } from '../tasks/run.ts';
 
 const defaults = z.object({
+  directory: z.exactOptional(z.string()),
   retries: z.exactOptional(z.int()),
   setup: z.exactOptional(z.string()),
   verify: z.exactOptional(z.string()),
@@ -44,6 +45,8 @@ const schema = z.object({
       repository: z.string(),
       /** The parent directory of the worktrees. */
       root: z.string(),
+      /** The directory of the repository in which the run was started. Absent: the top. */
+      directory: z.exactOptional(z.string()),
       /** The branch that was checked out when the run started. */
       branch: z.exactOptional(z.string()),
       /** The git remote through which machines share the branches. */

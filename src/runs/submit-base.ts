@@ -25,7 +25,7 @@ import type { Target } from './submit-target.ts';
 
 /** Where new tasks are merged. */
 export interface Branches {
-  readonly place: Pick<WorktreeSpec, 'base' | 'remote' | 'run'> & MergeOptions;
+  readonly place: Pick<WorktreeSpec, 'base' | 'directory' | 'remote' | 'run'> & MergeOptions;
   /** What the user should know about the repository, such as uncommitted changes. */
   readonly notes: readonly string[];
 }

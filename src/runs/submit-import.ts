@@ -1,4 +1,5 @@
 /** Imports the items of a source into the default run or a run. */
+
 import { dirname } from 'node:path';
 import { applyImport, planForSwarm, pruneTasks } from '../integrations/import/apply.ts';
 import { type FollowOptions, type FollowResult, followAndWrite } from '../integrations/import/follow.ts';
@@ -10,14 +11,15 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
-import { mergeOptionsOf } from '../swarm/task-file/fields.ts';
+import { mergeOptionsOf, type TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import { resultBranch } from '../workspace/place.ts';
 import { type SubmitContext, type Target, withTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
-import { defaultsOf, planBranches } from './submit-worktrees.ts';
+import { checkPlacement, defaultsOf, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees } from './worktree-plan.ts';
 
 /** The keys of `WorkspaceChoice` apply to new tasks, and to those of earlier imports that are not completed. */
@@ -93,12 +95,15 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
     return { ...base, plan: { ...(await planForSwarm(client, parsed)), added: [], changed: [] } };
   }
   const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
+  // Only new tasks are checked: the directory of completed ones may be gone.
+  const checked = placement.ofNew?.directory === undefined ? [] : (await planForSwarm(client, parsed, placement)).added;
+  const placed = await checkPlacement(target, context, checked);
   const plan = await (request.dryRun ? planForSwarm : applyImport)(client, parsed, placement);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
   const isShared = !isChosen && placement.ofNew === undefined && plan.added.length > 0;
   const warnings = [
-    ...(branch === undefined ? [] : notes),
+    ...(branch === undefined ? [] : [...notes, ...placed]),
     ...(isShared ? [sharedCheckoutWarning(context.cwd)] : []),
     ...(await duplicateWarnings(target, parsed, plan)),
     ...(request.dryRun ? [] : await warningsAbout(touched, target, context)),
@@ -132,8 +137,10 @@ async function placementOf(
   latest: TaskJson | undefined,
 ): Promise<{ readonly placement: Placement; readonly isChosen: boolean; readonly notes: readonly string[] }> {
   const inherited = latest && (await target.client.query({ kind: 'task', id: latest.id }))?.worktree;
-  const usual: WorkspaceChoice = inherited ? { ...inherited, workspace: 'worktree' } : defaultsOf(target, context);
-  const { setup, verify, workspace } = { ...usual, ...present(request) };
+  const usual: TaskDefaults = inherited
+    ? { directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' }
+    : defaultsOf(target, context);
+  const { directory, setup, verify, workspace } = { ...usual, ...present(request) };
   const isChosen = workspace !== undefined;
   const merging = mergeOptionsOf(request);
   const given = present({ setup: request.setup, verify: request.verify, ...merging });
@@ -142,7 +149,7 @@ async function placementOf(
     workspace === 'worktree'
       ? await planBranches(target, { ...context, merging, tasks: [], ...present({ dryRun: request.dryRun }) })
       : undefined;
-  const ofNew = branches && { ...branches.place, ...present({ setup, verify }) };
+  const ofNew = branches && worktreeSpec(branches.place, present({ directory, setup, verify }));
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
     if (request.workspace === 'shared') return undefined;
     if (own !== undefined) return { ...own, ...given };

@@ -1,6 +1,9 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
+import { existsSync } from 'node:fs';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { workingTreesAround } from '../swarm/data-dir/layout.ts';
+import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { WorktreeSpec } from '../tasks/command.ts';
@@ -13,6 +16,7 @@ import { fetchRun, pushResult } from '../workspace/remote.ts';
 import { settingsOf } from './settings.ts';
 import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
+import { checkDirectories, directoryOf, type PlacedSpec } from './task-directories.ts';
 import { runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
 
 interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
@@ -42,6 +46,44 @@ export function defaultsOf({ run }: Target, { project }: Pick<SubmitContext, 'pr
  *   LEVEL_TOO_LOW for `history` or `batch` in a swarm without merge queues.
  */
 export async function planBranches(target: Target, request: BranchRequest): Promise<Branches> {
+  const directory = await defaultDirectory(target, request);
+  const { notes, place } = await chooseBranches(target, request);
+  return { notes, place: { ...place, ...present({ directory }) } };
+}
+
+/** Where the workers would execute a task that has no worktree: where the run, or else the swarm, was started. */
+async function defaultDirectory(
+  { client, folder, run }: Target,
+  { project }: Pick<SubmitContext, 'project'>,
+): Promise<string | undefined> {
+  if (run !== undefined) {
+    const { roster, worktrees } = settingsOf(project, run);
+    return worktrees === undefined ? directoryOf(roster.workspace) : worktrees.directory;
+  }
+  const directory = existsSync(folder.roster) ? directoryOf(loadRoster(folder).workspace) : undefined;
+  if (directory === undefined) return undefined;
+  return (await client.query({ kind: 'overview' })).level < QUEUE_LEVEL ? undefined : directory;
+}
+
+/**
+ * Checks that tasks can work in their worktrees, and returns warnings. A machine that only submits, and lacks the
+ * repository or the base, leaves that to the workers.
+ *
+ * @throws SwarmError BAD_INPUT with the cause.
+ */
+export async function checkPlacement(
+  { run }: Target,
+  { cwd, project }: SubmitContext,
+  tasks: readonly PlacedSpec[],
+): Promise<readonly string[]> {
+  const base = tasks.find(({ worktree }) => worktree?.directory !== undefined)?.worktree?.base;
+  if (base === undefined) return [];
+  const repository = (run && settingsOf(project, run).worktrees?.repository) ?? workingTreesAround(cwd)[0]?.top;
+  if (repository === undefined || !existsSync(repository)) return [];
+  return (await commitOf({ repository }, base)) === undefined ? [] : checkDirectories(repository, tasks);
+}
+
+async function chooseBranches(target: Target, request: BranchRequest): Promise<Branches> {
   const { run } = target;
   const { dryRun, joined, merging, project, remote = joined?.remote } = request;
   if (run !== undefined && run.base !== null && (joined?.run ?? run.id) === run.id) {

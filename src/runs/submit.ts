@@ -1,4 +1,5 @@
 /** Adds tasks to the default run or to a run, for every surface. */
+
 import { randomUUID } from 'node:crypto';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
@@ -7,13 +8,14 @@ import { recordOf } from '../swarm/client/task-requests.ts';
 import { type Besides, type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
 import { type InlineTask, readInlineTasks, type UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { SubmitCommand, TaskSpec, WorktreeSpec } from '../tasks/command.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { type SubmitContext, type Target, type TargetChoice, withTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
-import { defaultsOf, planBranches } from './submit-worktrees.ts';
+import { checkPlacement, defaultsOf, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
 
 /** A task file: its path (`-` is standard input), or its YAML or JSON text with a name for messages. */
@@ -133,12 +135,16 @@ async function submitTo(
       : undefined;
   const specs = tasks.map(({ spec, steps }) => {
     const own = steps ?? (joined && spec.worktree && stepsOf(spec.worktree));
-    return branches === undefined || own === undefined ? spec : { ...spec, worktree: { ...branches.place, ...own } };
+    return branches === undefined || own === undefined
+      ? spec
+      : { ...spec, worktree: worktreeSpec(branches.place, own) };
   });
   const command = commandOf(specs, request.key);
+  const notes = await checkPlacement(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
     ...(branches?.notes ?? []),
+    ...notes,
     ...(into === undefined || into === target.run?.into
       ? []
       : [`results will not be merged into ${into}; only "run" does that`]),
@@ -154,8 +160,8 @@ async function submitTo(
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
 }
 
-function stepsOf({ reverts, setup, verify }: WorktreeSpec): Pick<WorktreeSpec, 'reverts' | 'setup' | 'verify'> {
-  return present({ setup, verify, reverts });
+function stepsOf({ directory = TOP_DIRECTORY, reverts, setup, verify }: WorktreeSpec): Partial<WorktreeSpec> {
+  return present({ directory, setup, verify, reverts });
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

@@ -1,8 +1,10 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
+
 import { basename, extname } from 'node:path';
 import { toolNamed } from '../integrations/import/tool.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { type MergeOptions, mergeOptionsOf, type TaskDefaults, type Workspace } from '../swarm/task-file/fields.ts';
 import type { TaskFile } from '../swarm/task-file/task-file.ts';
@@ -10,6 +12,7 @@ import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
 import type { RunSettings } from './settings.ts';
+import { checkDirectories, directoryOf } from './task-directories.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface WorktreeOptions extends MergeOptions {
@@ -28,7 +31,7 @@ export interface WorktreeOptions extends MergeOptions {
 }
 
 interface WorktreeRequest {
-  /** A directory inside the repository. */
+  /** A directory inside the repository, in which tasks work unless they name another. */
   readonly cwd: string;
   /** The number of agents that work concurrently; used to check the free disk space. */
   readonly agents: number;
@@ -85,10 +88,13 @@ export async function planWorktrees(
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });
+  const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
+  const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
+  for (const warning of await checkDirectories(repository, taskFile.tasks)) warn(warning);
   return {
-    taskFile: inWorktrees(file, { run, base, ...present({ remote }), ...effective }),
+    taskFile,
     base,
-    worktrees: { repository, root, ...present({ branch, pullRequest, remote }) },
+    worktrees: { repository, root, ...present({ branch, directory, pullRequest, remote }) },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
 }

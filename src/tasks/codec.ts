@@ -119,7 +119,15 @@ const taskSpec = record<command.TaskSpec>(
     maxCostMicros: positive,
     worktree: record<command.WorktreeSpec>(
       { run: text, base: text },
-      { setup: text, verify: text, remote: text, history: oneOf('linear', 'merge'), batch: positive, reverts: text },
+      {
+        setup: text,
+        verify: text,
+        remote: text,
+        history: oneOf('linear', 'merge'),
+        batch: positive,
+        reverts: text,
+        directory: text,
+      },
     ),
   },
 );

@@ -58,6 +58,8 @@ export interface WorktreeSpec {
   readonly run: string;
   /** Full id of the commit at which the result begins. */
   readonly base: string;
+  /** Where the agent, its hooks, `setup` and `verify` run, relative to the top of the repository. Default: the top. */
+  readonly directory?: string;
   /** A shell command for each new worktree, such as `npm ci`. */
   readonly setup?: string;
   /** A shell command that must succeed on the merged files, in a clean checkout. */

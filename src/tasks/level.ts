@@ -98,7 +98,7 @@ function usesHistoryFields(command: TaskCommand): boolean {
 }
 
 function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
-  return (continues ?? worktree?.history ?? worktree?.batch ?? worktree?.reverts) !== undefined;
+  return (continues ?? worktree?.history ?? worktree?.batch ?? worktree?.reverts ?? worktree?.directory) !== undefined;
 }
 
 /** The result as all members at `level` understand it. */

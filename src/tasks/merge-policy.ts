@@ -214,8 +214,8 @@ function isPerTask({ worktree: { setup = '', verify: command = '' } }: CheckedTa
 
 /** Equal for tasks that may share a batch. */
 function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string } }): string {
-  const { batch, history = 'linear', remote, setup, verify: command } = task.worktree;
+  const { batch, directory, history = 'linear', remote, setup, verify: command } = task.worktree;
   const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
   const own = isPerTask(task) ? task.taskId : undefined;
-  return JSON.stringify([setup, command, variables, batch, history, remote, task.work.onto, own]);
+  return JSON.stringify([setup, command, directory, variables, batch, history, remote, task.work.onto, own]);
 }

@@ -3,6 +3,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { ID_PATTERN } from '../protocol/ids.ts';
 import * as limits from '../protocol/limits.ts';
 import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
+import { isDirectoryPath } from './directory.ts';
 import { normalisePattern } from './glob.ts';
 import { LATEST_LEVEL } from './level.ts';
 import { REJECTION_CODES } from './queue-command.ts';
@@ -97,6 +98,10 @@ const taskSpec = z
       .strictObject({
         run: id,
         base: commitId,
+        directory: z
+          .string()
+          .refine(isDirectoryPath, 'expected a relative path inside the repository, such as packages/web')
+          .exactOptional(),
         setup: work.exactOptional(),
         verify: work.exactOptional(),
         remote: remoteName.exactOptional(),

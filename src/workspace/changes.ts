@@ -22,8 +22,12 @@ const WHOLE_FILE = `--unified=${MAX_FILE_BYTES}`;
 /** They name what `verify` starts, so they are needed also where they have not changed. */
 const STARTERS = ['package.json', 'Makefile', 'makefile', 'GNUmakefile', 'justfile', 'Justfile'];
 
-/** The text files that the work up to `commit` has changed, and those that say how tests are started. */
-export async function readChanges(worktree: Worktree, commit: string): Promise<readonly FileChange[]> {
+/** The text files that the work up to `commit` has changed, and those that say how tests are started at the top or in `directory`. */
+export async function readChanges(
+  worktree: Worktree,
+  commit: string,
+  directory?: string,
+): Promise<readonly FileChange[]> {
   const start = await baselineOf(worktree, commit);
   const plain = ['--no-ext-diff', '--no-textconv', '--no-color', '--no-renames', '--src-prefix=a/', '--dst-prefix=b/'];
   const { stdout } = await gitIn(worktree, ['diff-tree', '-r', '--patch', WHOLE_FILE, ...plain, start, commit], {
@@ -39,7 +43,10 @@ export async function readChanges(worktree: Worktree, commit: string): Promise<r
     at = end;
     await pauses.take();
   }
-  const names = (await gitIn(worktree, ['ls-tree', '-z', '--name-only', commit, '--', ...STARTERS])).stdout;
+  const starters = STARTERS.flatMap((name) => (directory === undefined ? name : [name, `${directory}/${name}`]));
+  const names = (
+    await gitIn(worktree, ['--literal-pathspecs', 'ls-tree', '-z', '--name-only', commit, '--', ...starters])
+  ).stdout;
   for (const path of names.split('\0')) {
     if (path === '' || changes.some((change) => change.path === path)) continue;
     const text = (await gitIn(worktree, ['cat-file', 'blob', `${commit}:${path}`])).stdout;
@@ -119,7 +126,10 @@ function sentence(name: string, before: ReadonlyMap<string, string>, now: Readon
 async function look(repository: string): Promise<ReadonlyMap<string, string>> {
   const asked = ['status', '--porcelain=v2', '--branch', '-z', '--no-renames', '--untracked-files=normal'];
   // The swarm itself writes there.
-  const { stdout } = await runGit([...asked, '--', ':/', ':(top,exclude).raft-manager'], { cwd: repository });
+  const { stdout } = await runGit(
+    [...asked, '--', ':/', ':(top,exclude).raft-manager', ':(top,exclude,glob)**/.raft-manager/**'],
+    { cwd: repository },
+  );
   const found = new Map<string, string>();
   for (const entry of stdout.split('\0')) {
     const [, name = '', value = ''] = /^# (\S+) (.*)$/s.exec(entry) ?? [];

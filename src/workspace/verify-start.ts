@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type { FileChange } from './changes.ts';
 import { testsIn } from './test-cases.ts';
 
@@ -45,12 +46,12 @@ const RUNNER_KEYS = ['jest', 'vitest', 'mocha', 'ava', 'tap', 'nyc', 'c8', 'wire
 /** Programs whose first argument is a script. */
 const INTERPRETERS = /^(?:ba|z|da)?sh$|^(?:node|bun|deno|tsx|ts-node|python[\d.]*|ruby|php|perl|source|\.)$/;
 
-/** Changes of how `verify` starts the tests: a sentence each. */
-export function changedStart(verify: string, changes: readonly FileChange[]): readonly string[] {
+/** Changes of how `verify` starts the tests: a sentence each. It runs in `directory` of the repository. */
+export function changedStart(verify: string, changes: readonly FileChange[], directory = '.'): readonly string[] {
   const commands = [verify];
   const scripts = changes.flatMap((change) => scriptChanges(verify, change, commands));
   const targets = changes.flatMap((change) => targetChanges(change, commands));
-  return [...new Set([...scripts, ...targets, ...fileChanges(changes, commands)])];
+  return [...new Set([...scripts, ...targets, ...fileChanges(changes, commands, directory)])];
 }
 
 /** Adds the scripts of `package.json` that `verify` starts to `commands`. */
@@ -81,8 +82,13 @@ function targetChanges({ path, before, after }: FileChange, commands: string[]):
 }
 
 /** Changes of scripts that `commands` name, and of the configuration of their test runners. */
-function fileChanges(changes: readonly FileChange[], commands: readonly string[]): readonly string[] {
-  const scripts = new Set(commands.flatMap(scriptFiles));
+function fileChanges(
+  changes: readonly FileChange[],
+  commands: readonly string[],
+  directory: string,
+): readonly string[] {
+  // A command may change to the top first.
+  const scripts = new Set(commands.flatMap(scriptFiles).flatMap((file) => [file, posix.join(directory, file)]));
   const used = CONFIGURATION.filter(({ runner }) => commands.some((command) => hasWord(command, runner)));
   const rules =
     used.length === 0 ? CONFIGURATION : CONFIGURATION.filter((rule) => used.some((one) => one.runner === rule.runner));

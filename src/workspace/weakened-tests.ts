@@ -5,6 +5,8 @@ import { changedStart } from './verify-start.ts';
 export interface Proof {
   /** The command that proves the work; undefined if there is none. */
   readonly verify: string | undefined;
+  /** Where `verify` runs, relative to the top of the repository. Default: the top. */
+  readonly directory?: string | undefined;
   /** From `readChanges`. */
   readonly changes: readonly FileChange[];
 }
@@ -24,7 +26,7 @@ interface TestedFile {
  *
  * @returns a sentence with the file for each finding.
  */
-export async function weakenedTests({ verify, changes }: Proof): Promise<readonly string[]> {
+export async function weakenedTests({ verify, directory, changes }: Proof): Promise<readonly string[]> {
   const pauses = new Pauses();
   const files: TestedFile[] = [];
   for (const { path, before, after } of changes) {
@@ -43,7 +45,7 @@ export async function weakenedTests({ verify, changes }: Proof): Promise<readonl
     if (is.focuses > was.focuses) found.push(`${path}: a focused test was added, so other tests do not run.`);
     await pauses.take();
   }
-  return verify === undefined ? found : [...found, ...changedStart(verify, changes)];
+  return verify === undefined ? found : [...found, ...changedStart(verify, changes, directory)];
 }
 
 /** Tests after the change. Each can stand for one test from before it, with the same name or the same content. */

@@ -89,11 +89,15 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
     const { followUp, worktree } = await withClaimContext(client, options, (context) =>
       openClaim(context, { taskId, fence }, record),
     );
-    const opened = present({ followUp, worktree: worktree && { ...record.worktree, path: worktree.path } });
+    const opened = present({
+      followUp,
+      worktree: worktree && { ...record.worktree, ...present({ path: worktree.path, cwd: worktree.cwd }) },
+    });
     printResult(options, { ...record, ...opened }, () => [
       `${taskId} claimed with fence ${fence}: ${plain(record.title)}`,
       ...workLines(record),
       ...section('worktree (change files only here)', plainLines(worktree?.path ?? '')),
+      ...section('working directory (setup and verify run here)', plainLines(worktree?.cwd ?? '')),
       ...section('verify (must pass to complete the task)', plainLines(worktree?.verify ?? '')),
       ...section('follow-up', plainLines(followUp ?? '')),
     ]);

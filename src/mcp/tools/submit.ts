@@ -18,6 +18,7 @@ export const taskInput = z.strictObject({
   prompt: z.string().optional(),
   run: z.string().optional().describe('shell command'),
   ...stepsShape,
+  directory: z.string().optional().describe('from repository top'),
   requires: z.array(z.string()).optional().describe('worker capabilities'),
   dependsOn: z.array(z.string()).optional().describe('task ids'),
   priority: z.enum(['critical', 'high', 'normal', 'low']).optional(),

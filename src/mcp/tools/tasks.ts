@@ -175,7 +175,8 @@ function worktreeText({ followUp, worktree }: OpenedClaim): string {
   if (worktree === undefined) return '';
   const rule =
     'Change files only in this git worktree. Completing the task commits, verifies and merges them, so do not switch branches, stash or push';
-  return `\n${rule}: ${asData(worktree)}${followUp === undefined ? '' : `\nFollow-up: ${asData(followUp)}`}`;
+  const where = worktree.cwd === undefined ? '' : '. Work in cwd, where verify runs';
+  return `\n${rule}${where}: ${asData(worktree)}${followUp === undefined ? '' : `\nFollow-up: ${asData(followUp)}`}`;
 }
 
 function workOf(task: TaskDetail, fence: number) {

@@ -1,12 +1,16 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
+
 import { present } from '../../protocol/present.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
+import { hasDirectory } from '../../workspace/directory.ts';
 import type { Worktree } from '../../workspace/place.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS, type StepResult } from '../../workspace/step.ts';
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from '../worker/worktree-feedback.ts';
 import type { CheckOutcome } from './port.ts';
 
 export interface CheckOptions {
+  /** Relative to the top of the worktree. Default: the top. */
+  readonly directory?: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
@@ -18,6 +22,8 @@ export async function checkSetup(
   command: string,
   options: CheckOptions,
 ): Promise<Failure | undefined> {
+  const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
+  if (missing !== undefined) return missing;
   const result = await runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS });
   options.signal.throwIfAborted();
   return failureOf(result, { code: 'SETUP_FAILED', command });
@@ -30,10 +36,25 @@ export async function checkVerify(
   { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
 ): Promise<CheckOutcome> {
   options.onOutput(`verify: ${command}\n`);
+  const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
+  if (missing !== undefined) return { kind: 'failed', failure: missing };
   const result = await runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) });
   options.signal.throwIfAborted();
   const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
   return failure === undefined ? { kind: 'passed', output: outputTail(result.output) } : { kind: 'failed', failure };
+}
+
+function missingDirectory(
+  worktree: Worktree,
+  { code, command, directory }: Pick<CheckOptions, 'directory'> & Pick<Failure, 'code'> & { readonly command: string },
+): Failure | undefined {
+  if (directory === undefined || hasDirectory(worktree, directory)) return undefined;
+  const reason = `"${firstLine(command)}" failed: its directory ${firstLine(directory)} does not exist`;
+  return {
+    code,
+    reason,
+    output: `The command runs in ${directory}, which must remain a directory with committed files.`,
+  };
 }
 
 function failureOf(

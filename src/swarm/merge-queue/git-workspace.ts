@@ -1,6 +1,8 @@
 /** The repository of a merge queue on this machine. */
+
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
 import type { Batch } from '../../tasks/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
 import { bareId } from '../../tasks/task-id.ts';
@@ -73,7 +75,7 @@ export class GitWorkspace implements MergeWorkspace {
     options: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
     const { environment: own, variables, verifyJobs: jobs } = this.#options;
-    const { setup, verify } = task.worktree;
+    const { directory, setup, verify } = task.worktree;
     if (verify === undefined) return { kind: 'passed', output: '' };
     await makeClean(checkout, commit, options);
     const environment = {
@@ -84,11 +86,10 @@ export class GitWorkspace implements MergeWorkspace {
       TASK_ATTEMPT: String(task.attempts),
       FENCE: String(task.lease?.fence ?? 0),
     };
-    const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, { ...options, environment });
+    const step = { ...options, environment, ...present({ directory }) };
+    const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, step);
     const outcome: CheckOutcome =
-      failure === undefined
-        ? await checkVerify(checkout, verify, { ...options, environment, jobs })
-        : { kind: 'failed', failure };
+      failure === undefined ? await checkVerify(checkout, verify, { ...step, jobs }) : { kind: 'failed', failure };
     return compareWithWorktrees(checkout, stacked, outcome);
   }
 

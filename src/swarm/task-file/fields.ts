@@ -5,6 +5,7 @@ import { isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { PRIORITIES, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';
+import { parseDirectory } from '../../tasks/directory.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 
@@ -24,7 +25,8 @@ export interface PlacedTask {
   readonly steps?: WorktreeSteps;
 }
 
-type WorktreeSteps = Pick<WorktreeSpec, 'setup' | 'verify'>;
+/** `directory` may also be `TOP_DIRECTORY`. */
+type WorktreeSteps = Pick<WorktreeSpec, 'directory' | 'setup' | 'verify'>;
 
 /** For tasks that say nothing else. */
 export interface TaskDefaults extends WorktreeSteps {
@@ -65,11 +67,12 @@ const TASK_KEYS = [
   'maxTokens',
   'maxCostUsd',
   'workspace',
+  'directory',
   'setup',
   'verify',
 ];
 
-const FILE_KEYS = ['tasks', 'retries', 'workspace', 'setup', 'verify', 'into', 'history', 'batch'];
+const FILE_KEYS = ['tasks', 'retries', 'workspace', 'directory', 'setup', 'verify', 'into', 'history', 'batch'];
 
 /** Names of these keys in other tools. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
@@ -88,6 +91,9 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   maxCost: 'maxCostUsd',
   budget: 'maxCostUsd',
   worktree: 'workspace',
+  cwd: 'directory',
+  dir: 'directory',
+  'working-directory': 'directory',
   test: 'verify',
   tests: 'verify',
   check: 'verify',
@@ -124,7 +130,9 @@ export function readContent(root: YamlValue, problems: Problem[], { given, other
   const history = readChoice(entries, { key: 'history', choices: HISTORIES }, problems);
   const batch = readInteger(entries, { key: 'batch', min: 1, max: limits.MAX_MERGE_BATCH }, problems);
   const tasks = readTasks(root, { entries, defaults }, problems);
-  const idle = ['verify', 'setup', 'into', 'history', 'batch'].map((key) => entries.get(key)).find(Boolean);
+  const idle = ['verify', 'setup', 'directory', 'into', 'history', 'batch']
+    .map((key) => entries.get(key))
+    .find(Boolean);
   if (idle !== undefined && tasks.length > 0 && tasks.every(({ steps }) => steps === undefined)) {
     problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   }
@@ -167,7 +175,7 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
   const dependsOn = readNames(entries, { key: 'dependsOn', max: limits.MAX_DEPENDENCIES }, problems);
   const timeoutMs = readTimeout(entries, problems);
   const own = readDefaults(entries, problems);
-  const { retries, workspace, setup, verify } = { ...defaults, ...own };
+  const { retries, workspace, directory, setup, verify } = { ...defaults, ...own };
   const spec: TaskSpec = present({
     id: id.text,
     title: title ?? id.text,
@@ -186,8 +194,9 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
     maxTokens: readInteger(entries, { key: 'maxTokens', min: 1, max: limits.MAX_USAGE }, problems),
     maxCostMicros: readCost(entries, problems),
   });
-  const steps = workspace === 'worktree' ? { steps: present({ setup, verify }) } : {};
-  const idle = workspace === 'worktree' ? undefined : (entries.get('verify') ?? entries.get('setup'));
+  const steps = workspace === 'worktree' ? { steps: present({ directory, setup, verify }) } : {};
+  const idle =
+    workspace === 'worktree' ? undefined : (entries.get('verify') ?? entries.get('setup') ?? entries.get('directory'));
   if (idle !== undefined) problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   return { spec, at: id.at, dependsOn, requires, ...steps };
 }
@@ -201,9 +210,21 @@ function readDefaults(entries: YamlEntries, problems: Problem[]): TaskDefaults {
   return present({
     retries: readInteger(entries, { key: 'retries', min: 0, max: limits.MAX_ATTEMPTS - 1 }, problems),
     workspace: readChoice(entries, { key: 'workspace', choices: WORKSPACES }, problems),
+    directory: readDirectory(entries, problems),
     setup: readText(entries, { key: 'setup', max: limits.MAX_WORK_CHARS }, problems),
     verify: readText(entries, { key: 'verify', max: limits.MAX_WORK_CHARS }, problems),
   });
+}
+
+function readDirectory(entries: YamlEntries, problems: Problem[]): string | undefined {
+  const text = readText(entries, { key: 'directory', max: limits.MAX_WORK_CHARS }, problems);
+  const entry = entries.get('directory');
+  if (text === undefined || entry === undefined) return undefined;
+  const directory = text.trim() === '' ? undefined : parseDirectory(text);
+  if (directory !== undefined) return directory;
+  const message = `invalid directory ${quoted(text)}; write a path from the top of the repository without ".." or ".git", such as \`packages/web\``;
+  problems.push({ at: entry.value.at, message });
+  return undefined;
 }
 
 function readChoice<T extends string>(

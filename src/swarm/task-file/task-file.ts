@@ -7,6 +7,7 @@ import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
 import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
+import { worktreeSpec } from '../../tasks/directory.ts';
 import {
   type Besides,
   type MergeOptions,
@@ -91,11 +92,11 @@ export function needsWorktrees({ origin }: TaskFile): boolean {
 /** The same tasks, with their branches and the commit at which they begin. */
 export function inWorktrees(
   file: TaskFile,
-  place: Pick<WorktreeSpec, 'run' | 'base' | 'remote'> & MergeOptions,
+  place: Pick<WorktreeSpec, 'run' | 'base' | 'directory' | 'remote'> & MergeOptions,
 ): TaskFile {
   const tasks = file.origin.tasks.map((task): PlacedTask => {
     if (task.steps === undefined) return task;
-    return { ...task, spec: { ...task.spec, worktree: { ...place, ...task.steps } } };
+    return { ...task, spec: { ...task.spec, worktree: worktreeSpec(place, task.steps) } };
   });
   return { ...file, tasks: tasks.map(({ spec }) => spec), origin: { ...file.origin, tasks } };
 }

@@ -11,6 +11,7 @@ import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import { recentSubjects } from '../../workspace/commit.ts';
+import { enterDirectory } from '../../workspace/directory.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { Merger } from '../merge-queue/merger.ts';
@@ -149,7 +150,8 @@ class AttemptRun {
 
   /** Where the task and its hooks work. */
   get #cwd(): string {
-    return this.#worktree?.path ?? this.#options.workspace;
+    if (this.#worktree === undefined) return this.#options.workspace;
+    return enterDirectory(this.#worktree, this.#attempt.record.spec.worktree?.directory);
   }
 
   async #openWorktree(): Promise<void> {
@@ -273,12 +275,15 @@ class AttemptRun {
   get #executor(): Pick<Executor, 'execute'> {
     const { executor } = this.#options;
     return {
-      execute: (execution) =>
-        this.#measure(
+      execute: (round) => {
+        // An earlier round may have deleted the directory.
+        const execution = { ...round, cwd: this.#cwd };
+        return this.#measure(
           'work',
           () => this.#history?.execute(executor, execution) ?? executor.execute(execution),
           ({ reason: error, usage }) => ({ error, usage }),
-        ),
+        );
+      },
     };
   }
 
@@ -303,6 +308,7 @@ class AttemptRun {
     const { record, fence, signal, context: attempt } = this.#attempt;
     const { spec, usage = NO_USAGE, usageBefore = NO_USAGE } = record;
     const { TASK: _text, ...context } = this.#context();
+    const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
     return {
       taskId: bareId(record.id),
       title: spec.title,
@@ -330,7 +336,9 @@ class AttemptRun {
         TASK_ATTEMPT: String(record.attempts),
       },
       cwd: this.#cwd,
-      ...(spec.worktree === undefined ? {} : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects } }),
+      ...(spec.worktree === undefined
+        ? {}
+        : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects, ...present({ root }) } }),
       ...followUpOf(record),
       timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
       signal,

@@ -211,7 +211,7 @@ export class Delivery {
     { approvedCommit, ...result }: RoundResult & { readonly approvedCommit: string | undefined },
   ): Promise<Verdict> {
     const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, worktree } = this.#options;
-    const { base, remote, verify } = spec;
+    const { base, directory, remote, verify } = spec;
     if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     const start = await ownStart(worktree, commit);
     const work = await this.#describe(start, commit);
@@ -222,7 +222,9 @@ export class Delivery {
       return { kind: 'needs-review', code: 'RESERVED', reason, work };
     }
     const isApproved = approvedCommit === commit || (await this.#options.isRequested?.(commit));
-    const weakened = isApproved ? [] : await weakenedTests({ verify, changes: await readChanges(worktree, commit) });
+    const weakened = isApproved
+      ? []
+      : await weakenedTests({ verify, directory, changes: await readChanges(worktree, commit, directory) });
     if (weakened.length > 0) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened.join(' '), work };
     const message = await takeComments();
     if (message !== undefined) return { kind: 'commented', message };
@@ -334,9 +336,9 @@ export class Delivery {
 
   async #runSetup(): Promise<Failure | undefined> {
     const { environment, measure, report: onOutput, signal, spec, worktree } = this.#options;
-    const { setup } = spec;
+    const { directory, setup } = spec;
     if (setup === undefined) return undefined;
-    const run = () => checkSetup(worktree, setup, { environment, onOutput, signal });
+    const run = () => checkSetup(worktree, setup, { environment, onOutput, signal, ...present({ directory }) });
     return measure('setup', run, (failure) => ({ error: failure?.reason }));
   }
 }

@@ -6,6 +6,7 @@ import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import { watchCheckout } from '../../workspace/changes.ts';
 import { checkWorktrees, findRepository } from '../../workspace/check.ts';
+import { whyNoDirectory } from '../../workspace/directory.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
 import { fetchCommits } from '../../workspace/result-branch.ts';
@@ -93,6 +94,17 @@ export class WorktreeAttempt {
     }
     const earlier = await this.#delivery.earlierVerdict();
     const conflicts = earlier === undefined ? await this.#delivery.open() : [];
+    const missing = earlier === undefined ? await whyNoDirectory(worktree, this.#options.spec.directory) : undefined;
+    if (missing !== undefined) {
+      return {
+        ...unchanged,
+        outcome: 'failed',
+        exitCode: undefined,
+        reason: missing,
+        code: 'BAD_INPUT',
+        next: 'final',
+      };
+    }
     const failure = await this.#delivery.prepare();
     if (earlier !== undefined) return this.#untilMerged(unchanged, earlier);
     // Conflict markers in a manifest make `setup` fail.
