@@ -1,4 +1,13 @@
-import { accessSync, constants, existsSync, lstatSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { trustFolder } from '../../hooks/user-folder.ts';
 import { ifCode, ifSwarmError, isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
@@ -23,11 +32,12 @@ export function repositoryRoot(directory: string): string {
  * @throws SwarmError BAD_INPUT without a repository, if the hooks directory may be shared, or as `safePathIn` does.
  */
 export function preCommitOf(root: string): string {
-  const common = gitOutput(['rev-parse', '--path-format=absolute', '--git-common-dir'], { cwd: root });
+  const shared = gitOutput(['rev-parse', '--git-common-dir'], { cwd: root });
   const hooks = gitOutput(['rev-parse', '--git-path', 'hooks'], { cwd: root, hooks: 'configured' });
-  if (common === undefined || hooks === undefined) {
+  if (shared === undefined || hooks === undefined) {
     throw new SwarmError('BAD_INPUT', `${root} is not a git repository; --pre-commit requires one`);
   }
+  const common = realpathSync.native(resolve(root, shared));
   const directory = resolve(root, hooks);
   if (isWithin(common, directory) || isWithin(root, directory))
     return resolveHook({ common, root }, join(directory, 'pre-commit'));
