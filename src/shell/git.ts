@@ -1,8 +1,9 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isCode, SwarmError } from '../protocol/errors.ts';
+import { isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { basicVariables, connectionVariables } from './git-environment.ts';
 import { absolutePath, type ProgramEnd, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
 
@@ -101,6 +102,8 @@ export interface GitRun extends GitOptions {
   readonly settings?: readonly string[];
   /** Added to the environment, which git's hooks and filters inherit. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** `remote`: the command gets the user's connection variables, as `fetch`, `ls-remote` and `push` always do. */
+  readonly access?: 'remote';
   /** Written to standard input. */
   readonly input?: string;
   /** Aborting ends git and all that it has started. */
@@ -130,22 +133,38 @@ const PLAIN_SETTINGS = [
   'merge.verifySignatures=false',
 ];
 
-/**
- * What git, its filters and its hooks inherit of this process's environment. Not among it: credentials, and `GIT_DIR` and
- * `GIT_INDEX_FILE`, which a hook of git gets and which would name another repository than `cwd`.
- */
-const INHERITED =
-  /^(PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|LC_.*|TZ|TMPDIR|EMAIL|XDG_.*|GNUPGHOME|SSH_AUTH_SOCK|GIT_(AUTHOR|COMMITTER|CONFIG|EXEC_PATH|TEMPLATE).*)$/;
+const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
+
+/** Whether a command gets the user's credentials. It never does if the repository's hooks run. */
+function mayConnect(subcommand: string, { access, cwd, environment, hooks }: GitRun): boolean {
+  if (hooks === 'configured') return false;
+  if (access === 'remote' || REMOTE_COMMANDS.includes(subcommand)) return true;
+  // `commit-tree` reads no file, and must not ask for the passphrase of a signing key.
+  return subcommand !== 'commit-tree' && isPartialClone(environment?.GIT_DIR ?? cwd);
+}
+
+/** In a partial clone, any command that reads a file may download it. */
+function isPartialClone(directory: string): boolean {
+  try {
+    const shared = sharedFolder(gitFolderOf(directory) ?? directory);
+    return (
+      shared !== undefined && readdirSync(join(shared, 'objects', 'pack')).some((name) => name.endsWith('.promisor'))
+    );
+  } catch (error) {
+    if (isSystemError(error)) return false;
+    throw error;
+  }
+}
 
 /**
- * Runs git without blocking this process, as safely as `git` does. It never asks anything: it has no terminal, and no
- * standard input but `input`.
+ * Runs git without blocking this process, as safely as `git` does. It has no terminal, and no standard input but `input`.
+ * Only the user's askpass program can ask for a credential.
  *
  * @throws SwarmError BAD_INPUT as `git` does; TIMEOUT; STOPPED after `signal`.
  */
 export async function runGit(args: readonly string[], run: GitRun): Promise<GitAnswer> {
   const { cwd, exitCodes = [], hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
-  const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name));
+  const subcommand = args.find((arg) => !arg.startsWith('-')) ?? '';
   const tooMuch = new AbortController();
   const printed: string[] = [];
   let length = 0;
@@ -153,12 +172,12 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
     program: 'git',
     args: [...asArguments([...safeSettings(hooks), ...PLAIN_SETTINGS, ...settings]), ...args],
     environment: {
-      ...(Object.fromEntries(inherited) as Record<string, string>),
+      ...basicVariables(),
+      ...(mayConnect(subcommand, run) ? connectionVariables() : {}),
       PATH: absolutePath(process.env.PATH),
       GIT_OPTIONAL_LOCKS: '0',
       GIT_TERMINAL_PROMPT: '0',
       GIT_EDITOR: 'true',
-      SSH_ASKPASS_REQUIRE: 'never',
       ...run.environment,
     },
     cwd,
@@ -171,7 +190,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
       else printed.push(text);
     },
   });
-  const command = `git ${args.find((arg) => !arg.startsWith('-')) ?? ''}`;
+  const command = `git ${subcommand}`;
   if (tooMuch.signal.aborted) {
     throw new SwarmError('BAD_INPUT', `${command} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
   }

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
+import { gitRestrictions } from '../shell/git-environment.ts';
 
 /** Where the worktrees and branches of one run are. */
 export interface RunPlace {
@@ -97,16 +98,14 @@ export function gitIn(
  * no signature; and not clean up the repository while others work, which can take all processors.
  */
 export function agentEnvironment({ slot }: Pick<Worktree, 'slot'>): Readonly<Record<string, string>> {
-  const settings = Object.entries(process.env).filter(([name]) => /^GIT_CONFIG_(?:KEY|VALUE)_\d+$/.test(name));
-  const { GIT_CONFIG_COUNT: count = '0' } = process.env;
-  const next = Number(count);
+  const settings = Object.entries(process.env).filter(([name]) =>
+    /^GIT_CONFIG_(?:COUNT|(?:KEY|VALUE)_\d+)$/.test(name),
+  );
   return {
     ...(Object.fromEntries(settings) as Record<string, string>),
-    GIT_CONFIG_COUNT: String(next + 2),
-    [`GIT_CONFIG_KEY_${next}`]: 'commit.gpgSign',
-    [`GIT_CONFIG_VALUE_${next}`]: 'false',
-    [`GIT_CONFIG_KEY_${next + 1}`]: 'gc.auto',
-    [`GIT_CONFIG_VALUE_${next + 1}`]: '0',
+    ...gitRestrictions(),
+    // The variable of `git -c`. Git before 2.31 ignores GIT_CONFIG_COUNT.
+    GIT_CONFIG_PARAMETERS: "'commit.gpgSign=false' 'gc.auto=0'",
     GIT_EDITOR: 'true',
     GIT_TERMINAL_PROMPT: '0',
     RAFT_SLOT: String(slot),

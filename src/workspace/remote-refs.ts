@@ -1,5 +1,6 @@
 import { SwarmError } from '../protocol/errors.ts';
 import type { GitAnswer } from '../shell/git.ts';
+import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
 import { lockError, oneLine, transientError } from './infrastructure.ts';
 import { gitAt, type RunPlace } from './place.ts';
 import type { RefUpdate } from './refs.ts';
@@ -108,10 +109,15 @@ async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: Rem
   const isFault = /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
   if (!output.includes('[remote rejected]')) {
     const cause = /^(?:fatal|error|ssh): .*/m.exec(output)?.[0] ?? output;
-    return transientError(`remote ${remote} is unreachable: ${oneLine(cause)}`);
+    return transientError(`remote ${remote} is unreachable: ${oneLine(cause)}${credentialHint(output)}`);
   }
   const message = `remote ${remote} rejected a push: ${oneLine(output)}`;
   return isFault ? transientError(message) : new SwarmError('BAD_INPUT', message);
+}
+
+function credentialHint(output: string): string {
+  if (!/Authentication failed|could not read (?:Username|Password)|Permission denied \(/.test(output)) return '';
+  return `; git cannot prompt here. If your credential helper reads a variable, list it in ${FURTHER_VARIABLES} and restart`;
 }
 
 function chunksOf<T>(items: readonly T[]): readonly (readonly T[])[] {

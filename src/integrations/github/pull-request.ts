@@ -27,8 +27,7 @@ export async function planPullRequest(gh: Tool, repository: string, into?: strin
   const { path } = await findGithubRepository(gh);
   if (into === undefined) return { remote, base: await defaultBranch(gh, path) };
   const args = ['ls-remote', '--exit-code', remote, `refs/heads/${into}`];
-  if ((await gitAt({ repository }, args, { exitCodes: [2], environment: credentialEnv() })).exitCode === 0)
-    return { remote, base: into };
+  if ((await gitAt({ repository }, args, { exitCodes: [2] })).exitCode === 0) return { remote, base: into };
   throw new SwarmError('BAD_INPUT', `--pr requires branch ${into} on ${remote}; run "git push ${remote} ${into}"`);
 }
 
@@ -46,14 +45,6 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
 
 async function defaultBranch(gh: Tool, path: string): Promise<string> {
   return run(gh, ['repo', 'view', path, '--json=defaultBranchRef', '--jq=.defaultBranchRef.name']);
-}
-
-/** Git gets its credentials from `gh`, which may read them from these variables. */
-function credentialEnv(): Readonly<Record<string, string>> {
-  const names = ['GH_TOKEN', 'GITHUB_TOKEN', 'GH_ENTERPRISE_TOKEN', 'GH_HOST', 'GH_CONFIG_DIR'];
-  return Object.fromEntries(
-    names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
-  );
 }
 
 async function run(gh: Tool, args: readonly string[], input?: string): Promise<string> {
@@ -98,7 +89,7 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   for (const one of found) if (open === undefined && (await isContinued(place, commit, one))) open = one;
   const head = open?.headRefName ?? branch;
   const push = ['push', '--quiet', '--no-verify', remote, `${commit}:refs/heads/${head}`];
-  await gitAt(place, push, { environment: credentialEnv() });
+  await gitAt(place, push);
   const body = bodyOf({ tasks, verify }, path);
   if (open !== undefined) {
     await run(

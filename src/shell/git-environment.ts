@@ -1,0 +1,64 @@
+/** Selects the variables of this process that git and the programs that it starts inherit. */
+
+type Variables = Readonly<Record<string, string>>;
+
+function anyOf(...patterns: readonly string[]): RegExp {
+  return new RegExp(`^(?:${patterns.join('|')})$`);
+}
+
+/**
+ * For every command, and so for hooks and filters. Not among them: credentials, and `GIT_DIR` and `GIT_INDEX_FILE`,
+ * which a git hook gets and which would name another repository.
+ */
+const BASIC = anyOf(
+  'PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|LC_.*|TZ|TMPDIR|EMAIL|XDG_.*|GNUPGHOME|SSH_AUTH_SOCK',
+  'GIT_(AUTHOR|COMMITTER|CONFIG|EXEC_PATH|TEMPLATE).*',
+  'GIT_ATTR_NOSYSTEM|GIT_LFS_SKIP_(SMUDGE|PUSH)',
+);
+
+const RESTRICTIONS = anyOf('GIT_ALLOW_PROTOCOL|GIT_PROTOCOL_FROM_USER|GIT_NO_LAZY_FETCH');
+
+/** For commands that connect to a remote. Many of them can hold or unlock a credential. */
+const CONNECTION = anyOf(
+  'GIT_SSH(_.*)?|SSH_ASKPASS(_.*)?|SSH_AGENT_PID|SSH_SK_.*|SSHPASS',
+  '(HTTPS?|ALL|NO)_PROXY|(https?|all|no)_proxy|GIT_PROXY_.*|GIT_HTTP_.*',
+  'GIT_SSL_.*|SSL_CERT_(FILE|DIR)|CURL_(CA_BUNDLE|SSL_BACKEND)|OPENSSL_CONF',
+  // Askpass programs, with the variables of VS Code, JetBrains IDEs and Jenkins.
+  'GIT_ASKPASS|VSCODE_GIT_.*|INTELLIJ_(GIT|SSH)_ASKPASS_.*|GIT_(USER|USERNAME|PASSWORD|TOKEN)',
+  // Keyrings and dialogs.
+  'DBUS_SESSION_BUS_ADDRESS|DISPLAY|WAYLAND_DISPLAY|XAUTHORITY|WSL_INTEROP|WSLENV',
+  // Credential helpers.
+  'GCM_.*|PASSWORD_STORE_DIR|NETRC|KRB5CCNAME|KRB5_CONFIG|REMOTE_CONTAINERS_IPC',
+  '(GH|GITHUB)_(ENTERPRISE_)?TOKEN|GH_(HOST|CONFIG_DIR)|GITHUB_(SERVER_URL|USER)',
+  'GITLAB_(TOKEN|HOST)|GLAB_CONFIG_DIR|CI_JOB_TOKEN',
+  'AWS_(PROFILE|REGION|DEFAULT_REGION|CONFIG_FILE|SHARED_CREDENTIALS_FILE)|CLOUDSDK_CONFIG',
+);
+
+/** The user's list of further variables for commands that connect to a remote, separated by commas. */
+export const FURTHER_VARIABLES = 'RAFT_MANAGER_GIT_ENV';
+
+function select(isSelected: (name: string) => boolean): Variables {
+  return Object.fromEntries(
+    Object.entries(process.env).flatMap(([name, value]) =>
+      value !== undefined && isSelected(name) ? [[name, value]] : [],
+    ),
+  );
+}
+
+/** The variables by which the user restricts git. They hold no secret. */
+export function gitRestrictions(): Variables {
+  return select((name) => RESTRICTIONS.test(name));
+}
+
+/** The variables that every git command inherits. */
+export function basicVariables(): Variables {
+  return { ...select((name) => BASIC.test(name)), ...gitRestrictions(), SSH_ASKPASS_REQUIRE: 'never' };
+}
+
+/** The user's SSH, proxy, certificate and credential variables. They override `basicVariables`. */
+export function connectionVariables(): Variables {
+  const further = new Set(process.env[FURTHER_VARIABLES]?.split(',').map((name) => name.trim()));
+  const variables = select((name) => CONNECTION.test(name) || further.has(name));
+  // Otherwise a display would suffice for ssh to open the system's password dialog, which the user has not chosen.
+  return variables.SSH_ASKPASS === undefined ? variables : { SSH_ASKPASS_REQUIRE: '', ...variables };
+}
