@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
+import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
-import { appendFileSync } from '../shell/files.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
-import { excludeFile, gitIn, type Worktree } from './place.ts';
+import { gitIn, type Worktree } from './place.ts';
+import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { takeVerifySeat } from './verify-seats.ts';
 
@@ -13,6 +14,8 @@ import { takeVerifySeat } from './verify-seats.ts';
 export interface Step {
   /** A script for bash. */
   readonly command: string;
+  /** Where it runs, relative to the top of the worktree. Default: the top. */
+  readonly directory?: string | undefined;
   /** The whole environment; `RAFT_SLOT` is added. */
   readonly environment: Readonly<Record<string, string>>;
   readonly timeoutMs: Millis;
@@ -112,7 +115,7 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   if (earlier === prepared) return NOT_NEEDED;
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
-  const result = resultOf(await runStep(worktree, step, keepUncommitted), step);
+  const result = resultOf(await asSetup(worktree, () => runStep(worktree, step)), step);
   if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });
   return result;
 }
@@ -120,7 +123,7 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
 const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined, output: '', durationMs: 0 };
 
 /**
- * Runs `verify` in a worktree in which everything is committed. At most `jobs` (default 1) run at a time on this machine,
+ * Runs `verify` in a clean checkout, where its output stays. At most `jobs` (default 1) run at a time on this machine,
  * over all processes of this user; waiting does not count for the timeout.
  *
  * @throws SwarmError STOPPED after `signal` while it waits.
@@ -132,7 +135,7 @@ export async function runVerify(worktree: Worktree, step: Step & { readonly jobs
     onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
   });
   try {
-    const result = resultOf(await runStep(worktree, step, removeUntracked), step);
+    const result = resultOf(await runStep(worktree, step), step);
     const isSilent = result.kind === 'passed' || result.kind === 'failed';
     const reason = isSilent ? whyNothingRan(result.output) : undefined;
     return reason === undefined ? result : { ...result, kind: 'could-not-start', reason };
@@ -141,60 +144,14 @@ export async function runVerify(worktree: Worktree, step: Step & { readonly jobs
   }
 }
 
-/**
- * What the command leaves is not the work of the agent: it is undone in tracked files. `settle` gets the paths of files
- * that git does not know, and that were not there before.
- */
-async function runStep(
-  worktree: Worktree,
-  step: Step,
-  settle: (worktree: Worktree, untracked: readonly string[]) => Promise<void>,
-): Promise<ProgramResult> {
-  const before = new Set(await uncommitted(worktree));
-  const result = await runBash({
+function runStep(worktree: Worktree, step: Step): Promise<ProgramResult> {
+  return runBash({
     ...step,
     script: step.command,
-    // Without a person, runners must neither watch for changes nor write missing snapshots.
+    // Without a terminal, runners must neither watch for changes nor write missing snapshots.
     environment: { CI: 'true', ...step.environment, RAFT_SLOT: String(worktree.slot) },
-    cwd: worktree.path,
+    cwd: join(worktree.path, step.directory ?? ''),
   });
-  const left = (await uncommitted(worktree)).filter((entry) => !before.has(entry));
-  const untracked = left.filter((entry) => entry.startsWith('??')).map(pathOf);
-  const changed = left.filter((entry) => !entry.startsWith('??')).map(pathOf);
-  if (untracked.length > 0) await settle(worktree, untracked);
-  if (changed.length > 0) {
-    await gitIn(worktree, ['checkout-index', '--force', '--quiet', '-z', '--stdin'], { input: changed.join('\0') });
-  }
-  return result;
-}
-
-/** Installed packages, for example. */
-async function keepUncommitted({ record }: Worktree, untracked: readonly string[]): Promise<void> {
-  appendFileSync(excludeFile(record), untracked.map(asPattern).join(''));
-}
-
-/** Reports, for example. An agent may later create files in the same folders, which must be committed then. */
-async function removeUntracked(worktree: Worktree, untracked: readonly string[]): Promise<void> {
-  for (let at = 0; at < untracked.length; at += MAX_PATHS) {
-    const paths = untracked.slice(at, at + MAX_PATHS);
-    await gitIn(worktree, ['--literal-pathspecs', 'clean', '--quiet', '-ffd', '--', ...paths]);
-  }
-}
-
-/** In one command line. */
-const MAX_PATHS = 500;
-
-/** Two characters for the state of each, a blank, and its path. */
-async function uncommitted(worktree: Worktree): Promise<readonly string[]> {
-  const { stdout } = await gitIn(worktree, ['status', '--porcelain', '-z', '--no-renames', '--untracked-files=normal']);
-  return stdout.split('\0').filter((entry) => entry !== '');
-}
-
-const pathOf = (entry: string): string => entry.slice(3);
-
-/** A pattern of gitignore(5) that matches one path only. It cannot contain a line break. */
-function asPattern(path: string): string {
-  return `/${path.replace(/[\\*?[ ]/g, '\\$&').replace(/[\r\n]/g, '?')}\n`;
 }
 
 function resultOf({ durationMs, end, output }: ProgramResult, { timeoutMs }: Step): StepResult {

@@ -5,6 +5,7 @@ import { gitFolderOf } from '../shell/git.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { commitOf, gitAt, gitIn, type RunPlace, refName, type Worktree } from './place.ts';
 import { isRegistered, readRecord, recordFolder } from './record.ts';
+import { newFiles } from './stage.ts';
 import { findStart } from './task-start.ts';
 
 /** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
@@ -102,8 +103,9 @@ async function patchIn(
     const index = join(folder, 'index');
     await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), index);
     const run = { environment: { GIT_INDEX_FILE: index }, settings: SETTINGS, signal };
-    // A file that cannot be read is refused, and the others are noted.
-    await gitIn(worktree, ['add', '--intent-to-add', '--ignore-errors', '.'], { ...run, exitCodes: [1, 128] });
+    const empty = (await gitIn(worktree, ['hash-object', '-w', '--stdin'], { input: '', signal })).stdout.trim();
+    const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
+    await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input });
     return { base, text: (await gitIn(worktree, [...PATCH, base], run)).stdout };
   } finally {
     await rm(folder, { recursive: true, force: true });

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
+import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
 import { copyIncluded } from './include.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import {
@@ -19,6 +20,7 @@ import {
   taskBranch,
   type Worktree,
 } from './place.ts';
+import { recoverProvenance, startProvenance } from './provenance.ts';
 import {
   changeRecord,
   isRegistered,
@@ -28,6 +30,7 @@ import {
   type WorktreeRecord,
   writeRecord,
 } from './record.ts';
+import { refreshUnchanged } from './unchanged-files.ts';
 
 /** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
@@ -54,17 +57,6 @@ const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
 
 /** Directory in which tasks are merged. No id has this name, because none ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
-
-/** Never committed unless the repository tracks them: some repositories forget to ignore them. */
-const NEVER_COMMITTED = ['node_modules/', '.venv/', '__pycache__/', '*.pyc', '.pytest_cache/', '.DS_Store'];
-
-/** True for installed packages and caches, and for what is in them. The path of a directory ends with `/`. */
-export function isNeverCommitted(path: string): boolean {
-  return NEVER_COMMITTED.some((pattern) => {
-    if (pattern.endsWith('/')) return `/${path}`.includes(`/${pattern}`);
-    return `/${path}`.endsWith(pattern.startsWith('*') ? pattern.slice(1) : `/${pattern}`);
-  });
-}
 
 /**
  * Opens the worktree of a task: a new one from the head of the result, or the one that an earlier attempt left, with all
@@ -117,6 +109,8 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal) };
     await removeStaleLocks(place, path, target.branch);
     if (isMerging) await undoMerge(worktree, target);
+    // A checkout of the merge queue is emptied before each use.
+    if (target.branch !== undefined) await recoverProvenance(worktree);
     await changeRecord(record, { openedAt: Date.now(), isMerging: false });
     return { ...worktree, isNew: false, missing: [] };
   } catch (error) {
@@ -227,6 +221,7 @@ export async function populate(worktree: Worktree, signal: AbortSignal | undefin
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await copyIncluded(place.repository, path, signal);
+  await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
   await changeRecord(record, { isReady: true });
   return missing;
 }
@@ -272,12 +267,18 @@ async function finishMove(path: string): Promise<void> {
   await rename(aside, path);
 }
 
-/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, and `NEVER_COMMITTED`. */
+/** Writes `excludeFile`: the user's global ignore patterns, which it replaces, and `DEPENDENCY_PATTERNS`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
   const asked = ['config', '--type=path', '--get', 'core.excludesFile'];
   const { stdout } = await gitAt(place, asked, { exitCodes: [1] });
   const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
   const file = stdout === '' ? join(configuration, 'git', 'ignore') : stdout.replace(/\n$/, '');
   const own = await readFile(file, 'utf8').catch(ifMissing);
-  await writeFile(excludeFile(record), [own ?? '', ...NEVER_COMMITTED, ''].join('\n'), { mode: 0o600 });
+  await writeFile(
+    excludeFile(record),
+    [own ?? '', ...DEPENDENCY_PATTERNS.filter((pattern) => !pattern.startsWith('!')), ''].join('\n'),
+    { mode: 0o600 },
+  );
 }
+
+export { isDependencyPath as isNeverCommitted } from './dependency-folders.ts';

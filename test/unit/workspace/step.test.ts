@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { runSetup, runVerify, type Step, whyNothingRan } from '../../../src/workspace/step.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
@@ -46,24 +44,6 @@ test.each(['pnpm-workspace.yaml', 'web/.npmrc', '.yarnrc.yml', '.yarn/patches/a.
     worktree.release();
   },
 );
-
-test('what setup and verify leave behind is not committed', async () => {
-  const { place } = await startedRun({ 'lock.json': '1', 'a.txt': '1' });
-  const worktree = await openWorktree(place, 't');
-  await runSetup(
-    worktree,
-    step('echo 2 > lock.json; mkdir node_modules "b [1]"; touch node_modules/x "b [1]/y" "b 1"'),
-  );
-  expect(read(worktree.path, 'lock.json')).toBe('1');
-  expect(await commitWork(worktree, 'x')).toEqual({ commit: undefined });
-  write(worktree.path, { 'a.txt': '2', 'b 11': '' });
-  const done = await commitWork(worktree, 'x');
-  await runVerify(worktree, step('echo 3 > a.txt; mkdir coverage; touch coverage/x'));
-  expect(await commitWork(worktree, 'x')).toEqual(done);
-  expect(existsSync(join(worktree.path, 'coverage'))).toBe(false);
-  expect(existsSync(join(worktree.path, 'node_modules/x'))).toBe(true);
-  worktree.release();
-});
 
 test('one verify runs at a time, unless more are allowed', async () => {
   const { place } = await startedRun({ 'a.txt': '1' });
