@@ -28,6 +28,24 @@ const recordSchema = z.object({
   prepared: z.string().optional(),
   /** Ignored paths of which it may have the only copy. See `keepFor`. */
   kept: z.array(z.string()).optional(),
+  /** The name of its directory in the run's archive, once it has one. See `archiveWork`. */
+  archive: z
+    .string()
+    .regex(/^[\w+-][\w.+=-]*$/)
+    .optional(),
+  /** The state of the repositories inside it. See `nestedWork`. */
+  repositories: z
+    .object({
+      /** Hashes of the changes and commits that `setup` or `.worktreeinclude` made. */
+      generated: z.array(z.string()).optional(),
+      /** By path, the HEAD that the agent would have to move for a submodule to be staged. */
+      settled: z.record(z.string(), commitId).optional(),
+      /** `running` stays after a crash. No agent has worked before `setup` has ended once. */
+      firstSetup: z.enum(['running', 'ended']).optional(),
+      /** Hash of the last message to the agent about them. */
+      told: z.string().optional(),
+    })
+    .optional(),
   /** The state of the task's commit message between rounds. See `commitTask`. */
   message: z
     .object({
