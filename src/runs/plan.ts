@@ -66,6 +66,7 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   const parsed = parseTaskFile(origin.name, origin.text, besides);
   const { taskFile, base, into, merging, worktrees } = await planWorktrees(parsed, {
     cwd,
+    environment,
     agents,
     name,
     options,

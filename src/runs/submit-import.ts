@@ -96,7 +96,7 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
   }
   const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
   // Only new tasks are checked: the directory of completed ones may be gone.
-  const checked = placement.ofNew?.directory === undefined ? [] : (await planForSwarm(client, parsed, placement)).added;
+  const checked = placement.ofNew === undefined ? [] : (await planForSwarm(client, parsed, placement)).added;
   const placed = await checkPlacement(target, context, checked);
   const plan = await (request.dryRun ? planForSwarm : applyImport)(client, parsed, placement);
   const touched = [...plan.added, ...plan.changed];

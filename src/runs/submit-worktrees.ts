@@ -6,7 +6,7 @@ import { workingTreesAround } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
+import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
 import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import { currentBranch, moveTakenResult } from '../workspace/branches.ts';
 import { checkRepository, findRepository } from '../workspace/check.ts';
@@ -16,7 +16,8 @@ import { fetchRun, pushResult } from '../workspace/remote.ts';
 import { settingsOf } from './settings.ts';
 import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
-import { checkDirectories, directoryOf, type PlacedSpec } from './task-directories.ts';
+import { checkTasksIn } from './task-checks.ts';
+import { directoryOf } from './task-directories.ts';
 import { runName, SINGLE_TASKS, unusedRunName } from './worktree-plan.ts';
 
 interface BranchRequest extends Pick<SubmitContext, 'cwd' | 'project'> {
@@ -73,14 +74,15 @@ async function defaultDirectory(
  */
 export async function checkPlacement(
   { run }: Target,
-  { cwd, project }: SubmitContext,
-  tasks: readonly PlacedSpec[],
+  { cwd, environment, project }: SubmitContext,
+  tasks: readonly TaskSpec[],
 ): Promise<readonly string[]> {
-  const base = tasks.find(({ worktree }) => worktree?.directory !== undefined)?.worktree?.base;
-  if (base === undefined) return [];
+  if (tasks.every(({ worktree }) => worktree === undefined)) return [];
   const repository = (run && settingsOf(project, run).worktrees?.repository) ?? workingTreesAround(cwd)[0]?.top;
   if (repository === undefined || !existsSync(repository)) return [];
-  return (await commitOf({ repository }, base)) === undefined ? [] : checkDirectories(repository, tasks);
+  const base = tasks.find(({ worktree }) => worktree?.directory !== undefined)?.worktree?.base;
+  if (base !== undefined && (await commitOf({ repository }, base)) === undefined) return [];
+  return checkTasksIn(repository, tasks, environment);
 }
 
 async function chooseBranches(target: Target, request: BranchRequest): Promise<Branches> {

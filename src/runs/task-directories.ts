@@ -26,15 +26,13 @@ export function directoryOf(path: string): string | undefined {
   throw new SwarmError('BAD_INPUT', `tasks cannot work in ${asData(directory)}; start in another directory`);
 }
 
-export type PlacedSpec = Pick<TaskSpec, 'dependsOn' | 'id' | 'worktree'>;
-
 /**
  * Checks that the worktrees of the tasks will have their directories, and returns warnings. A directory may be missing if
  * only tasks with dependencies work in it, because those may create it.
  *
  * @throws SwarmError BAD_INPUT with the cause.
  */
-export async function checkDirectories(repository: string, tasks: readonly PlacedSpec[]): Promise<readonly string[]> {
+export async function checkDirectories(repository: string, tasks: readonly TaskSpec[]): Promise<readonly string[]> {
   const warnings: string[] = [];
   const checked = new Set<string>();
   for (const { dependsOn, id, worktree } of tasks.toSorted((a, b) => a.dependsOn.length - b.dependsOn.length)) {

@@ -12,7 +12,8 @@ import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
 import type { RunSettings } from './settings.ts';
-import { checkDirectories, directoryOf } from './task-directories.ts';
+import { checkTasksIn } from './task-checks.ts';
+import { directoryOf } from './task-directories.ts';
 
 /** Each option has the name of its command-line flag. */
 export interface WorktreeOptions extends MergeOptions {
@@ -33,6 +34,8 @@ export interface WorktreeOptions extends MergeOptions {
 interface WorktreeRequest {
   /** A directory inside the repository, in which tasks work unless they name another. */
   readonly cwd: string;
+  /** The variables that workers will inherit. */
+  readonly environment: NodeJS.ProcessEnv;
   /** The number of agents that work concurrently; used to check the free disk space. */
   readonly agents: number;
   /** The name for the branches until the log has allocated the run's id. */
@@ -63,7 +66,7 @@ export function checkNoWorktrees(options: WorktreeOptions): void {
  */
 export async function planWorktrees(
   file: TaskFile,
-  { agents, cwd, name: run, options, warn }: WorktreeRequest,
+  { agents, cwd, environment, name: run, options, warn }: WorktreeRequest,
 ): Promise<
   { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<
     RunSettings,
@@ -90,7 +93,7 @@ export async function planWorktrees(
   const branch = await currentBranch({ repository });
   const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
   const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
-  for (const warning of await checkDirectories(repository, taskFile.tasks)) warn(warning);
+  for (const warning of await checkTasksIn(repository, taskFile.tasks, environment)) warn(warning);
   return {
     taskFile,
     base,

@@ -6,6 +6,7 @@ import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
 import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
+import { copyHooks } from './git-hooks.ts';
 import { copyIncluded } from './include.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import {
@@ -106,7 +107,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
         ? known
         : await register(place, target, { ...found, known: isOwn ? known : undefined });
     const worktree = { place, path, slot, record, release };
-    if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal) };
+    if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal, target.branch) };
     await removeStaleLocks(place, path, target.branch);
     if (isMerging) await undoMerge(worktree, target);
     // A checkout of the merge queue is emptied before each use.
@@ -214,13 +215,21 @@ async function addWorktree(
   await gitAt(place, ['worktree', 'add', '--no-checkout', ...target], { signal });
 }
 
-/** Checks out all files, and copies those that `.worktreeinclude` names. Repeatable. */
-export async function populate(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+/**
+ * Checks out all files, and copies those that `.worktreeinclude` names. With a `branch` to commit on, also copies the
+ * user's git hooks. Repeatable.
+ */
+export async function populate(
+  worktree: Worktree,
+  signal: AbortSignal | undefined,
+  branch?: string,
+): Promise<readonly string[]> {
   const { place, path, record } = worktree;
   await removeStaleLocks(place, path, undefined);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await copyIncluded(place.repository, path, signal);
+  if (!isBare && branch !== undefined) await copyHooks(worktree, signal);
   await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
   await changeRecord(record, { isReady: true });
   return missing;

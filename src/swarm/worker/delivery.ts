@@ -24,6 +24,7 @@ import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { checkSetup } from '../merge-queue/check.ts';
 import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
+import { HookFailures } from './hook-failures.ts';
 import type { MergeLock } from './merge-lock.ts';
 import {
   conflictText,
@@ -106,6 +107,7 @@ const MAX_AUTOMATIC_MERGES = 20;
 /** Takes the work in a task's worktree through the merge queue. Instances and claimants both use it. */
 export class Delivery {
   readonly #options: DeliveryOptions;
+  readonly #hookFailures = new HookFailures();
   /** Untracked paths at the start of the attempt, after `setup`. */
   #untrackedBefore: ReadonlySet<string> = new Set();
   /** The last note about ignored files. */
@@ -202,7 +204,11 @@ export class Delivery {
     if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     const subject = { ...task, id: bareId(task.id) };
     const committed = await commitTask(worktree, { task: subject, output, environment, signal });
-    if ('refused' in committed) return refuse(committed.refused, committed.refused);
+    if ('refused' in committed) {
+      const reason = this.#hookFailures.reasonForReview(committed.refused, this.#options.spec);
+      if (reason !== undefined) return { kind: 'needs-review', code: 'COMMIT_REFUSED', reason };
+      return refuse(committed.refused, committed.refused);
+    }
     return committed.commit ?? this.#withoutChange(output);
   }
 

@@ -1,0 +1,103 @@
+/** Lets the hooks that guard the user's commits guard those of tasks, where a hook manager has installed them. */
+import { existsSync, readFileSync } from 'node:fs';
+import { constants } from 'node:fs/promises';
+import { isAbsolute, join, relative, resolve } from 'node:path';
+import { ifCode, orElse } from '../protocol/errors.ts';
+import { cp, isWithin } from '../shell/files.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, runGit } from '../shell/git.ts';
+import { lockOneOf, machineFolder } from './locks.ts';
+import { gitFolder, gitIn, type Worktree } from './place.ts';
+
+/** The hooks that `git commit` runs before it creates the commit. */
+export const COMMIT_HOOKS = ['pre-commit', 'prepare-commit-msg', 'commit-msg'] as const;
+
+interface HooksDirectory {
+  /** The absolute path from which git runs hooks in the user's checkout. It may not exist. */
+  readonly path: string;
+  /** Whether `core.hooksPath` is relative, so that it names another directory in each worktree. */
+  readonly isRelative: boolean;
+}
+
+/** Where the user's hooks are installed. */
+export async function hooksDirectory(repository: string, signal?: AbortSignal): Promise<HooksDirectory> {
+  const asked = ['config', '--type=path', '--get', 'core.hooksPath'];
+  const { exitCode, stdout } = await runGit(asked, { cwd: repository, hooks: 'configured', exitCodes: [1], signal });
+  if (exitCode !== 0) return { path: join(gitFolder(repository), 'hooks'), isRelative: false };
+  const configured = stdout.replace(/\n$/, '');
+  const isRelative = configured !== '' && !isAbsolute(configured) && gitFolderOf(repository) !== undefined;
+  return { path: resolve(repository, configured === '' ? '/' : configured), isRelative };
+}
+
+/** The hooks directory relative to the top, if each worktree should have its own. */
+function ownPath(repository: string, { isRelative, path }: HooksDirectory): string | undefined {
+  const isAmongFiles = isWithin(repository, path) && !isWithin(join(repository, '.git'), path) && path !== repository;
+  return isRelative && isAmongFiles ? relative(repository, path) : undefined;
+}
+
+/**
+ * Copies the untracked files of the user's hooks directory, such as husky's `.husky/_`, into a new worktree. Without them
+ * git silently runs no hook there.
+ */
+export async function copyHooks(worktree: Worktree, signal: AbortSignal | undefined): Promise<void> {
+  const { repository } = worktree.place;
+  const own = ownPath(repository, await hooksDirectory(repository, signal));
+  if (own === undefined || !existsSync(join(repository, own))) return;
+  const asked = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--', own];
+  const { stdout } = await runGit(asked, { cwd: repository, signal });
+  // A path that ends with a slash is another repository; `hookSettings` uses it where it is.
+  for (const path of stdout.split('\0').filter((one) => one !== '' && !one.endsWith('/'))) {
+    await cp(join(repository, path), join(worktree.path, path), {
+      force: false,
+      verbatimSymlinks: true,
+      mode: constants.COPYFILE_FICLONE,
+    }).catch(ifCode('ENOENT', 'ERR_FS_CP_SOCKET', 'ERR_FS_CP_FIFO_PIPE'));
+  }
+}
+
+/** As `gitIn`, with the hooks that the user has installed, and no others. Waiting for another commit is not timed. */
+export async function gitWithHooks(
+  worktree: Worktree,
+  args: readonly string[],
+  run: Partial<GitRun>,
+): Promise<GitAnswer> {
+  const { repository } = worktree.place;
+  const { settings = [], signal } = run;
+  const hooks = await hooksDirectory(repository, signal);
+  const isExclusive = usesStash(repository, hooks);
+  const unlock = isExclusive ? await lockOneOf([machineFolder('stash')], { signal, hasHeartbeat: true }) : undefined;
+  try {
+    return await gitIn(worktree, args, {
+      ...run,
+      hooks: 'configured',
+      settings: [...settings, ...hookSettings(worktree, hooks)],
+    });
+  } finally {
+    unlock?.();
+  }
+}
+
+/** Empty where git finds the right hooks by itself, because the git commands of a hook inherit the settings. */
+function hookSettings({ path, place }: Worktree, hooks: HooksDirectory): readonly string[] {
+  const own = ownPath(place.repository, hooks);
+  const hasHook = (directory: string): boolean => COMMIT_HOOKS.some((name) => existsSync(join(directory, name)));
+  // `setup` may have generated hooks that the user lacks, and the agent may have deleted those that the user has.
+  const isComplete = own !== undefined && existsSync(hooks.path) && (hasHook(join(path, own)) || !hasHook(hooks.path));
+  const isOverridden = /hookspath/i.test(readIfPresent(join(gitFolderOf(path) ?? path, 'config.worktree')));
+  if (!isOverridden && (isComplete || !hooks.isRelative)) return [];
+  return [`core.hooksPath=${isComplete ? own : hooks.path}`];
+}
+
+/**
+ * lint-staged keeps a backup in the stash, which all worktrees share, and restores and drops it by its position. Concurrent
+ * runs can therefore drop or apply another entry, including one of the user.
+ */
+function usesStash(repository: string, { path }: HooksDirectory): boolean {
+  if (!existsSync(join(path, 'pre-commit'))) return false;
+  const files = [join(path, 'pre-commit'), join(path, '../pre-commit'), join(repository, 'package.json')];
+  return files.some((file) => readIfPresent(file).includes('lint-staged'));
+}
+
+/** Empty if the file is missing or unreadable. */
+export function readIfPresent(path: string): string {
+  return orElse(() => readFileSync(path, 'utf8'), ifCode('ENOENT', 'ENOTDIR', 'EISDIR', 'EACCES', 'ELOOP')) ?? '';
+}
