@@ -1,0 +1,102 @@
+/** Restores configuration values that point into our worktrees. */
+import { homedir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import { runGit } from '../../shell/git.ts';
+import { type Comparison, changeOf, pointsInto, type Repairs } from './comparison.ts';
+import { configFiles, realPath, type Snapshot } from './snapshot.ts';
+import type { Baseline, Finding } from './store.ts';
+
+type Values = ReadonlyMap<string, readonly string[]>;
+
+const MAX_LISTED_KEYS = 5;
+
+/** Outside any repository, whose configuration git would have to parse first. */
+function gitConfig(file: string, args: readonly string[]) {
+  return runGit(['config', '--file', file, ...args], { cwd: '/', exitCodes: [1, 3, 4, 5, 128, 255] });
+}
+
+/** The values of each key, without those of included files. Undefined if git cannot read the file. */
+async function readValues(file: string): Promise<Values | undefined> {
+  const { exitCode, stdout } = await gitConfig(file, ['--list', '-z']);
+  if (exitCode !== 0) return undefined;
+  const values = new Map<string, string[]>();
+  for (const entry of stdout.split('\0').slice(0, -1)) {
+    const [key = '', value = 'true'] = entry.split(/\n(.*)/s, 2);
+    if (!values.has(key)) values.set(key, []);
+    values.get(key)?.push(value);
+  }
+  return values;
+}
+
+/** The directories of hooks that all worktrees share, and the remotes. A relative `core.hooksPath` is not shared. */
+export async function readSettings(common: string, now: Snapshot): Promise<Pick<Baseline, 'hookFolders' | 'remotes'>> {
+  const folders = [join(common, 'hooks')];
+  const remotes: string[] = [];
+  for (const file of configFiles(common)) {
+    const text = now.get(file)?.content.toString() ?? '';
+    remotes.push(...[...text.matchAll(/^\s*\[remote "(.+?)"\]/gm)].map(([, name = '']) => name));
+    const named = /hookspath/i.test(text) ? (await readValues(file))?.get('core.hookspath')?.at(-1) : undefined;
+    const path = named?.startsWith('~/') ? join(homedir(), named.slice(2)) : named;
+    if (path !== undefined && isAbsolute(path)) folders.push(path);
+  }
+  return { hookFolders: [...new Set(folders.map(realPath))], remotes };
+}
+
+/** `isPending`: the file must not become the baseline, because it is invalid or a repair has failed. */
+export async function repairConfig(comparison: Comparison, path: string): Promise<Repairs & { isPending: boolean }> {
+  const { before, now, store, worktrees } = comparison;
+  const earlier = before[path] && store.copyOf(path, before[path]);
+  const file = now.get(path);
+  const copy = file && store.keepCopy(path, file.content);
+  const old: Values = (earlier && (await readValues(earlier))) || new Map();
+  const values: Values | undefined = copy === undefined ? new Map() : await readValues(copy);
+  if (values === undefined)
+    return { repaired: [], changed: [changeOf(`${path} became invalid`, earlier)], isPending: true };
+  const repaired: Finding[] = [];
+  const changed: string[] = [];
+  let isPending = false;
+  for (const key of new Set([...old.keys(), ...values.keys()])) {
+    const [was = [], is = []] = [old.get(key), values.get(key)];
+    const ours = is.filter(
+      (value) => !was.includes(value) && pointsInto(worktrees, `${key.replace(/\.\w+$/, '')} ${value}`),
+    );
+    const others = is.filter((value) => !ours.includes(value));
+    const replaced = ours.length > 0 && others.length === 0 ? was : [];
+    if (JSON.stringify([...others, ...replaced]) !== JSON.stringify(was) && !isRoutine(key, was)) changed.push(key);
+    if (ours.length === 0) continue;
+    const isRestored = await restore(path, key, { ours, replaced });
+    isPending ||= !isRestored;
+    const what = `A task made ${key} in ${path} point into its worktree`;
+    const text = isRestored
+      ? `${what}. Your setting was restored; the task's version is in ${copy}.`
+      : `${what}, and the file is locked or read-only. Correct the setting if this persists.`;
+    repaired.push({ key: `${isRestored ? 'repaired' : 'broken'} ${path} ${key}`, text });
+  }
+  if (changed.length === 0) return { repaired, changed: [], isPending };
+  // Values may be credentials, and notes are replicated.
+  const keys = changed.slice(0, MAX_LISTED_KEYS).map((key) => key.replace(/\/\/[^/]*@/, '//'));
+  const listed = `${keys.join(', ')}${changed.length > keys.length ? ', …' : ''}`;
+  return { repaired, changed: [changeOf(`${listed} changed in ${path}`, earlier)], isPending };
+}
+
+/** Git and editors add and remove these with every branch. */
+function isRoutine(key: string, was: readonly string[]): boolean {
+  return key.startsWith('branch.') && (was.length === 0 || !/\.(remote|merge|pushremote)$/.test(key));
+}
+
+/** Changes only the given values, under git's lock, so that concurrent changes of the user stay. */
+async function restore(
+  path: string,
+  key: string,
+  { ours, replaced }: { readonly ours: readonly string[]; readonly replaced: readonly string[] },
+): Promise<boolean> {
+  const pattern = `^(${ours.map((value) => value.replace(/[\\^$.*+?()[{|]/g, '\\$&')).join('|')})$`;
+  const [first, ...rest] = replaced;
+  // `--replace-all` would add the value if the user has changed the key since the snapshot.
+  if ((await gitConfig(path, ['--get-all', key, pattern])).exitCode === 1) return true;
+  const edit = first === undefined ? ['--unset-all', key, pattern] : ['--replace-all', key, first, pattern];
+  for (const args of [edit, ...rest.map((value) => ['--add', key, value])]) {
+    if ((await gitConfig(path, args)).exitCode !== 0) return false;
+  }
+  return true;
+}

@@ -1,0 +1,65 @@
+/**
+ * The `git` that commands in a worktree find first in their `PATH`.
+ *
+ * Its files are outside the repository: a client's sandbox may write to the git directory, and the client runs git outside
+ * the sandbox.
+ */
+import { realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { rmSync } from '../../shell/files.ts';
+import { gitFolderOf } from '../../shell/git.ts';
+import { machineFolder } from '../locks.ts';
+import { readText, replaceFile } from './store.ts';
+import { wrapperScript } from './wrapper-script.ts';
+
+type Variables = Readonly<Record<string, string>>;
+
+function folderOf(slot: number): string {
+  return join(machineFolder('git-wrappers'), String(slot));
+}
+
+/** `environment` with the wrapper of a worktree first in its `PATH`. */
+export function withGitWrapper(environment: Variables, { slot }: { readonly slot: number }): Variables {
+  const { GIT_CONFIG_GLOBAL: global = '', HOME: home = '', PATH: path } = environment;
+  const bin = join(folderOf(slot), 'bin');
+  if (path === undefined || bin.includes(':')) return environment;
+  return { ...environment, PATH: `${bin}:${path}`, RAFT_MANAGER_GIT_HOME: `${home}:${global}` };
+}
+
+/** For our own git commands, which must not see what a task has configured. */
+export function withoutGitWrapper(environment: Variables = {}): Variables {
+  const { PATH: path } = environment;
+  if (path === undefined) return environment;
+  const wrappers = `${machineFolder('git-wrappers')}/`;
+  const entries = path.split(':').filter((entry) => !entry.startsWith(wrappers));
+  return { ...environment, PATH: entries.join(':') };
+}
+
+interface Installation {
+  readonly path: string;
+  readonly slot: number;
+  /** The git directory that all worktrees share. */
+  readonly common: string;
+  /** What the wrapper refuses to change. See `wrapperScript`. */
+  readonly refs: string;
+}
+
+/** Writes the wrapper of a worktree unless it is up to date. */
+export function installGitWrapper({ common, path, refs, slot }: Installation): void {
+  const folder = folderOf(slot);
+  const own = gitFolderOf(path) ?? path;
+  const pattern = realpathSync.native(own).replace(/[\\*?[]/g, '\\$&');
+  const include = `[includeIf "gitdir:${pattern.replace(/["\\]/g, '\\$&')}"]\n\tpath = local\n`;
+  // The slot was another worktree's.
+  if (readText(join(folder, 'include')) !== include) forgetGitConfig({ slot });
+  const files = { include, refs, 'bin/git': wrapperScript({ common, folder }) };
+  for (const [name, text] of Object.entries(files)) {
+    if (readText(join(folder, name)) !== text) replaceFile(join(folder, name), text, { mode: 0o700 });
+  }
+}
+
+/** Discards what commands in a worktree have set with `git config`. */
+export function forgetGitConfig({ slot }: { readonly slot: number }): void {
+  for (const name of ['local', 'local.lock', 'global', 'global.lock'])
+    rmSync(join(folderOf(slot), name), { force: true });
+}
