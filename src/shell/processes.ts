@@ -13,7 +13,7 @@ const MAX_CHECK_MS: Millis = 40;
 /** Limits the wait for killed processes, because one in an uninterruptible system call may never end. */
 const KILLED_MS: Millis = 2_000;
 
-type SessionListener = (pid: number, change: 'begun' | 'ended') => void;
+type SessionListener = (pid: number, change: 'begun' | 'ended', graceMs?: Millis) => void;
 let listener: SessionListener | undefined;
 
 /** Reports the sessions in which programs run to `told`, so that another process can end them if this one is killed. */
@@ -21,9 +21,9 @@ export function reportSessions(told: SessionListener): void {
   listener = told;
 }
 
-/** `pid`: of the process that leads the session. */
-export function reportSession(pid: number, change: 'begun' | 'ended'): void {
-  listener?.(pid, change);
+/** `pid`: of the process that leads the session. `graceMs`: its time between SIGTERM and SIGKILL, unless the default. */
+export function reportSession(pid: number, change: 'begun' | 'ended', graceMs?: Millis): void {
+  listener?.(pid, change, graceMs);
 }
 
 /** Ends all process groups of the session that `pid` leads, as `endGroup` does. Without /proc, only its own group. */
@@ -106,7 +106,7 @@ export type Mark = Readonly<Record<string, string>>;
 const GRACE_MS: Millis = 500;
 /** Interval of checks whether marked processes have ended: each reads the environment of all processes. */
 const SEARCH_MS: Millis = 20;
-/** Limits how long new processes are looked for, if some are started faster than they can be ended. */
+/** Limits how long new processes are looked for after the grace period, if some are started faster than they can be ended. */
 const MAX_ROUNDS = 100;
 
 /**
@@ -116,11 +116,11 @@ const MAX_ROUNDS = 100;
  * A pid namespace would end them as surely. But in one the holders of our locks look dead (`storage/folder-lock.ts`), and
  * an agent that calls `raft-manager` there could start a second swarm on the same data.
  */
-export async function endMarked(mark: Mark): Promise<void> {
+export async function endMarked(mark: Mark, graceMs: Millis = GRACE_MS): Promise<void> {
   if (process.platform !== 'linux') return;
-  const killAt = performance.now() + GRACE_MS;
+  const killAt = performance.now() + graceMs;
   const told = new Set<number>();
-  for (let round = 0; round < MAX_ROUNDS; round += 1) {
+  for (let round = 0; round < MAX_ROUNDS; round += performance.now() < killAt ? 0 : 1) {
     const found = await findMarked(mark);
     if (found.length === 0) return;
     const isOver = performance.now() >= killAt;

@@ -43,7 +43,7 @@ process.on('exit', () => {
   for (const pid of groups) signalGroup(pid, 'SIGKILL');
 });
 
-/** Time between SIGTERM and SIGKILL for the whole group, in which `git` removes its lock files. */
+/** Default time between SIGTERM and SIGKILL for the whole group, in which `git` removes its lock files. */
 const KILL_GRACE_MS = 500;
 /**
  * For processes that still run when the script has ended, such as the `tee` of `exec > >(tee log)`. With 100 ms the last
@@ -85,7 +85,7 @@ async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotS
   const { child, closed, pid } = spawned;
   const { stdin, stdout, stderr } = child;
   invariant(stdout !== null && stderr !== null, 'the program must have stdout and stderr pipes');
-  reportSession(pid, 'begun');
+  reportSession(pid, 'begun', start.graceMs);
   const exited = new Promise<Exit>((done) => {
     child.once('exit', (code, signal) => {
       if (code !== null) done({ kind: 'exited', exitCode: code });
@@ -155,6 +155,7 @@ function readOutput({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput
 
 async function settle(run: ProgramRun, child: Started, reader: OutputReader): Promise<ProgramEnd> {
   const { pid, reported } = child;
+  const { graceMs = KILL_GRACE_MS } = run;
   groups.add(pid);
   let stopped: { readonly kind: 'timed-out' | 'cancelled'; readonly at: Millis } | undefined;
   let killer: NodeJS.Timeout | undefined;
@@ -162,7 +163,7 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
     if (stopped !== undefined) return;
     stopped = { kind, at: performance.now() };
     signalGroup(pid, 'SIGTERM');
-    killer = setTimeout(() => signalGroup(pid, 'SIGKILL'), KILL_GRACE_MS);
+    killer = setTimeout(() => signalGroup(pid, 'SIGKILL'), graceMs);
   };
   const onAbort = (): void => stop('cancelled');
   const cancelTimeout = afterAwake(run.timeoutMs, () => stop('timed-out'));
@@ -174,8 +175,8 @@ async function settle(run: ProgramRun, child: Started, reader: OutputReader): Pr
   clearTimeout(killer);
   run.signal.removeEventListener('abort', onAbort);
   // The program has ended; other processes of its group may still be cleaning up.
-  const grace = stopped === undefined ? LEFTOVER_GRACE_MS : stopped.at + KILL_GRACE_MS - performance.now();
-  await killAfter(pid, grace);
+  const remainingMs = stopped === undefined ? LEFTOVER_GRACE_MS : stopped.at + graceMs - performance.now();
+  await killAfter(pid, remainingMs);
   groups.delete(pid);
   for (const leader of reported) reportSession(leader, 'ended');
   // A daemon may hold the input open without reading it.

@@ -52,35 +52,49 @@ export async function repairConfig(comparison: Comparison, path: string): Promis
   const values: Values | undefined = copy === undefined ? new Map() : await readValues(copy);
   if (values === undefined)
     return { repaired: [], changed: [changeOf(`${path} became invalid`, earlier)], isPending: true };
+  const differences = [...new Set([...old.keys(), ...values.keys()])].map((key) =>
+    differenceOf(key, { was: old.get(key) ?? [], is: values.get(key) ?? [], worktrees }),
+  );
   const repaired: Finding[] = [];
-  const changed: string[] = [];
   let isPending = false;
-  for (const key of new Set([...old.keys(), ...values.keys()])) {
-    const [was = [], is = []] = [old.get(key), values.get(key)];
-    const ours = is.filter(
-      (value) => !was.includes(value) && pointsInto(worktrees, `${key.replace(/\.\w+$/, '')} ${value}`),
-    );
-    const others = is.filter((value) => !ours.includes(value));
-    const replaced = ours.length > 0 && others.length === 0 ? was : [];
-    if (JSON.stringify([...others, ...replaced]) !== JSON.stringify(was) && !isRoutine(key, was)) changed.push(key);
-    if (ours.length === 0) continue;
-    const isRestored = await restore(path, key, { ours, replaced });
-    isPending ||= !isRestored;
+  for (const { key, ours, replaced } of differences.filter((one) => one.ours.length > 0)) {
     const what = `A task made ${key} in ${path} point into its worktree`;
-    const text = isRestored
-      ? `${what}. Your setting was restored; the task's version is in ${copy}.`
-      : `${what}, and the file is locked or read-only. Correct the setting if this persists.`;
-    repaired.push({ key: `${isRestored ? 'repaired' : 'broken'} ${path} ${key}`, text });
+    if (await restore(path, key, { ours, replaced })) {
+      const text = `${what}. Your setting was restored; the task's version is in ${copy}.`;
+      repaired.push({ key: `repaired ${path} ${key}`, text });
+    } else {
+      isPending = true;
+      const text = `${what}, and the file is locked or read-only. Correct the setting if this persists.`;
+      repaired.push({ key: `broken ${path} ${key}`, text });
+    }
   }
-  if (changed.length === 0) return { repaired, changed: [], isPending };
-  // Values may be credentials, and notes are replicated.
-  const keys = changed.slice(0, MAX_LISTED_KEYS).map((key) => key.replace(/\/\/[^/]*@/, '//'));
-  const listed = `${keys.join(', ')}${changed.length > keys.length ? ', …' : ''}`;
-  return { repaired, changed: [changeOf(`${listed} changed in ${path}`, earlier)], isPending };
+  const keys = differences.filter(({ isChanged }) => isChanged).map(({ key }) => key);
+  return {
+    repaired,
+    changed: keys.length === 0 ? [] : [changeOf(`${listOf(keys)} changed in ${path}`, earlier)],
+    isPending,
+  };
 }
 
-/** Git and editors add and remove these with every branch. */
+/** Without values or the user information of URLs: they may be credentials, and notes are replicated. */
+function listOf(keys: readonly string[]): string {
+  const listed = keys.slice(0, MAX_LISTED_KEYS).map((key) => key.replace(/\/\/[^/]*@/, '//'));
+  return `${listed.join(', ')}${keys.length > listed.length ? ', …' : ''}`;
+}
+
+/** `ours`: new values that point into a worktree. `replaced`: those that they overwrote. `isChanged`: apart from that. */
+function differenceOf(key: string, { is, was, worktrees }: Record<'is' | 'was' | 'worktrees', readonly string[]>) {
+  const section = key.slice(0, key.lastIndexOf('.'));
+  const ours = is.filter((value) => !was.includes(value) && pointsInto(worktrees, `${section} ${value}`));
+  const others = is.filter((value) => !ours.includes(value));
+  const replaced = ours.length > 0 && others.length === 0 ? was : [];
+  const isChanged = JSON.stringify([...others, ...replaced]) !== JSON.stringify(was) && !isRoutine(key, was);
+  return { key, ours, replaced, isChanged };
+}
+
+/** Git and editors add and remove these with every branch, and git-lfs caches what it has learned. */
 function isRoutine(key: string, was: readonly string[]): boolean {
+  if (key === 'lfs.repositoryformatversion' || /^lfs\..+\.access$/.test(key)) return true;
   return key.startsWith('branch.') && (was.length === 0 || !/\.(remote|merge|pushremote)$/.test(key));
 }
 

@@ -122,14 +122,19 @@ async function checkOnce(
     addFindings(store, told, found.repaired);
     // What changed while nothing of ours ran is the user's.
     addFindings(store, runs, found.changed);
-    for (const [key, one] of all) {
-      if (!existsSync(one.path)) all.delete(key);
-      else if (!running.has(key) && (one.kind !== 'claim' || key === record)) all.set(key, { ...one, kind: 'idle' });
-    }
+    endActivities(all, (key, { kind }) => !running.has(key) && (kind !== 'claim' || key === record));
   }
   if (next !== undefined) all.set(record, next);
   store.write('activity', { worktrees: Object.fromEntries(all) });
   return true;
+}
+
+/** Marks those that have ended as idle, and forgets worktrees that are gone. */
+function endActivities(all: Map<string, Activity>, hasEnded: (record: string, activity: Activity) => boolean): void {
+  for (const [record, activity] of all) {
+    if (!existsSync(activity.path)) all.delete(record);
+    else if (hasEnded(record, activity)) all.set(record, { ...activity, kind: 'idle' });
+  }
 }
 
 function isRunning(record: string, { kind, pid }: Activity): boolean {

@@ -3,6 +3,7 @@ import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { gitFolderOf } from '../../shell/git.ts';
+import { shellWord } from '../../shell/processes.ts';
 import { gitAt, gitFolder, gitIn, type Worktree } from '../place.ts';
 import { ifUnreadable } from './snapshot.ts';
 import { type Finding, hashOf, readText } from './store.ts';
@@ -62,18 +63,23 @@ export async function lostRefs(
     if (findings.length === MAX_LISTED_REFS) {
       return [...findings, { key: 'more refs', text: 'More branches, tags or stash entries changed than are listed.' }];
     }
-    if (is !== undefined && name.startsWith('refs/heads/')) {
-      const { exitCode } = await gitAt({ repository }, ['merge-base', '--is-ancestor', was, is], {
-        exitCodes: [1, 128],
-      });
-      if (exitCode === 0) continue;
-    }
-    const [what, remedy] = name.startsWith('stash ')
-      ? [`The stash entry ${was.slice(0, 12)} was removed`, `git stash store ${was}`]
-      : [`${name} was ${is === undefined ? 'deleted' : 'rewritten'}`, `git update-ref ${name} ${was}`];
-    findings.push({ key: what, text: `${what} while tasks were running. If you did not do this, run "${remedy}".` });
+    if (is === undefined || !(await isFastForward(repository, name, [was, is]))) findings.push(lossOf(name, was, is));
   }
   return findings;
+}
+
+async function isFastForward(repository: string, name: string, commits: readonly string[]): Promise<boolean> {
+  if (!name.startsWith('refs/heads/')) return false;
+  return (
+    (await gitAt({ repository }, ['merge-base', '--is-ancestor', ...commits], { exitCodes: [1, 128] })).exitCode === 0
+  );
+}
+
+function lossOf(name: string, was: string, is: string | undefined): Finding {
+  const [what, remedy] = name.startsWith('stash ')
+    ? [`The stash entry ${was.slice(0, 12)} was removed`, `git stash store ${was}`]
+    : [`${name} was ${is === undefined ? 'deleted' : 'rewritten'}`, `git update-ref ${shellWord(name)} ${was}`];
+  return { key: what, text: `${what} while tasks were running. If you did not do this, run "${remedy}".` };
 }
 
 /** The lines of the reflog of a worktree's HEAD, the latest last. */

@@ -63,7 +63,7 @@ refuse() {
   exit 128
 }`;
 
-const CONFIG = String.raw`
+const CONFIG = `
 config() {
   raft_words= raft_scope= raft_action= raft_count=0 raft_is_value=
   for raft_arg; do
@@ -185,7 +185,7 @@ remote() {
   done
 }`;
 
-const DISPATCH = String.raw`
+const DISPATCH = `
 inspect() {
   raft_words=
   while [ $# -gt 0 ]; do
