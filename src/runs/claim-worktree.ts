@@ -1,4 +1,5 @@
 /** Gives a claimant what an instance has during an attempt in a worktree. */
+
 import { randomUUID } from 'node:crypto';
 import { type Environment, lackingVariable } from '../hooks/environment.ts';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
@@ -23,6 +24,7 @@ import { bareId } from '../tasks/task-id.ts';
 import { untrackedIn } from '../workspace/ignored-files.ts';
 import type { RunPlace } from '../workspace/place.ts';
 import { changeRecord, readRecord } from '../workspace/record.ts';
+import { watchClaim } from '../workspace/shared-state/guard.ts';
 import { ClaimLease, type ClaimSwarm } from './claim-lease.ts';
 import { settingsOf } from './settings.ts';
 
@@ -159,6 +161,7 @@ async function openAttempt(
     const save = async (): Promise<void> => {
       const untracked = saved?.untracked ?? (await untrackedIn(worktree));
       await changeRecord(worktree.record, { claim: { fence, untracked, commentsUpTo } });
+      await watchClaim(worktree);
     };
     return { options, save, untracked: saved?.untracked };
   } catch (error) {

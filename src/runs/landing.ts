@@ -1,8 +1,10 @@
 /** Delivers the result of a run: into a local branch, or as a pull request. */
+
 import type { PullRequestWork } from '../integrations/github/pull-request.ts';
 import { toolNamed } from '../integrations/import/tool.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { plain } from '../shell/plain-text.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import type { RunResult, TaskSpec } from '../tasks/command.ts';
 import { isFinal } from '../tasks/completion.ts';
@@ -12,6 +14,7 @@ import { mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
 import { isMergedInto, resultBranch } from '../workspace/place.ts';
+import { reportSharedState } from '../workspace/shared-state/guard.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
@@ -31,6 +34,8 @@ export interface Landing {
   readonly verified?: false;
   /** The URL of the pull request. */
   readonly pullRequest?: string;
+  /** What happened to the git state that all worktrees share. Absent if nothing did. */
+  readonly sharedGitState?: readonly string[];
   /** A description of the outcome, with the command to run next. */
   readonly lines: readonly string[];
   /** For the log. Absent if no delivery was attempted. */
@@ -134,7 +139,13 @@ export class Lander {
     const lines = kept
       .filter(({ state, task }) => state === 'uncommitted' && task !== null && completed.has(task))
       .map(({ path }) => `kept ${path}: it contains uncommitted files (list them with "git status --ignored")`);
-    return { ...landing, lines: [...lines, ...landing.lines] };
+    const sharedGitState = await reportSharedState(worktrees);
+    const warnings = sharedGitState.map((text) => `warning: ${plain(text)}`);
+    return {
+      ...landing,
+      ...(warnings.length > 0 && { sharedGitState }),
+      lines: [...warnings, ...lines, ...landing.lines],
+    };
   }
 
   async #deliver(delivery: Delivery): Promise<Landing> {

@@ -84,7 +84,7 @@ export async function startUnderShell(start: Start, shell: string, spawn: Spawn)
   }
   // The session is that of the shell. A supervisor of the first release ends only the group of each reported pid.
   const reported = [spawned.pid, pid];
-  for (const leader of reported) reportSession(leader, 'begun');
+  for (const leader of reported) reportSession(leader, 'begun', start.graceMs);
   parent.proceed();
   const closed = Promise.all(
     [pipes.stdout, pipes.stderr].map((pipe) => new Promise((done) => pipe.once('close', done))),

@@ -13,6 +13,8 @@ export interface Start {
   readonly cwd: string;
   /** Aborting kills the process group. */
   readonly signal: AbortSignal;
+  /** Time between SIGTERM and SIGKILL. Default: 500 ms. */
+  readonly graceMs?: number;
 }
 
 export type Exit =

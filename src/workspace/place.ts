@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
 import { gitRestrictions } from '../shell/git-environment.ts';
+import { withoutGitWrapper } from './shared-state/git-wrapper.ts';
 
 /** Where the worktrees and branches of one run are. */
 export interface RunPlace {
@@ -88,7 +89,7 @@ export function gitIn(
       GIT_CEILING_DIRECTORIES: dirname(path),
       // Downloads of large files would delay each worktree. `setup` can get those that a task needs.
       GIT_LFS_SKIP_SMUDGE: '1',
-      ...run.environment,
+      ...withoutGitWrapper(run.environment),
     },
   });
 }

@@ -31,6 +31,7 @@ import {
   type WorktreeRecord,
   writeRecord,
 } from './record.ts';
+import { forgetGitConfig } from './shared-state/git-wrapper.ts';
 import { refreshUnchanged } from './unchanged-files.ts';
 
 /** The worktree of one task, on a dedicated branch. */
@@ -226,6 +227,7 @@ export async function populate(
 ): Promise<readonly string[]> {
   const { place, path, record } = worktree;
   await removeStaleLocks(place, path, undefined);
+  forgetGitConfig(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await copyIncluded(place.repository, path, signal);

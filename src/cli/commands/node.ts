@@ -33,7 +33,7 @@ export async function runNode({ assigned, id, swarm }: InstanceOptions): Promise
   // A full disk must neither crash nor block the instance.
   const log = pino({ base: { node: id } }, new HeldOutput(STDOUT));
   const notify = (message: ChildWord): void => sendToParent(message);
-  reportSessions((pid, change) => notify({ type: 'group', pid, change }));
+  reportSessions((pid, change, graceMs) => notify({ type: 'group', pid, change, graceMs }));
   const stopFor = (cause: unknown, what: string): void => {
     const error = named(cause);
     const exitCode = instanceExitCode(error);

@@ -38,6 +38,12 @@ export interface SessionEnd {
   readonly wasFound: boolean;
 }
 
+/**
+ * Time between SIGTERM and SIGKILL, in which a client removes the files of its sandbox. That takes a second under load.
+ * It must fit into the ten seconds that a stopping instance has.
+ */
+const CLIENT_GRACE_MS = 5_000;
+
 /** Errors that clients print for an unknown session. */
 const UNKNOWN_SESSION =
   /no conversation found|no rollout found|session not found|error resuming session|no previous sessions|invalid session identifier/i;
@@ -75,12 +81,13 @@ export class SessionRun {
     }
     const mark = markOf(call);
     // An earlier attempt may have been killed together with the process that watched it.
-    await endMarked(mark);
+    await endMarked(mark, CLIENT_GRACE_MS);
     const run = await runProgram({
       program,
       args,
       cwd,
       timeoutMs,
+      graceMs: CLIENT_GRACE_MS,
       ...(input === undefined ? {} : { input }),
       environment: { ...call.environment, ...extraEnv, ...mark },
       signal: AbortSignal.any([signal, this.#stop.signal]),

@@ -21,7 +21,12 @@ const fromChild = z.discriminatedUnion('type', [
   z.object({ type: z.literal('withdrawn') }),
   z.object({ type: z.literal('drained') }),
   /** Programs run in sessions of their own, which survive when the instance is killed. `pid`: leader of one. */
-  z.object({ type: z.literal('group'), pid: z.int().check(z.minimum(2)), change: z.enum(['begun', 'ended']) }),
+  z.object({
+    type: z.literal('group'),
+    pid: z.int().check(z.minimum(2)),
+    change: z.enum(['begun', 'ended']),
+    graceMs: z.optional(z.number()),
+  }),
   /** Its disk is nearly full; null: it has space again. */
   z.object({ type: z.literal('room'), shortage: z.nullable(z.string()) }),
   /** Whether anything needed its swarm since the last of these messages. */
@@ -101,21 +106,26 @@ export function startChild(command: readonly string[], logFile: string, options:
     return { pid: undefined, order: () => undefined, kill: () => undefined };
   }
   const { child } = spawned;
-  const sessions = new Set<number>();
+  /** The grace period of each. */
+  const sessions = new Map<number, number>();
   let ended = false;
   let wasStopped = false;
   const onExit = async (exit: ChildExit): Promise<void> => {
     ended = true;
     // Exit code 0 alone proves nothing: Node reports it after a real-time signal, too.
     const unreported = wasStopped && exit.code === 0 ? [] : await recentSessions(options.mark, UNREPORTED_MS);
-    await Promise.all([...new Set([...sessions, ...unreported])].map((pid) => endSession(pid, SCRIPT_GRACE_MS)));
+    await Promise.all(
+      [...new Set([...sessions.keys(), ...unreported])].map((pid) =>
+        endSession(pid, sessions.get(pid) ?? SCRIPT_GRACE_MS),
+      ),
+    );
     options.onExit(exit);
   };
-  const onSession = ({ pid, change }: SessionMessage): void => {
+  const onSession = ({ pid, change, graceMs = SCRIPT_GRACE_MS }: SessionMessage): void => {
     if (change === 'ended') sessions.delete(pid);
     // A message may arrive after the exit of the process.
-    else if (ended) void endSession(pid, SCRIPT_GRACE_MS);
-    else sessions.add(pid);
+    else if (ended) void endSession(pid, graceMs);
+    else sessions.set(pid, graceMs);
   };
   child.on('message', (message) => {
     const parsed = fromChild.safeParse(message);

@@ -4,6 +4,7 @@ import { present } from '../../protocol/present.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import { hasDirectory } from '../../workspace/directory.ts';
 import type { Worktree } from '../../workspace/place.ts';
+import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import { runSetup, runVerify, STEP_TIMEOUT_MS, type StepResult } from '../../workspace/step.ts';
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from '../worker/worktree-feedback.ts';
 import type { CheckOutcome } from './port.ts';
@@ -24,7 +25,9 @@ export async function checkSetup(
 ): Promise<Failure | undefined> {
   const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
   if (missing !== undefined) return missing;
-  const result = await runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS });
+  const result = await guardSharedState(worktree, 'command', () =>
+    runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS }),
+  );
   options.signal.throwIfAborted();
   return failureOf(result, { code: 'SETUP_FAILED', command });
 }
@@ -38,7 +41,9 @@ export async function checkVerify(
   options.onOutput(`verify: ${command}\n`);
   const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
   if (missing !== undefined) return { kind: 'failed', failure: missing };
-  const result = await runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) });
+  const result = await guardSharedState(worktree, 'command', () =>
+    runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
+  );
   options.signal.throwIfAborted();
   const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
   return failure === undefined ? { kind: 'passed', output: outputTail(result.output) } : { kind: 'failed', failure };

@@ -12,6 +12,8 @@ import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import { recentSubjects } from '../../workspace/commit.ts';
 import { enterDirectory } from '../../workspace/directory.ts';
+import { withGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
+import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { Merger } from '../merge-queue/merger.ts';
@@ -206,17 +208,19 @@ class AttemptRun {
     const scripts = definition.hooks[phase];
     if (hooks.kind === 'denied' || scripts.length === 0) return undefined;
     const context = success === undefined ? this.#context() : { ...this.#context(), SUCCESS: success };
+    const worktree = this.#worktree;
+    const inherited = inheritedEnvironment(environment);
     const hook: HookRun = {
       phase,
       scripts,
-      environment: hookEnvironment(context, inheritedEnvironment(environment)),
+      environment: hookEnvironment(context, worktree === undefined ? inherited : withGitWrapper(inherited, worktree)),
       cwd: this.#cwd,
       // A post hook cleans up, so it runs whatever happened, also when the task was cancelled or its lease was lost.
       signal: phase === 'pre' ? this.#attempt.signal : new AbortController().signal,
     };
     const report = await this.#measure(
       phase,
-      () => runHook(hook),
+      () => (worktree === undefined ? runHook(hook) : guardSharedState(worktree, 'command', () => runHook(hook))),
       ({ reason }) => ({ error: reason }),
     );
     this.#hooks.push(recordOf(report));

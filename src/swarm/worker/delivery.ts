@@ -1,5 +1,5 @@
 import type { ExecutionResult } from '../../executors/port.ts';
-import { type ErrorCode, SwarmError } from '../../protocol/errors.ts';
+import { type ErrorCode, ifCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -17,6 +17,7 @@ import { isTransient } from '../../workspace/infrastructure.ts';
 import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { pushTask } from '../../workspace/remote.ts';
+import { guardSharedState, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
 import { weakenedTests } from '../../workspace/weakened-tests.ts';
@@ -153,10 +154,11 @@ export class Delivery {
 
   /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. */
   async deliver(result: RoundResult): Promise<Verdict> {
-    const { task } = this.#options;
+    const { task, worktree } = this.#options;
     let { approvedCommit } = task;
     for (let merges = 0; ; merges += 1) {
-      const commit = await this.#commit(result.output);
+      const commit = await guardSharedState(worktree, 'command', () => this.#commit(result.output));
+      await this.noteSharedState();
       if (typeof commit !== 'string') return commit;
       // An automatic merge adds nothing that was not checked or approved before.
       if (merges > 0) approvedCommit = commit;
@@ -190,6 +192,14 @@ export class Delivery {
     await merger.untilResumed(worktree.place);
     await beginAgain(worktree, { head: await this.#refresh(), base: spec.base, signal });
     await this.#runSetup();
+  }
+
+  /** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */
+  async noteSharedState(): Promise<void> {
+    const { note, signal, worktree } = this.#options;
+    const texts = signal.aborted ? [] : await takeSharedStateNotes(worktree.place);
+    // The run's report has them too, so a task whose lease has ended loses nothing.
+    if (texts.length > 0) await note(clip(texts.join('\n'), MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));
   }
 
   /** The commit, or why there is none. */
@@ -265,6 +275,7 @@ export class Delivery {
     const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
     const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
     if (hasRun && spec.verify !== undefined) record(`verify: ${spec.verify}\n${output}`);
+    await this.noteSharedState();
     if (verdict.kind === 'merged') return { kind: 'done', work };
     const { rejection } = verdict;
     if (rejection.code === 'MERGE_FAILED') return { kind: 'needs-review', ...rejection, work };

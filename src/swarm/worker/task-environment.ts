@@ -1,6 +1,7 @@
 import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { agentEnvironment, type Worktree } from '../../workspace/place.ts';
+import { withGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
 
 /** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
 const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];
@@ -21,10 +22,11 @@ export function taskEnvironment(
   from: Environment,
   worktree: Pick<Worktree, 'slot'> | undefined,
 ): Record<string, string> {
-  return {
+  const environment = {
     ...inheritedEnvironment(from, TASK_VARIABLES),
     ...(worktree === undefined ? {} : { ...inheritedEnvironment(from, HOOK_VARIABLES), ...agentEnvironment(worktree) }),
     ...takenVariables(from, envFrom),
     ...Object.fromEntries(Object.entries(env).filter(([name]) => mayBeSet(name))),
   };
+  return worktree === undefined ? environment : withGitWrapper(environment, worktree);
 }

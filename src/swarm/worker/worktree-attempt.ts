@@ -10,6 +10,7 @@ import { whyNoDirectory } from '../../workspace/directory.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
 import { fetchCommits } from '../../workspace/result-branch.ts';
+import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import { hasMergeOf } from '../../workspace/task-start.ts';
 import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Merger } from '../merge-queue/merger.ts';
@@ -163,7 +164,8 @@ export class WorktreeAttempt {
       feedback === undefined && this.#revert !== undefined ? await this.#revert.start() : { message: feedback };
     if ('result' in round) return round.result;
     const changes = await watchCheckout(worktree.place.repository);
-    const result = await runAgent(round.message);
+    const result = await guardSharedState(worktree, 'client', () => runAgent(round.message));
+    await this.#delivery.noteSharedState();
     const found = await changes();
     if (found.length === 0) return result;
     const shown = found.slice(0, MAX_LISTED_CHANGES).join('; ') + (found.length > MAX_LISTED_CHANGES ? '; …' : '');

@@ -6,7 +6,7 @@ import { readSettings, repairConfig } from './config.ts';
 import { fileChange, repairHooks } from './hooks.ts';
 import { lostRefs, readUserRefs, refsFingerprint } from './refs.ts';
 import { changedAt, configFiles, isSame, readWatched, type Snapshot, takeSnapshot } from './snapshot.ts';
-import type { Baseline, Finding, SharedStore } from './store.ts';
+import type { Baseline, Finding } from './store.ts';
 
 /** An installer that has not touched a file for this long has finished writing it. */
 const SETTLED_MS = 1_000;
