@@ -56,6 +56,12 @@ export const rmdir = checkedLater(promises.rmdir, 'not followed');
 export const unlink = checkedLater(promises.unlink, 'not followed');
 export const writeFile = checkedLater(promises.writeFile, 'followed');
 
+/** The link may lead anywhere; only its own path is checked. */
+export const symlink: typeof promises.symlink = async (target, path) => {
+  refuseLinks(String(path), 'not followed');
+  await promises.symlink(target, path);
+};
+
 /** Opens a file. Only what is opened for writing is checked. */
 export const openSync: typeof fs.openSync = (path, flags, mode) => {
   if (isWriting(flags)) refuseLinks(String(path), 'followed');
