@@ -88,6 +88,15 @@ export async function checkoutOf(cwd: string): Promise<string | undefined> {
   return (await directoriesOf(cwd)).checkout[0];
 }
 
+/** The real paths of `cwd` and its parents up to `root`, nearest first. Without `root`, `cwd` as it is. */
+export function directoriesUpTo(cwd: string, root: string | undefined): readonly string[] {
+  if (root === undefined) return [cwd];
+  const top = realPathOf(root);
+  const directories: string[] = [];
+  for (let at = realPathOf(cwd); at.length > top.length; at = dirname(at)) directories.push(at);
+  return [...directories, top];
+}
+
 async function directoriesOf(cwd: string): Promise<Readonly<Record<'checkout' | 'own', readonly string[]>>> {
   const start = realPathOf(cwd);
   const directories = [start];

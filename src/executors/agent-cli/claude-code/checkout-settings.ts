@@ -6,7 +6,8 @@ import { checkoutOf, readSettingsFile, realPathOf, strings, table } from '../set
 /** Keeps a setting only with its restrictive value. */
 const only = (value: boolean | string) => z.literal(value).optional().catch(undefined);
 
-const restrictionsSchema = z.object({
+/** The restrictive settings of a file. */
+export const restrictionsSchema = z.object({
   permissions: table.pipe(
     z.object({
       deny: strings,
@@ -48,8 +49,6 @@ export async function checkoutSettings(cwd: string): Promise<string | undefined>
   const { permissions, sandbox } = expected;
   // Paths in `--settings` are not resolved relative to the project.
   const roots = [realPathOf(cwd), checkout];
-  const absolute = (paths: readonly string[]): readonly string[] =>
-    paths.flatMap((path) => (/^[/~]/.test(path) ? [path] : roots.map((root) => resolve(root, path))));
   const { denyRead, denyWrite } = sandbox.filesystem;
   return JSON.stringify({
     permissions: { ...permissions, deny: anchored(permissions.deny, roots), ask: anchored(permissions.ask, roots) },
@@ -57,13 +56,18 @@ export async function checkoutSettings(cwd: string): Promise<string | undefined>
       ...sandbox,
       // By default a sandbox allows every command that runs inside it.
       ...(sandbox.enabled === present.sandbox.enabled ? {} : { autoAllowBashIfSandboxed: false }),
-      filesystem: { denyRead: absolute(denyRead), denyWrite: absolute(denyWrite) },
+      filesystem: { denyRead: absolutePaths(denyRead, roots), denyWrite: absolutePaths(denyWrite, roots) },
     },
   });
 }
 
+/** Resolves each relative path of the sandbox settings against all `roots`. */
+export function absolutePaths(paths: readonly string[], roots: readonly string[]): readonly string[] {
+  return paths.flatMap((path) => (/^[/~]/.test(path) ? [path] : roots.map((root) => resolve(root, path))));
+}
+
 /** `Edit(/src)` names a path in the project, and `Edit(//src)` an absolute one. Both are gitignore patterns. */
-function anchored(rules: readonly string[], roots: readonly string[]): readonly string[] {
+export function anchored(rules: readonly string[], roots: readonly string[]): readonly string[] {
   return rules.flatMap((rule) => {
     const [, tool, path] = /^(Read|Edit|Write)\((\/[^/].*)\)$/s.exec(rule) ?? [];
     if (tool === undefined) return [rule];

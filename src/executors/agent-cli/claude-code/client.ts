@@ -1,5 +1,4 @@
 import { usdOf } from '../../../tasks/usage.ts';
-
 import { systemPrompt } from '../../prompt.ts';
 import {
   type AgentClient,
@@ -10,12 +9,12 @@ import {
   type ParsedLine,
   type Transcript as Report,
 } from '../client.ts';
-
 import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
 import { entriesOf, readEvent, Transcript } from './events.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf } from './outcome.ts';
+import { withParentSettings } from './parent-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
 
 /** Variables of this process that the client needs for its account, its settings and its connection to the API. */
@@ -51,7 +50,7 @@ export const claudeCode: AgentClient = {
     });
     const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
-    const restrictions = await checkoutSettings(cwd);
+    const restrictions = await withParentSettings(await checkoutSettings(cwd), execution, environment);
     return {
       args: [...args, ...(restrictions === undefined ? [] : [`--settings=${restrictions}`])],
       notices,

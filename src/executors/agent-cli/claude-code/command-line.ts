@@ -46,6 +46,7 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     ...(maxTurns === undefined ? [] : [`--max-turns=${maxTurns}`]),
     ...(maxCostUsd === undefined ? [] : [`--max-budget-usd=${maxCostUsd}`]),
     ...(permissionMode === undefined ? [] : [`--permission-mode=${permissionMode}`]),
+    ...(call.worktree?.root === undefined ? [] : [`--add-dir=${call.worktree.root}`]),
     // `--tools` selects the tools, `--allowedTools` those that need no permission.
     ...(allowed === undefined ? [] : [`--tools=${builtIn(allowed).join(',')}`]),
     ...(preapproved.length === 0 ? [] : [`--allowedTools=${preapproved.join(',')}`]),

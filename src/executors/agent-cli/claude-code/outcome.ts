@@ -46,7 +46,10 @@ export function endOf(
   if (end.subtype === 'success' && !end.isError && !isRefusal) {
     const edits = end.denied.filter(({ id, tool }) => ALL_EDIT_TOOLS.includes(tool) && !refused.has(id));
     // In a worktree an agent that is denied access to other directories can still complete its task.
-    const needed = worktree === undefined ? edits : edits.filter(({ file = '' }) => isWithin(cwd, resolve(cwd, file)));
+    const needed =
+      worktree === undefined
+        ? edits
+        : edits.filter(({ file = '' }) => isWithin(worktree.root ?? cwd, resolve(cwd, file)));
     return needed.length === 0 ? done(end) : permissionFailure(needed, remedy);
   }
   const reason = (end.errors.join('; ') || end.text || end.subtype).trim();

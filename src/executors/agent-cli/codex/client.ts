@@ -38,7 +38,8 @@ export const codex: AgentClient = {
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
   command: async ({ environment, execution, session }) => {
     const model = modelOf(execution);
-    const settings = await readCodexSettings(execution.cwd, environment);
+    const root = execution.worktree?.root;
+    const settings = await readCodexSettings(execution.cwd, environment, root);
     const { args, notices } = codexPermissions(grantsOf(execution), settings, environment.TZ);
     return {
       notices,
@@ -47,6 +48,7 @@ export const codex: AgentClient = {
         '--json',
         '--skip-git-repo-check',
         ...args,
+        ...(root !== undefined && args.includes('--sandbox=workspace-write') ? [`--add-dir=${root}`] : []),
         ...(model === undefined ? [] : [`--model=${model}`]),
         // The flags above take effect only if they precede the subcommand.
         ...sessionArguments(session),

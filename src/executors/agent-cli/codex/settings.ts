@@ -1,7 +1,15 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../client.ts';
-import { homeOf, projectDirectories, readSettingsFile, realPathOf, strings, table } from '../settings-files.ts';
+import {
+  directoriesUpTo,
+  homeOf,
+  projectDirectories,
+  readSettingsFile,
+  realPathOf,
+  strings,
+  table,
+} from '../settings-files.ts';
 import { checkoutOverrides } from './checkout-settings.ts';
 
 /** The parts of Codex's configuration that our flags could override. */
@@ -53,7 +61,7 @@ async function readLayer(path: string): Promise<Layer> {
  *
  * @throws SwarmError BAD_INPUT when a file exists and cannot be read, or as `checkoutOverrides`.
  */
-export async function readCodexSettings(cwd: string, environment: Environment): Promise<CodexSettings> {
+export async function readCodexSettings(cwd: string, environment: Environment, root?: string): Promise<CodexSettings> {
   const home = environment.CODEX_HOME ?? join(homeOf(environment), '.codex');
   const directories = await projectDirectories(cwd);
   // The highest precedence first.
@@ -83,7 +91,7 @@ export async function readCodexSettings(cwd: string, environment: Environment): 
         TRANSPORTS.filter((key) => key in table.parse(server)).map((transport) => ({ name, transport })),
       ),
     // The client loads the files of a trusted project only.
-    switches: trust === 'trusted' ? await checkoutOverrides(cwd) : [],
+    switches: trust === 'trusted' ? (await Promise.all(directoriesUpTo(cwd, root).map(checkoutOverrides))).flat() : [],
   };
 }
 

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
@@ -15,6 +17,7 @@ import {
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
+import { projectDirectories } from '../settings-files.ts';
 import { geminiPermissions } from './permissions.ts';
 import { readGeminiSettings } from './settings.ts';
 
@@ -47,6 +50,7 @@ export const gemini: AgentClient = {
         '--output-format=stream-json',
         '--skip-trust',
         ...args,
+        ...(await worktreeFlag(execution)),
         ...(model === undefined ? [] : [`--model=${model}`]),
         session.kind === 'new' ? `--session-id=${session.id}` : `--resume=${session.id}`,
       ],
@@ -55,6 +59,17 @@ export const gemini: AgentClient = {
   },
   createTranscript: (call) => new GeminiTranscript(call),
 };
+
+/**
+ * Gives access to the whole worktree. Not if an ignore file hides files, because the client applies it to `cwd` only,
+ * or if the path has a comma, which separates the values of the flag.
+ */
+async function worktreeFlag({ cwd, worktree }: ClientCall['execution']): Promise<readonly string[]> {
+  const root = worktree?.root;
+  if (root === undefined || root.includes(',')) return [];
+  const hidesFiles = (await projectDirectories(cwd)).some((one) => existsSync(join(one, '.geminiignore')));
+  return hidesFiles ? [] : [`--include-directories=${root}`];
+}
 
 const text = z.string().catch('');
 const count = z.number().nonnegative().catch(0);

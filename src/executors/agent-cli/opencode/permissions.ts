@@ -4,7 +4,7 @@ import { SwarmError } from '../../../protocol/errors.ts';
 import { allowsServer, matchesWildcard, restrictsServers } from '../../restrictions.ts';
 import type { ClientCall } from '../client.ts';
 import type { Grants, OfferedTool } from '../grants.ts';
-import { table } from '../settings-files.ts';
+import { directoriesUpTo, table } from '../settings-files.ts';
 import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
 
 const TOOLS: Readonly<Record<OfferedTool, readonly string[]>> = {
@@ -40,7 +40,8 @@ export async function openCodePermissions(
 ): Promise<Readonly<Record<string, string>>> {
   const { commands, edits, rules, web, withheld } = grants;
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
-  const inherited = await checkoutRules(execution.cwd);
+  const directories = directoriesUpTo(execution.cwd, execution.worktree?.root);
+  const inherited = (await Promise.all(directories.map(checkoutRules))).flat();
   if (isDefault && withheld.length === 0 && inherited.length === 0 && !restrictsServers(rules)) return {};
   const { data: config } = configSchema.safeParse(
     objectIn('the output of "opencode debug config"', await query(['debug', 'config'])),

@@ -63,7 +63,8 @@ function writeTool(access: FileAccess): AgentTool {
       if (before !== undefined) access.seen.check(target.relativePath, before);
       signal.throwIfAborted();
       await writeText(access, target, { before, after: content });
-      return before === undefined ? `created ${target.relativePath}` : `wrote ${target.relativePath}`;
+      const name = access.workspace.nameOf(target);
+      return before === undefined ? `created ${name}` : `wrote ${name}`;
     },
   });
 }
@@ -89,7 +90,7 @@ function editTool(access: FileAccess): AgentTool {
       if (from === to) throw new SwarmError('BAD_INPUT', 'old_string and new_string are identical');
       signal.throwIfAborted();
       await writeText(access, target, { before, after: pieces.join(to) });
-      return `replaced ${pieces.length - 1} occurrence${pieces.length === 2 ? '' : 's'} in ${target.relativePath}`;
+      return `replaced ${pieces.length - 1} occurrence${pieces.length === 2 ? '' : 's'} in ${access.workspace.nameOf(target)}`;
     },
   });
 }

@@ -29,7 +29,7 @@ export function globTool(access: FileAccess): AgentTool {
           access.permissions.allowsPath('Glob', relativePath) && matchesPath(glob, relative(from.real, real)),
       );
       const sorted = await sortByMtime(found);
-      const shown = sorted.slice(0, MAX_FILES).map(({ relativePath }) => asPath(relativePath));
+      const shown = sorted.slice(0, MAX_FILES).map((target) => asPath(access.workspace.nameOf(target)));
       if (shown.length === 0) return 'no files found';
       const remaining = sorted.length - shown.length;
       const more = remaining > 0 ? [`[${remaining} more files omitted]`] : [];
@@ -115,10 +115,13 @@ export function grepTool(access: FileAccess): AgentTool {
     async run(query, { signal }) {
       const from = await searchRoot(access, 'Grep', query.path ?? '.');
       const { files, isComplete } = await walkFiles(access.workspace, from, signal);
-      const candidates = files.filter(
-        ({ relativePath }) =>
-          access.permissions.allowsPath('Grep', relativePath) && matchesFilters(relativePath, query),
-      );
+      const candidates = files.flatMap((target) => {
+        const name = access.workspace.nameOf(target);
+        const isWanted = [name, target.relativePath].some((path) => matchesFilters(path, query));
+        return isWanted && access.permissions.allowsPath('Grep', target.relativePath)
+          ? { ...target, relativePath: name }
+          : [];
+      });
       const { lines, warnings } = await searchAll(candidates, query, signal);
       if (lines.length === 0) return ['no matches found', ...warnings].join('\n');
       return [...page(lines, query), ...warnings, ...(isComplete ? [] : [INCOMPLETE])].join('\n');

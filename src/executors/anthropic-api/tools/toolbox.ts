@@ -48,6 +48,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
   const permissions = new Permissions(rulesFor(execution));
   const workspace = await Workspace.open({
     cwd,
+    root: execution.worktree?.root,
     secrets: secretsOf(environment.RAFT_MANAGER_DIR),
     protectedFiles: [agent.source.path],
   });
@@ -55,7 +56,7 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
   const access: FileAccess = { workspace, gitDirectories, permissions, seen, swarm, instanceId };
   const grant = shellGrant(permissions);
   const shell = bashTool(grant, {
-    cwd: workspace.root,
+    cwd: workspace.cwd,
     environment,
     checkNewNames: (words) => checkNewNames(access, words),
   });

@@ -11,7 +11,10 @@ export interface WorkspacePath {
 }
 
 interface WorkspaceOptions {
+  /** Where relative paths start. */
   readonly cwd: string;
+  /** The directory around `cwd` that the agent is confined to, and that the paths of rules start from. Default: `cwd`. */
+  readonly root?: string | undefined;
   /** Directories that agents may not access, such as a swarm's directory, which contains its token. */
   readonly secrets: readonly string[];
   /** Files that define this agent's permissions, which it may not modify. */
@@ -34,11 +37,21 @@ export class Workspace {
   static async open(options: WorkspaceOptions): Promise<Workspace> {
     // These paths may contain symbolic links, such as /tmp on macOS.
     const secrets = await Promise.all(options.secrets.map((path) => realPathOf(resolve(path))));
-    return new Workspace(await realpath(options.cwd), { ...options, secrets });
+    const cwd = await realpath(options.cwd);
+    return new Workspace(await realpath(options.root ?? cwd), { ...options, cwd, secrets });
   }
 
   get root(): string {
     return this.#root;
+  }
+
+  get cwd(): string {
+    return this.#options.cwd;
+  }
+
+  /** The path by which the agent names `target`. */
+  nameOf({ real }: WorkspacePath): string {
+    return relative(this.cwd, real).split(sep).join('/') || '.';
   }
 
   /** Converts the canonical path `real`. Returns undefined if it is outside the workspace. */
@@ -78,7 +91,7 @@ export class Workspace {
 
   async #locate(path: string): Promise<WorkspacePath> {
     if (path.includes('\0')) throw new SwarmError('BAD_INPUT', 'a path cannot contain a NUL character');
-    const target = this.pathOf(await realPathOf(resolve(this.#root, path)));
+    const target = this.pathOf(await realPathOf(resolve(this.cwd, path)));
     if (target !== undefined) return target;
     throw new SwarmError('BAD_INPUT', `${path} is outside the workspace ${this.#root}; use a path inside it`);
   }
