@@ -1,5 +1,8 @@
 /** Proves with git alone that work has reached a branch of the user. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { gitAt, type RunPlace } from './place.ts';
+import { MERGE_FILE_EXIT_CODES, withIndexOf } from './temporary-index.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -36,13 +39,42 @@ export async function hasLanded(
   return false;
 }
 
-/** Whether merging `tip` into `commit` changes no file. Always false before git 2.38, which cannot tell. */
+/** Whether merging `tip` into `commit` changes no file. */
 export async function addsNothing(
   place: Repository,
   { commit, tip }: { readonly commit: string; readonly tip: string },
 ): Promise<boolean> {
   const merge = await gitAt(place, ['merge-tree', '--write-tree', commit, tip], { exitCodes: [1, 128, 129] });
+  if (merge.exitCode > 1) return addsNothingToIndex(place, { commit, tip });
   return merge.exitCode === 0 && merge.stdout === (await output(place, ['rev-parse', `${commit}^{tree}`]));
+}
+
+/** For git before 2.38, which lacks `merge-tree --write-tree`. It does not follow renames, and is false for them. */
+async function addsNothingToIndex(
+  place: Repository,
+  { commit, tip }: { readonly commit: string; readonly tip: string },
+): Promise<boolean> {
+  const bases = await gitAt(place, ['merge-base', '--all', commit, tip], { exitCodes: [1, 128] });
+  const [base, ...others] = linesOf(bases.stdout);
+  if (base === undefined || others.length > 0) return false;
+  return withIndexOf(place.repository, commit, async (git, folder) => {
+    await git(['read-tree', '-i', '-m', '--aggressive', base, commit, tip]);
+    const changes = await git(['diff-index', '--cached', '--no-renames', '--name-status', commit]);
+    if (linesOf(changes.stdout).some((line) => !line.startsWith('U'))) return false;
+    const { stdout } = await git(['ls-files', '--unmerged', '-z']);
+    // The three stages of a regular file. The mode is that of the base or of `commit`.
+    const file = /(100\d+) (\w+) 1\t([^\0]+)\0(100\d+) (\w+) 2\t\3\0(?:\1|\4) (\w+) 3\t\3\0/gy;
+    if (stdout.replace(file, '') !== '') return false;
+    for (const [, , ancestor = '', , , ours = '', theirs = ''] of stdout.matchAll(file)) {
+      const names: string[] = [];
+      for (const blob of [ours, ancestor, theirs]) names.push((await git(['unpack-file', blob])).stdout.trim());
+      const merged = join(folder, names[0] ?? '');
+      const before = await readFile(merged);
+      const { exitCode } = await git(['merge-file', ...names], { exitCodes: MERGE_FILE_EXIT_CODES });
+      if (exitCode !== 0 || !before.equals(await readFile(merged))) return false;
+    }
+    return true;
+  });
 }
 
 async function output(place: Repository, args: readonly string[]): Promise<string> {
