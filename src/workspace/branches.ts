@@ -2,6 +2,7 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
 import { lockError } from './infrastructure.ts';
+import { downloadLfsObjects } from './lfs.ts';
 import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -84,6 +85,8 @@ export async function moveForward(
   if (status.stdout !== '' && !(await hasFilesOf(checkout, to))) {
     return { reason: `${branch} is checked out in ${checkout} and has uncommitted changes`, command };
   }
+  const reason = await downloadLfsObjects(place, branch, { from, to });
+  if (reason !== undefined) return { reason, command };
   // By default git replaces an ignored file of the user with a committed one of the same name.
   const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {

@@ -5,6 +5,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
+import { checkFilters } from './filter-check.ts';
 import { factAbout } from './known-facts.ts';
 import { commitOf, gitAt, gitFolder, type RunPlace } from './place.ts';
 import { signingNote } from './signing.ts';
@@ -35,10 +36,13 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
  */
 export async function checkRepository(cwd: string, options: CheckOptions = {}): Promise<CheckedRepository> {
   const checked = await checkWorktrees(cwd, options);
-  return { ...checked, notes: await notesOn(checked.repository, checked.base, options.base === undefined) };
+  const { base, repository } = checked;
+  // First, because a broken filter also fails `git status`.
+  const onFilters = await checkFilters(repository, base);
+  return { ...checked, notes: [...(await notesOn(repository, base, options.base === undefined)), ...onFilters] };
 }
 
-/** As `checkRepository`, without the notes. */
+/** As `checkRepository`, without the notes and the check of filters. */
 export async function checkWorktrees(cwd: string, options: CheckOptions): Promise<Omit<CheckedRepository, 'notes'>> {
   checkVersion((await runGit(['--version'], { cwd })).stdout);
   const repository = await findRepository(cwd);
@@ -162,18 +166,13 @@ async function sizeOf(place: Pick<RunPlace, 'repository'>, commit: string): Prom
 }
 
 async function notesOn(repository: string, base: string, isHead: boolean): Promise<readonly string[]> {
-  const file = async (name: string): Promise<string> => {
-    return (await gitAt({ repository }, ['cat-file', 'blob', `${base}:${name}`], { exitCodes: [128] })).stdout;
-  };
+  const submodules = await gitAt({ repository }, ['cat-file', 'blob', `${base}:.gitmodules`], { exitCodes: [128] });
   const notes: string[] = [];
   if (!isGitFolder(repository) && isHead) notes.push(...(await notesOnCheckout(repository)));
-  if ((await file('.gitmodules')) !== '') {
+  if (submodules.stdout !== '') {
     notes.push(
       'Submodules are not checked out in worktrees. If a task needs them, add setup: git submodule update --init',
     );
-  }
-  if (/\bfilter=lfs\b/.test(await file('.gitattributes'))) {
-    notes.push('Git LFS files are checked out as pointers in worktrees. If a task needs them, add setup: git lfs pull');
   }
   const signing = await signingNote(repository, base);
   return signing === undefined ? notes : [...notes, signing];

@@ -2,6 +2,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import type { GitAnswer } from '../shell/git.ts';
 import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
 import { lockError, oneLine, transientError } from './infrastructure.ts';
+import { uploadLfsObjects } from './lfs.ts';
 import { gitAt, type RunPlace } from './place.ts';
 import type { RefUpdate } from './refs.ts';
 import type { OpenOptions } from './worktree.ts';
@@ -70,6 +71,7 @@ export async function pushRefs(
   updates: readonly RefUpdate[],
   options: RemoteOptions,
 ): Promise<boolean> {
+  await uploadLfsObjects(place, updates, options);
   let isComplete = true;
   for (const chunk of chunksOf(updates)) {
     const leases = chunk.flatMap(({ from, ref }) =>

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { orElse, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
+import { uploadLfsObjects } from '../../workspace/lfs.ts';
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { findRepository, ghErrorOf, type Repository } from '../import/github.ts';
 import { keyIn } from '../import/source.ts';
@@ -88,6 +89,7 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   let open: (typeof found)[number] | undefined;
   for (const one of found) if (open === undefined && (await isContinued(place, commit, one))) open = one;
   const head = open?.headRefName ?? branch;
+  await uploadLfsObjects(place, [{ ref: `refs/heads/${head}`, to: commit }], { remote });
   const push = ['push', '--quiet', '--no-verify', remote, `${commit}:refs/heads/${head}`];
   await gitAt(place, push);
   const body = bodyOf({ tasks, verify }, path);

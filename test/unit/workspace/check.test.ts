@@ -101,13 +101,13 @@ test('a linked worktree and a bare repository are fine', async () => {
 
 test('tells what worktrees will lack', async () => {
   const repository = new TestRepository();
-  repository.commit({ ...FILES, '.gitattributes': '*.png filter=lfs\n', '.gitmodules': '' });
+  repository.commit({ ...FILES, '.gitattributes': '*.png filter=lfs\n', 'a.png': '', '.gitmodules': '' });
   write(repository.top, { 'a.txt': 'b', '.gitmodules': '[submodule "x"]' });
   repository.git('commit', '--quiet', '-m', 'x', '.gitmodules');
   expect((await checkRepository(repository.top)).notes).toEqual([
     expect.stringContaining('uncommitted changes'),
     expect.stringContaining('git submodule update'),
-    expect.stringContaining('git lfs pull'),
+    expect.stringContaining('git lfs install'),
   ]);
 });
 
