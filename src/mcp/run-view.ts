@@ -79,7 +79,7 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   return {
     taskId: `${run.id}/${id}`,
     state,
-    ...present({ phase: task.phase ?? undefined }),
+    ...present({ phase: task.phase ?? undefined, archived: task.archived }),
     ...details,
     choices: undefined,
     ...review,

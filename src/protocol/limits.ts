@@ -408,3 +408,11 @@ export const MAX_LOCAL_INSTANCES = 64;
 
 /** Instances of a new swarm: the smallest number that tolerates a failure. */
 export const DEFAULT_INSTANCES = 3;
+
+/** Days for which the archive of an agent's ignored files is kept. */
+export const ARCHIVE_DAYS = 90;
+/** A larger archive is nearly always build output, and is kept for `LARGE_ARCHIVE_DAYS`. */
+export const LARGE_ARCHIVE_BYTES = 100_000_000;
+export const LARGE_ARCHIVE_DAYS = 7;
+/** Paths of one archive that the log records. */
+export const MAX_ARCHIVED_PATHS = 20;

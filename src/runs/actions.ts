@@ -7,6 +7,7 @@ import type { Millis } from '../protocol/ids.ts';
 import { hostOf, readRunOrder, removeRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
 import type { RunJson } from '../tasks/run.ts';
+import { removeArchives } from '../workspace/archive.ts';
 import { type RunEntry, withCatalog } from './catalog.ts';
 import { archiveRun, releaseRun, removePrivateLog } from './clean-up.ts';
 import { withRunClient } from './connect.ts';
@@ -65,7 +66,7 @@ async function followLog(context: RunContext, run: RunJson, store: RunStore): Pr
 }
 
 /**
- * Removes a run, its tasks and their transcripts from the history. Branches, worktrees and its cost file stay.
+ * Removes a run, its tasks, their transcripts and archives from the history. Branches, worktrees and its cost file stay.
  *
  * @throws SwarmError UNKNOWN_RUN; WRONG_STATE if it is running.
  */
@@ -76,6 +77,7 @@ export async function deleteRun(context: RunContext, name: string): Promise<RunJ
     throw new SwarmError('WRONG_STATE', `run ${runId} is running; cancel it first: raft-manager runs cancel ${runId}`);
   }
   const folder = runFolderOf(context.project, key);
+  const repository = worktreesOf(context.project, entry.run)?.repository;
   const unlock = await takeRunLock(context, key);
   try {
     await keepRunCosts(context, key);
@@ -88,6 +90,7 @@ export async function deleteRun(context: RunContext, name: string): Promise<RunJ
     }
     await removePrivateLog(folder, context);
     removeRun(folder);
+    if (repository !== undefined && existsSync(repository)) await removeArchives(repository, runId);
     new TranscriptFolder(context.project.state).removeRun(key);
   } finally {
     unlock();

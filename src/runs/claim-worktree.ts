@@ -21,7 +21,6 @@ import { WORKTREE_LEVEL } from '../tasks/level.ts';
 import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
-import { untrackedIn } from '../workspace/ignored-files.ts';
 import type { RunPlace } from '../workspace/place.ts';
 import { changeRecord, readRecord } from '../workspace/record.ts';
 import { watchClaim } from '../workspace/shared-state/guard.ts';
@@ -49,8 +48,6 @@ export interface WorktreeClaim {
 
 export interface ClaimAttempt {
   readonly options: Omit<DeliveryOptions, 'reservedTimeoutMs'>;
-  /** Untracked paths when the claimant got the worktree; undefined before that. */
-  readonly untracked: readonly string[] | undefined;
   /** Stores what later processes of this claim need. */
   save(): Promise<void>;
 }
@@ -159,11 +156,10 @@ async function openAttempt(
       worktree,
     };
     const save = async (): Promise<void> => {
-      const untracked = saved?.untracked ?? (await untrackedIn(worktree));
-      await changeRecord(worktree.record, { claim: { fence, untracked, commentsUpTo } });
+      await changeRecord(worktree.record, { claim: { fence, commentsUpTo } });
       await watchClaim(worktree);
     };
-    return { options, save, untracked: saved?.untracked };
+    return { options, save };
   } catch (error) {
     worktree.release();
     throw error;

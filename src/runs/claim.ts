@@ -170,7 +170,7 @@ async function deliver(attempt: ClaimAttempt, delivery: Delivery, result: ClaimR
   if (earlier?.kind === 'done') return earlier;
   const message = await attempt.options.takeComments();
   if (message !== undefined) return { kind: 'commented', message };
-  const failure = await delivery.prepare(attempt.untracked);
+  const failure = await delivery.prepare();
   // The clean checkout decides whether `setup` works: here it may fail on files that are about to be regenerated.
   if (failure !== undefined) attempt.options.report(`${failure.reason}\n`);
   const verdict = await delivery.deliver(result);

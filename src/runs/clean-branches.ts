@@ -20,17 +20,17 @@ const MAX_LISTED = 10;
 export async function cleanRuns(
   context: ReadContext,
   repository: string,
-  { force = false, run: name }: Omit<CleanOptions, 'active' | 'unfinished'>,
+  { force = false, run: name }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
 ): Promise<Cleaned> {
-  const { active, runs, unfinished } = await withCatalog(context, readRuns);
+  const { active, resumable, runs, unfinished } = await withCatalog(context, readRuns);
   const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
   }
-  return cleanWorktrees(repository, { active, force, run, unfinished });
+  return cleanWorktrees(repository, { active, force, resumable, run, unfinished });
 }
 
-interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'unfinished'>> {
+interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' | 'unfinished'>> {
   readonly runs: readonly RunJson[];
 }
 
@@ -39,14 +39,17 @@ async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
   const unfinished = new Set(runs.filter(({ state }) => !hasEnded(state)).map(({ id }) => id));
   const log = catalog.sources.find(({ kind }) => kind === 'project')?.log;
   const active = new Set<string>();
+  const resumable = new Set<string>();
   for (const task of await catalog.tasks()) {
     const { id, runId, state } = task;
     const worktree = mayContinue(task) ? (await log?.spec(id))?.worktree : undefined;
     if (worktree !== undefined) unfinished.add(worktree.run);
     const run = runId ?? worktree?.run;
-    if (state === 'running' && run !== undefined) active.add(taskBranch(run, bareId(id)));
+    if (run === undefined || state === 'completed' || state === 'cancelled') continue;
+    if (state === 'running') active.add(taskBranch(run, bareId(id)));
+    if (unfinished.has(run)) resumable.add(taskBranch(run, bareId(id)));
   }
-  return { active, runs, unfinished };
+  return { active, resumable, runs, unfinished };
 }
 
 /** For tasks that were added to a swarm. They share branches without being a run in the log. */

@@ -6,14 +6,16 @@ import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { plain } from '../shell/plain-text.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
+import { archiveText } from '../tasks/archived-files.ts';
 import type { RunResult, TaskSpec } from '../tasks/command.ts';
 import { isFinal } from '../tasks/completion.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
+import { listArchives, type TaskArchive } from '../workspace/archive.ts';
 import { mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
-import { isMergedInto, resultBranch } from '../workspace/place.ts';
+import { isMergedInto, resultBranch, taskBranch } from '../workspace/place.ts';
 import { reportSharedState } from '../workspace/shared-state/guard.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import type { RunContext } from './context.ts';
@@ -36,6 +38,8 @@ export interface Landing {
   readonly pullRequest?: string;
   /** What happened to the git state that all worktrees share. Absent if nothing did. */
   readonly sharedGitState?: readonly string[];
+  /** The archives of the ignored files that agents wrote. Absent if there are none. */
+  readonly archived?: readonly TaskArchive[];
   /** A description of the outcome, with the command to run next. */
   readonly lines: readonly string[];
   /** For the log. Absent if no delivery was attempted. */
@@ -126,24 +130,32 @@ export class Lander {
     return { ...landing, lines: [...notices, ...landing.lines] };
   }
 
-  /** Removes merged worktrees, and the branches unless they are still needed. Adds what it kept to the lines. */
+  /** Removes merged worktrees, and the branches unless they are still needed. Adds what it kept and archived to the lines. */
   async cleanUp(landing: Landing, delivery: Delivery): Promise<Landing> {
     const { store, worktrees } = this.#options;
     const { repository, run } = worktrees;
     const tasks = await store.tasks();
     // The branches stay until the result is delivered, even if another branch already has it.
     const isNeeded = landing.into === null && (delivery !== 'all' || tasks.some(({ merged }) => merged));
-    const { kept } = await cleanWorktrees(repository, { run, unfinished: new Set(isNeeded ? [run] : []) });
+    const open = delivery === 'all' ? [] : tasks.filter(({ state }) => state !== 'completed' && state !== 'cancelled');
+    const resumable = new Set(open.map(({ id }) => taskBranch(run, id)));
+    const { kept } = await cleanWorktrees(repository, { run, resumable, unfinished: new Set(isNeeded ? [run] : []) });
     // The worktrees of unfinished tasks are expected to stay.
     const completed = new Set(tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));
     const lines = kept
-      .filter(({ state, task }) => state === 'uncommitted' && task !== null && completed.has(task))
-      .map(({ path }) => `kept ${path}: it contains uncommitted files (list them with "git status --ignored")`);
+      .filter(({ path, task, usedBy }) => path !== null && usedBy === null && task !== null && completed.has(task))
+      .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
+    // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
+    const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
+    const all = [...logged, ...(await listArchives(repository, run))];
+    const archived = [...new Map(all.map((archive) => [archive.location, archive])).values()];
+    lines.push(...archived.map((archive) => `${plain(archive.task)}: archived ${archiveText(archive)}`));
     const sharedGitState = await reportSharedState(worktrees);
     const warnings = sharedGitState.map((text) => `warning: ${plain(text)}`);
     return {
       ...landing,
       ...(warnings.length > 0 && { sharedGitState }),
+      ...(archived.length > 0 && { archived }),
       lines: [...warnings, ...lines, ...landing.lines],
     };
   }

@@ -156,9 +156,10 @@ const usage = record<Usage>(
   { unpricedTokens: positive, model: text },
 );
 const diffstat = record<command.Diffstat>({ files: natural, insertions: natural, deletions: natural });
+const archived = record<command.ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
 const work = record<command.WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
-  { commit: text, diffstat },
+  { commit: text, diffstat, archived },
 );
 const measured = { exitCode: integer, usage, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });

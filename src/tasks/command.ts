@@ -84,6 +84,18 @@ export interface WorktreeResult {
   readonly verified: boolean;
   /** Of the changes up to `commit`. Recorded because the commit may be unreachable once the branches are deleted. */
   readonly diffstat?: Diffstat;
+  /** Present once the task is completed, if its agent wrote files that git ignores. */
+  readonly archived?: ArchivedFiles;
+}
+
+/** The archive of the ignored files that an agent wrote. */
+export interface ArchivedFiles {
+  /** Absolute directory, on the machine that had the worktree. The files have their paths in the repository below it. */
+  readonly location: string;
+  readonly files: number;
+  readonly bytes: number;
+  /** At most 20 of the files, the least nested first. */
+  readonly paths: readonly string[];
 }
 
 /** The size of a change. Binary files have no lines. */

@@ -94,7 +94,7 @@ function usesRunFields(command: TaskCommand): boolean {
 function usesHistoryFields(command: TaskCommand): boolean {
   if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
   if (command.kind === 'revise') return hasLaterFields(command.task);
-  return 'work' in command && command.work?.diffstat !== undefined;
+  return 'work' in command && (command.work?.diffstat ?? command.work?.archived) !== undefined;
 }
 
 function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
@@ -103,7 +103,7 @@ function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
 
 /** The result as all members at `level` understand it. */
 export function workAt(level: number, work: WorktreeResult): WorktreeResult {
-  const { diffstat: _diffstat, ...known } = work;
+  const { archived: _archived, diffstat: _diffstat, ...known } = work;
   return level >= RUN_LEVEL ? work : known;
 }
 

@@ -1,4 +1,5 @@
 import { MAX_KEPT_STATE_BYTES, MAX_NAMED_BLOB_BYTES, MAX_PROGRESS_CHARS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from './change.ts';
 import type { CommandOf, Refusal, TaskFence, TaskResult, WorktreeResult } from './command.ts';
 import { countUsage, holdAccount, taskExhaustion } from './controls.ts';
@@ -48,7 +49,8 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
     );
   }
   const { merge } = held.record;
-  const result = merge?.status === 'merged' ? { ...command, work: merge.result.work } : command;
+  const archived = present({ archived: command.work?.archived });
+  const result = merge?.status === 'merged' ? { ...command, work: { ...merge.result.work, ...archived } } : command;
   const ended = endLease(change, held, { outcome: 'completed', result });
   finishTask(change, ended, { state: 'completed', reason: '' });
   const next = command.claimNext === undefined ? undefined : grantNext(change, held, command.claimNext);

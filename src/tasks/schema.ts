@@ -130,6 +130,9 @@ const worktreeResult = z.strictObject({
   merged: z.boolean(),
   verified: z.boolean(),
   diffstat: z.strictObject({ files: count, insertions: count, deletions: count }).exactOptional(),
+  archived: z
+    .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(limits.MAX_ARCHIVED_PATHS) })
+    .exactOptional(),
 });
 const attemptResult = {
   exitCode: z.int().exactOptional(),

@@ -1,6 +1,14 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type { BlobName, Diffstat, HookRecord, TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
+import type {
+  ArchivedFiles,
+  BlobName,
+  Diffstat,
+  HookRecord,
+  TaskSpec,
+  WorktreeResult,
+  WorktreeSpec,
+} from './command.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
 import { type Usage, usdOf } from './usage.ts';
 
@@ -206,6 +214,8 @@ export interface TaskJson {
   readonly verified: boolean;
   /** Of the changes up to `commit`. Absent if none was recorded. */
   readonly diffstat?: Diffstat | null;
+  /** The ignored files that its agent wrote. Absent if there are none, and until the task is completed. */
+  readonly archived?: ArchivedFiles;
 }
 
 /** A conversation of a coding agent, which exists on one machine. */
@@ -402,12 +412,12 @@ export function withLast({ earlier = [], last, progress }: TaskRecord): readonly
 function workOf(
   { merge }: TaskRecord,
   last: Attempt | undefined,
-): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat'> {
+): Pick<TaskJson, 'branch' | 'commit' | 'merged' | 'verified' | 'diffstat' | 'archived'> {
   // A task that was completed without changes has nothing on its branch.
   const isUnchanged = last?.outcome === 'completed' && last.work?.commit === undefined;
   const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
   const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
-  return { branch, commit, merged, verified, ...present({ diffstat }) };
+  return { branch, commit, merged, verified, ...present({ diffstat, archived: last?.work?.archived }) };
 }
 
 function meterOf({ usage, progress }: TaskRecord): Pick<TaskJson, 'usage' | 'turn'> {

@@ -2,9 +2,9 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { removeAll } from './clean-up.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord } from './record.ts';
+import { removeAll } from './remove-all.ts';
 import { type OpenOptions, populate, writeExcludes } from './worktree.ts';
 
 /**

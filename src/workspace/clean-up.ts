@@ -1,16 +1,20 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { ifCode, ifMissing, SwarmError } from '../protocol/errors.ts';
+import { basename, dirname, join } from 'node:path';
+import { ifCode, ifMissing, isSystemError, SwarmError } from '../protocol/errors.ts';
 import { rename, rm, rmdir } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
+import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
 import { hasLanded } from './landed.ts';
 import { lockOneOf } from './locks.ts';
 import { isMergeCheckout } from './merge-checkout.ts';
-import { excludeFile, gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from './place.ts';
+import { gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from './place.ts';
+import { uncommittedWork } from './provenance.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from './record.ts';
+import { removeAll } from './remove-all.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
+import { releaseSharedState } from './shared-state/guard.ts';
 import { taskOf } from './task-start.ts';
 import { type CommitState, hasUnmerged, inspectFolder, judgeTips, type TaskTip } from './task-state.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from './worktree.ts';
@@ -22,7 +26,7 @@ export interface WorktreeEntry {
   readonly task: string | null;
   readonly branch: string;
   /**
-   * - `uncommitted`: the folder has changes that are in no commit.
+   * - `uncommitted`: the folder has changes that are in no commit, or work in a nested repository.
    * - `unmerged`: the branch has commits that are neither in the result nor in a branch of the user.
    * - `merged`: they are in one of these. For the result itself, only a branch of the user counts.
    * - `unchanged`: there is no work to merge.
@@ -40,13 +44,15 @@ export interface WorktreeEntry {
 
 interface Found extends WorktreeEntry {
   readonly record: string;
+  /** Why its state is `uncommitted`. */
+  readonly risk?: string;
 }
 
 /** All runs of a repository, also those whose worktrees are in another folder. Sorted by run and task. */
 export async function listWorktrees(repository: string): Promise<readonly WorktreeEntry[]> {
   const entries: WorktreeEntry[] = [];
   for (const leftovers of await readLeftovers(repository, await readRunRefs({ repository }))) {
-    entries.push(...(await describeRun(repository, leftovers)).map(({ record: _, ...entry }) => entry));
+    entries.push(...(await describeRun(repository, leftovers)).map(({ record: _, risk: _risk, ...entry }) => entry));
   }
   return entries;
 }
@@ -66,7 +72,8 @@ export async function sizesOf(paths: readonly string[]): Promise<ReadonlyMap<str
 }
 
 /**
- * Removes the worktree of a task whose merge is recorded, and ends its use. The branch stays. Repeatable after a crash.
+ * Removes the worktree of a task whose merge is recorded, and ends its use. Its ignored files are archived, and the branch
+ * stays. Repeatable after a crash.
  *
  * @returns why it stays: work that is not merged or not committed is removed only with `force`.
  */
@@ -76,25 +83,26 @@ export async function closeWorktree(
 ): Promise<string | undefined> {
   const { path, place, record } = worktree;
   try {
-    const risk = force ? undefined : await riskOf(worktree);
-    if (risk !== undefined) return `${path} was not removed: ${REASONS[risk]}`;
-    return await removeFolder(place.repository, record);
+    const folder = force ? undefined : await inspectFolder(place.repository, worktree);
+    if (folder !== undefined && 'risk' in folder) return `${path} was not removed: ${folder.risk}`;
+    if (folder !== undefined && (await isUnmerged(worktree, folder.head))) {
+      return `${path} was not removed: ${UNMERGED}`;
+    }
+    const { reason } = await removeFolder(place.repository, record, folder?.ignored);
+    return reason && `${path} was not removed: ${reason}`;
   } finally {
     worktree.release();
   }
 }
 
-async function riskOf(worktree: TaskWorktree): Promise<keyof typeof REASONS | undefined> {
-  const { branch, place, record } = worktree;
-  const folder = await inspectFolder(place.repository, worktree);
-  if (folder === 'uncommitted') return folder;
+async function isUnmerged({ branch, place, record }: TaskWorktree, head: string | undefined): Promise<boolean> {
   const names = [`refs/heads/${branch}`, ...resultRefs(place.run)];
   const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname) %(objectname)', ...names]);
   const refs = new Map([...stdout.matchAll(/^(\S+) (\S+)$/gm)].map(([, ref = '', commit = '']) => [ref, commit]));
   const results = distinct([place.head, ...resultRefs(place.run).map((ref) => refs.get(ref))]);
-  const commits = distinct([refs.get(`refs/heads/${branch}`), folder.head]);
+  const commits = distinct([refs.get(`refs/heads/${branch}`), head]);
   const tips = commits.map((commit) => ({ taskId: taskOf(record), commit, record }));
-  return (await hasUnmerged({ ...place, results }, tips)) ? 'unmerged' : undefined;
+  return hasUnmerged({ ...place, results }, tips);
 }
 
 /** The pinned head comes first, because the branch may not have followed it. */
@@ -106,15 +114,10 @@ function distinct(commits: readonly (string | undefined)[]): readonly string[] {
   return [...new Set(commits)].filter((commit) => commit !== undefined);
 }
 
-const REMOVAL_TIMEOUT_MS = 10 * 60_000;
+const UNMERGED = 'it has unmerged commits';
 
-const REASONS = {
-  uncommitted: 'it has uncommitted changes; run "git status --ignored" there to list them',
-  unmerged: 'it has unmerged commits',
-} as const;
-
-function isAtRisk(state: WorktreeEntry['state']): state is keyof typeof REASONS {
-  return state in REASONS;
+function isAtRisk(state: WorktreeEntry['state']): boolean {
+  return state === 'uncommitted' || state === 'unmerged';
 }
 
 export interface CleanOptions {
@@ -126,12 +129,16 @@ export interface CleanOptions {
   readonly unfinished?: ReadonlySet<string>;
   /** Branches of tasks that are being worked on. A claimant works in its worktree without holding a lock. */
   readonly active?: ReadonlySet<string>;
+  /** Branches of tasks that may continue. Their agents' ignored files stay in place for the next attempt. */
+  readonly resumable?: ReadonlySet<string>;
 }
 
 export interface Cleaned {
   /** Those whose folders are gone now. */
   readonly removed: readonly WorktreeEntry[];
   readonly kept: readonly (WorktreeEntry & { readonly reason: string })[];
+  /** The ignored files of the removed worktrees. */
+  readonly archived: readonly (TaskArchive & { readonly run: string })[];
   /** Deleted branches. */
   readonly branches: readonly string[];
   /** Runs whose branches stay. */
@@ -150,12 +157,12 @@ export interface KeptRun {
 
 /**
  * Removes the worktrees that hold nothing which would be lost and that no process uses, and the branches of runs whose
- * work has all landed.
+ * work has all landed. Archives their ignored files first, and removes the expired archives of all runs.
  *
  * @throws SwarmError BAD_INPUT for `force` without `run`; WRONG_STATE for `force` with an unfinished run.
  */
 export async function cleanWorktrees(repository: string, options: CleanOptions = {}): Promise<Cleaned> {
-  const { active = new Set(), force = false, run: only, unfinished = new Set() } = options;
+  const { active = new Set(), force = false, resumable = new Set(), run: only, unfinished = new Set() } = options;
   if (force && only === undefined) {
     throw new SwarmError('BAD_INPUT', '--force discards unmerged work and requires a run: --run RUN --force');
   }
@@ -170,9 +177,12 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     const { refs, run } = leftovers;
     if (!isSelected(run)) continue;
     const entries = await describeRun(repository, leftovers);
-    all.push(await cleanRun(repository, { active, entries, force, refs, run, isUnfinished: unfinished.has(run) }));
+    const isUnfinished = unfinished.has(run);
+    all.push(await cleanRun(repository, { active, entries, force, refs, resumable, run, isUnfinished }));
   }
+  await pruneArchives(repository);
   return {
+    archived: all.flatMap(({ archived }) => archived),
     removed: all.flatMap(({ removed }) => removed),
     kept: all.flatMap(({ kept }) => kept),
     branches: all.flatMap(({ branches }) => branches),
@@ -188,40 +198,51 @@ interface RunToClean {
   readonly force: boolean;
   readonly isUnfinished: boolean;
   readonly active: ReadonlySet<string>;
+  readonly resumable: ReadonlySet<string>;
 }
 
 async function cleanRun(repository: string, options: RunToClean): Promise<CleanedRun> {
-  const { active, entries, force, isUnfinished, run } = options;
+  const { entries, force, isUnfinished, run } = options;
   const removed: WorktreeEntry[] = [];
   const kept: Cleaned['kept'][number][] = [];
-  for (const { record, ...entry } of entries) {
-    const isClaimed = entry.usedBy === null && active.has(entry.branch);
-    const reason = isClaimed ? 'its task is claimed' : await removeOne(repository, { record, entry, force });
+  const archived: Cleaned['archived'][number][] = [];
+  for (const found of entries) {
+    const { record: _, risk: _risk, ...entry } = found;
+    const { archive, reason } = await removeOne(repository, found, options);
+    if (archive !== undefined) archived.push({ run, ...archive });
     if (reason !== undefined) kept.push({ ...entry, reason });
     else if (entry.usedAt !== null) removed.push(entry);
   }
   const keep = (reason: KeptRun['reason']): CleanedRun => ({
     removed,
     kept,
+    archived,
     branches: [],
     keptRuns: [{ run, reason }],
   });
   if (isUnfinished) return keep('unfinished');
   if (!force && entries.some(({ state, task }) => task === null && isAtRisk(state))) return keep('not-landed');
   if (kept.length > 0) return keep('has-work');
-  return { removed, kept, branches: await removeRun(repository, options), keptRuns: [] };
+  return { removed, kept, archived, branches: await removeRun(repository, options), keptRuns: [] };
 }
 
-/** Removes the folder of one entry. Returns why it stays. */
-async function removeOne(
-  repository: string,
-  { entry, force, record }: { readonly entry: WorktreeEntry; readonly force: boolean; readonly record: string },
-): Promise<string | undefined> {
-  const { state, task, usedBy } = entry;
-  if (usedBy !== null) return `it is in use by process ${usedBy}`;
+interface Removal {
+  /** Why the folder stays. */
+  readonly reason?: string;
+  readonly archive?: TaskArchive;
+}
+
+/** Removes the folder of one entry. */
+async function removeOne(repository: string, found: Found, { active, force, resumable }: RunToClean): Promise<Removal> {
+  const { branch, path, record, risk, state, task, usedBy } = found;
+  if (usedBy !== null) return { reason: `it is in use by process ${usedBy}` };
+  if (active.has(branch)) return { reason: 'its task is claimed' };
   // The folder for merges has no work of its own.
-  if (isAtRisk(state) && task !== null && !force) return REASONS[state];
-  if (!existsSync(recordFile(record))) return undefined;
+  if (isAtRisk(state) && task !== null && !force) return { reason: risk ?? UNMERGED };
+  if (!existsSync(recordFile(record))) return {};
+  if (!force && path !== null && resumable.has(branch) && (await uncommittedWork({ path, record })).length > 0) {
+    return { reason: 'its task is unfinished and has ignored files' };
+  }
   const release = await lockOneOf([record], { timeoutMs: 0 });
   try {
     return await removeFolder(repository, record);
@@ -284,20 +305,21 @@ async function describeRun(repository: string, leftovers: Leftovers): Promise<re
   const ofResult = isEmpty ? 'unchanged' : isLanded ? 'merged' : 'unmerged';
   return entries.map((entry) => {
     if (entry.task === null) return { ...entry, state: ofResult, landed: ofResult === 'merged' };
-    if (uncommitted.has(entry.task)) return { ...entry, state: 'uncommitted', landed: false };
+    const risk = uncommitted.get(entry.task);
+    if (risk !== undefined) return { ...entry, state: 'uncommitted', landed: false, risk };
     return { ...entry, ...summarize(byTask.get(entry.task) ?? [], { isLanded }) };
   });
 }
 
-/** The branch and HEAD of each task, and the tasks that have uncommitted changes instead. */
+/** The branch and HEAD of each task, or else the uncommitted work that it has. */
 async function readTips(repository: string, entries: readonly Located[], refs: Refs) {
-  const uncommitted = new Set<string>();
+  const uncommitted = new Map<string, string>();
   const tips: TaskTip[] = [];
   for (const { branch, path, record, task } of entries) {
     if (task === null) continue;
     const folder = path === null ? { head: undefined } : await inspectFolder(repository, { path, record });
-    if (folder === 'uncommitted') uncommitted.add(task);
-    const commits = folder === 'uncommitted' ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
+    if ('risk' in folder) uncommitted.set(task, folder.risk);
+    const commits = 'risk' in folder ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
     tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
   }
   return { tips, uncommitted };
@@ -340,18 +362,22 @@ async function locate(repository: string, run: string, name: string): Promise<Lo
 }
 
 /**
- * Removes the folder of a worktree, what git knows of it, and its record, in this order: after a crash the same call
- * continues. The folder is renamed first, so that half of one is never taken for a whole one.
- *
- * @returns why it stays: something else is in its place.
+ * Archives the agent's files, then removes the folder of a worktree, what git knows of it, and its record: after a crash the
+ * same call continues. The folder is renamed first, so that half of one is never taken for a whole one. It stays if
+ * archiving fails, or something else is in its place.
  */
-async function removeFolder(repository: string, record: string): Promise<string | undefined> {
+async function removeFolder(repository: string, record: string, ignored?: readonly string[]): Promise<Removal> {
   const known = await readRecord(record);
-  if (known === undefined) return undefined;
+  if (known === undefined) return {};
   const isOwn = await isRegistered(record, known);
   const state = stateOf(known.path, gitFolder(repository), isOwn);
-  if (state === 'foreign' && isOwn) return 'it is no longer a worktree of this repository; delete it manually';
+  if (state === 'foreign' && isOwn)
+    return { reason: 'it is no longer a worktree of this repository; delete it manually' };
+  const hasWork = state === 'linked' && known.isReady && !isMergeCheckout(basename(record));
+  const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
+  if (removal.reason !== undefined) return removal;
   if (state !== 'foreign') {
+    await releaseSharedState(repository, record);
     const doomed = `${known.path}=removed`;
     if (existsSync(doomed)) await removeAll([doomed]);
     await rename(known.path, doomed).catch(ifMissing);
@@ -362,21 +388,22 @@ async function removeFolder(repository: string, record: string): Promise<string 
     }
   }
   // The lock stays: another process may wait for it.
-  for (const file of [excludeFile(record), recordFile(record)]) await rm(file, { force: true });
-  return undefined;
+  const files = (await readdir(record)).filter((name) => !name.startsWith('lock')).map((name) => join(record, name));
+  for (const file of [...files.filter((one) => one !== recordFile(record)), recordFile(record)]) {
+    await rm(file, { recursive: true, force: true });
+  }
+  return removal;
 }
 
-/** By another process: a folder with all installed packages would keep the event loop of a node busy. */
-export async function removeAll(paths: readonly string[]): Promise<void> {
-  const run = { environment: { PATH: process.env.PATH ?? '' }, cwd: '/', timeoutMs: REMOVAL_TIMEOUT_MS };
-  const signal = new AbortController().signal;
-  const removal = { ...run, program: 'rm', args: ['-rf', '--', ...paths], signal };
-  await runProgram(removal);
-  const left = paths.filter(existsSync);
-  if (left.length === 0) return;
-  // Folders that may not be written to, such as those of downloaded Go modules.
-  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+w', ...left], signal });
-  const { output } = await runProgram(removal);
-  const path = left.find(existsSync);
-  if (path !== undefined) throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim()}`);
+async function tryArchive(
+  worktree: Pick<TaskWorktree, 'path' | 'record'>,
+  paths?: readonly string[],
+): Promise<Removal> {
+  try {
+    const files = await archiveWork(worktree, paths);
+    return files === undefined ? {} : { archive: { task: taskOf(worktree.record), ...files } };
+  } catch (error) {
+    if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+    return { reason: `its ignored files could not be archived: ${error.message}` };
+  }
 }

@@ -2,9 +2,10 @@ import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode } from '../protocol/errors.ts';
+import { isDependencyPath } from './dependency-folders.ts';
+import { scanFiles } from './path-scan.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { changeRecord, readRecord } from './record.ts';
-import { isNeverCommitted } from './worktree.ts';
+import { markGenerated, readAttribution, uncommittedWork } from './provenance.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
 
@@ -14,7 +15,7 @@ const MAX_FILES_OF_FOLDER = 10;
 const MAX_COMPARED_BYTES = 1024 * 1024;
 
 /** Paths that git does not track, which after a commit are the ignored ones. A folder is one entry, and ends with `/`. */
-export async function untrackedIn(worktree: Folder): Promise<readonly string[]> {
+async function untrackedIn(worktree: Folder): Promise<readonly string[]> {
   const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--others', '--directory']);
   return stdout.split('\0').filter((path) => path !== '');
 }
@@ -28,7 +29,7 @@ export async function missingFrom(clean: Folder, worktree: Folder): Promise<read
   const found: string[] = [];
   for (const entry of await untrackedIn(worktree))
     found.push(...(await differences(entry.replace(/\/$/, ''), folders)));
-  return [...found.filter((path) => !isNeverCommitted(path)), ...found.filter(isNeverCommitted)];
+  return [...found.filter((path) => !isDependencyPath(path)), ...found.filter(isDependencyPath)];
 }
 
 async function differences(path: string, folders: Record<'own' | 'clean', string>): Promise<readonly string[]> {
@@ -37,12 +38,12 @@ async function differences(path: string, folders: Record<'own' | 'clean', string
   if (own === undefined) return [];
   if (!own.isDirectory()) {
     // Tools rewrite their caches, so only a missing file counts there.
-    const isCompared = own.isFile() && other?.isFile() === true && !isNeverCommitted(path);
+    const isCompared = own.isFile() && other?.isFile() === true && !isDependencyPath(path);
     return other === undefined || (isCompared && !(await haveSameContent(here, there))) ? [path] : [];
   }
   const folder = `${path}/`;
   const isMissing = other?.isDirectory() !== true;
-  if (isMissing && isNeverCommitted(folder)) return [folder];
+  if (isMissing && isDependencyPath(folder)) return [folder];
   const found: string[] = [];
   for (const name of (await readdir(here).catch(ifUnreadable))?.sort() ?? []) {
     found.push(...(await differences(folder + name, folders)));
@@ -64,32 +65,20 @@ async function haveSameContent(...paths: readonly [string, string]): Promise<boo
   return one !== undefined && other !== undefined && one.equals(other);
 }
 
-/** The ignored paths for which a worktree is kept. */
-export async function keptPaths({ record }: Pick<Worktree, 'record'>): Promise<readonly string[]> {
-  return (await readRecord(record))?.kept ?? [];
-}
-
 /**
- * Keeps a worktree from being removed while one of these ignored paths is in it. Replaces the earlier paths. Installed
- * packages and caches do not count.
+ * Records as build output the agent's ignored files that `clean` has too after `verify`, so that they are not archived. A file
+ * of `setup` or `.worktreeinclude` counts only with the same content, because the agent may have edited it.
  */
-export async function keepFor({ record }: Pick<Worktree, 'record'>, paths: readonly string[]): Promise<void> {
-  await changeRecord(record, { kept: [...new Set(paths)].filter((path) => !isNeverCommitted(path)) });
-}
-
-/** What a clean checkout has after `verify` has passed is committed or generated, so it is no reason to keep a worktree. */
-export async function narrowKept(worktree: Folder, clean: Folder): Promise<void> {
-  const kept = await keptPaths(worktree);
-  if (kept.length === 0) return;
-  const isRelated = (path: string): boolean => kept.some((one) => one.startsWith(path) || path.startsWith(one));
-  await keepFor(worktree, (await missingFrom(clean, worktree)).filter(isRelated));
-}
-
-/** Those of `keptPaths` that still hold a file which is not committed. */
-export async function onlyCopiesIn(worktree: Pick<Worktree, 'path' | 'record'>): Promise<readonly string[]> {
-  const kept = await keptPaths(worktree);
-  if (kept.length === 0) return [];
-  const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--others']);
-  const files = stdout.split('\0');
-  return kept.filter((path) => files.some((file) => (path.endsWith('/') ? file.startsWith(path) : file === path)));
+export async function markBuildOutput(worktree: Folder, clean: Folder): Promise<void> {
+  const paths = await uncommittedWork(worktree);
+  if (paths.length === 0) return;
+  const [{ untracked }, attributionOf] = await Promise.all([scanFiles(clean), readAttribution(clean)]);
+  const produced = new Set(untracked);
+  const generated: string[] = [];
+  for (const path of paths.filter((one) => produced.has(one))) {
+    const { isEdited, writer } = attributionOf(path);
+    const isOfVerify = writer !== 'include' && (writer !== 'setup' || isEdited);
+    if (isOfVerify || (await haveSameContent(join(worktree.path, path), join(clean.path, path)))) generated.push(path);
+  }
+  await markGenerated(worktree, generated);
 }

@@ -5,14 +5,12 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode, ifMissing, ifSwarmError } from '../protocol/errors.ts';
 import { asPath } from '../tasks/text.ts';
+import { DEPENDENCY_PATTERNS, isDependencyPath, isInOneOf, markedFolders } from './dependency-folders.ts';
 import { isOutsideWorktree, localTips, readTips, type Surroundings, submoduleNames } from './local-commits.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
 import { findRepositories, gitInNested, type NestedRepository, repositoryAt } from './repository-scan.ts';
 import type { StagedChange } from './stage.ts';
-import { isNeverCommitted as isDependencyPath } from './worktree.ts';
-
-export { existsElsewhere } from './local-commits.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
 type State = NonNullable<WorktreeRecord['repositories']>;
@@ -114,7 +112,8 @@ export async function attributeRepositories<T>(worktree: Worktree, run: () => Pr
     const agents = new Set(work.map(identity));
     const generated = (await itemsIn(worktree, now)).filter((item) => !agents.has(identity(item))).map(keyOf);
     const settled = { ...state.settled, ...Object.fromEntries(moved) };
-    await changeState(worktree, { generated, settled, firstSetup: isReady ? 'ended' : undefined });
+    const preparedAt = state.firstSetup === 'ended' ? state.preparedAt : Date.now();
+    await changeState(worktree, { generated, settled, preparedAt, firstSetup: isReady ? 'ended' : undefined });
   }
 }
 
@@ -130,6 +129,24 @@ async function rescueHeads(
     const rescue = ['update-ref', `refs/heads/before-setup-${version.slice(0, 12)}`, version];
     await gitInNested(repository, rescue).catch(ifSwarmError);
   }
+}
+
+/** The untracked files of nested repositories, ignored or not, that were written after the first `setup`. */
+export async function ignoredInNested(worktree: Folder): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const repository of await findRepositories(worktree.path)) {
+    if (repository.checkout === undefined) continue;
+    const { preparedAt = 0 } = await stateOf(worktree);
+    const args = ['ls-files', '-z', '--others', ...DEPENDENCY_PATTERNS.map((one) => `--exclude=${one}`)];
+    const names = (await gitInNested(repository, args).catch(ifSwarmError))?.stdout.split('\0') ?? [];
+    const marked = markedFolders(names, []);
+    for (const name of names.filter((one) => !/(^|\/)$/.test(one) && !isInOneOf(marked, one))) {
+      const path = join(repository.path, name);
+      const stats = await lstat(join(worktree.path, path)).catch(ifUnreadable);
+      if (stats === undefined || Math.floor(stats.ctimeMs) > preparedAt) found.push(path);
+    }
+  }
+  return found;
 }
 
 /** The nested repositories that are neither submodules nor inside another one. They are left out of commits. */

@@ -26,8 +26,6 @@ const recordSchema = z.object({
   base: commitId.optional(),
   /** Hash of the last successful `setup` command and of the dependency files it used. */
   prepared: z.string().optional(),
-  /** Ignored paths of which it may have the only copy. See `keepFor`. */
-  kept: z.array(z.string()).optional(),
   /** The name of its directory in the run's archive, once it has one. See `archiveWork`. */
   archive: z
     .string()
@@ -42,6 +40,8 @@ const recordSchema = z.object({
       settled: z.record(z.string(), commitId).optional(),
       /** `running` stays after a crash. No agent has worked before `setup` has ended once. */
       firstSetup: z.enum(['running', 'ended']).optional(),
+      /** Wall clock in ms at which the first `setup` ended. */
+      preparedAt: z.number().optional(),
       /** Hash of the last message to the agent about them. */
       told: z.string().optional(),
     })
@@ -63,8 +63,6 @@ const recordSchema = z.object({
   claim: z
     .object({
       fence: z.number(),
-      /** Untracked paths after `setup`. */
-      untracked: z.array(z.string()).readonly(),
       /** Log index up to which the claimant has received the comments of users. */
       commentsUpTo: z.number(),
     })

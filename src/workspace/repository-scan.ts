@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { ifCode, orElse } from '../protocol/errors.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitRun, gitFolderOf, isGitFolder, runGit, sharedFolder } from '../shell/git.ts';
-import { isNeverCommitted as isDependencyPath } from './worktree.ts';
+import { isDependencyPath, markedFolders } from './dependency-folders.ts';
 
 export interface NestedRepository {
   /** Relative to the top of the worktree. For a submodule that is not checked out, its name. */
@@ -21,18 +21,7 @@ const ifUnreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'ELOOP');
 
 /** All repositories below `top`, ignored or not, except in dependency directories. Links are not followed. */
 export async function findRepositories(top: string): Promise<readonly NestedRepository[]> {
-  const found: NestedRepository[] = [];
-  for (let level = ['']; level.length > 0; ) {
-    const listings = await Promise.all(level.map(async (path) => ({ path, entries: await list(join(top, path)) })));
-    level = [];
-    for (const { entries, path } of listings) {
-      for (const entry of entries) {
-        const child = join(path, entry.name);
-        if (entry.name === '.git') found.push(...(path === '' ? [] : [repositoryAt(top, path) ?? []].flat()));
-        else if (entry.isDirectory() && !isDependencyPath(`${child}/`)) level.push(child);
-      }
-    }
-  }
+  const found = (await checkoutsIn(top)).flatMap((path) => repositoryAt(top, path) ?? []);
   const gitDirs = new Set(found.map(({ gitDir }) => gitDir));
   const parents = [gitDirOf(top) ?? [], ...found.filter(({ ownsRefs }) => ownsRefs).map(({ gitDir }) => gitDir)].flat();
   for (const parent of parents) {
@@ -46,6 +35,21 @@ export async function findRepositories(top: string): Promise<readonly NestedRepo
     }
   }
   return found.sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+async function checkoutsIn(top: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (let level = ['']; level.length > 0; ) {
+    const listings = await Promise.all(level.map(async (path) => ({ path, entries: await list(join(top, path)) })));
+    level = listings.flatMap(({ entries, path }) => {
+      if (path !== '' && entries.some(({ name }) => name === '.git')) found.push(path);
+      const names = entries.map(({ name }) => join(path, name === 'conda-meta' ? 'conda-meta/history' : name));
+      if (markedFolders(names, []).has(path)) return [];
+      const folders = entries.filter((entry) => entry.isDirectory() && entry.name !== '.git');
+      return folders.map(({ name }) => join(path, name)).filter((child) => !isDependencyPath(child));
+    });
+  }
+  return found;
 }
 
 /** The repository whose top is `path`; undefined if there is none, or git would not recognize it. */

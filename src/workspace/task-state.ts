@@ -1,10 +1,13 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
 import { existsSync } from 'node:fs';
 import { ifSwarmError } from '../protocol/errors.ts';
-import { onlyCopiesIn } from './ignored-files.ts';
+import { asPath } from '../tasks/text.ts';
 import { addsNothing, hasLanded } from './landed.ts';
+import { nestedWork } from './nested-repositories.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace } from './place.ts';
+import { uncommittedWork } from './provenance.ts';
 import { readRecord } from './record.ts';
+import { newFiles } from './stage.ts';
 import { findStart, isLandingOf, type LogEntry, readLog } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
 import { stateOf } from './worktree.ts';
@@ -29,18 +32,32 @@ export interface TaskTip {
  */
 export type CommitState = 'unchanged' | 'in-result' | 'landed' | 'unmerged';
 
-/** The HEAD of a worktree, which the agent may have moved off the branch; undefined if the directory is gone. */
+/**
+ * `risk`: the uncommitted work that keeps it. `head`: its HEAD, which the agent may have moved off the branch; undefined if
+ * the directory is gone. `ignored`: the agent's files that no commit would contain.
+ */
+export type FolderWork =
+  | { readonly risk: string }
+  | { readonly head: string | undefined; readonly ignored: readonly string[] };
+
+const UNCOMMITTED = { risk: 'it has uncommitted changes; run "git status" there to list them' };
+/** A line of `git status --porcelain=v2`, except for a submodule whose HEAD is merely not the recorded one. */
+const CHANGE = /^(?!1 \.M S)[^#\n]/m;
+
 export async function inspectFolder(
   repository: string,
-  folder: { readonly path: string; readonly record: string },
-): Promise<'uncommitted' | { readonly head: string | undefined }> {
-  if (!existsSync(folder.path)) return { head: undefined };
+  { path, record }: { readonly path: string; readonly record: string },
+): Promise<FolderWork> {
+  if (!existsSync(path)) return { head: undefined, ignored: [] };
   // Git cannot compare a directory that it has forgotten.
-  if (stateOf(folder.path, gitFolder(repository), true) !== 'linked') return 'uncommitted';
-  const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=normal'];
-  const { stdout } = await gitIn(folder, args);
-  if (/^[^#\n]/m.test(stdout) || (await onlyCopiesIn(folder)).length > 0) return 'uncommitted';
-  return { head: /^# branch\.oid ([0-9a-f]+)$/m.exec(stdout)?.[1] };
+  if (stateOf(path, gitFolder(repository), true) !== 'linked') return UNCOMMITTED;
+  const folder = { path, record, place: { repository } };
+  const [nested] = await nestedWork(folder);
+  if (nested !== undefined) return { risk: `the nested repository ${asPath(nested.path)} has ${nested.summary}` };
+  const args = ['status', '--porcelain=v2', '--branch', '--untracked-files=no', '--ignore-submodules=dirty'];
+  const [{ stdout }, ignored] = await Promise.all([gitIn(folder, args), uncommittedWork(folder)]);
+  if (CHANGE.test(stdout) || (ignored.length > 0 && (await newFiles(folder, undefined)).length > 0)) return UNCOMMITTED;
+  return { head: /^# branch\.oid ([0-9a-f]+)$/m.exec(stdout)?.[1], ignored };
 }
 
 /** The state of each tip, in the same order. Those that a result contains cost a few git processes altogether. */

@@ -291,5 +291,3 @@ export async function writeExcludes(place: RunPlace, record: string): Promise<vo
     { mode: 0o600 },
   );
 }
-
-export { isDependencyPath as isNeverCommitted } from './dependency-folders.ts';

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { cleanRuns } from '../../runs/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { archiveText } from '../../tasks/archived-files.ts';
 import { findRepository } from '../../workspace/check.ts';
 import { type Cleaned, type KeptRun, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
@@ -27,6 +28,7 @@ export function defineWorktrees(worktrees: Command): void {
       `
 A run has landed when another branch has its changes, also by squash or rebase.
 Worktrees in use and the branches of unfinished runs are never removed.
+Ignored files that an agent wrote are archived first.
 
 Examples:
   raft-manager worktrees clean
@@ -87,9 +89,10 @@ const RUN_REASONS: Readonly<Record<KeptRun['reason'], string>> = {
   'has-work': 'some of its work was kept',
 };
 
-function linesOf({ branches, foreignBranches, kept, keptRuns, removed }: Cleaned): readonly string[] {
+function linesOf({ archived, branches, foreignBranches, kept, keptRuns, removed }: Cleaned): readonly string[] {
   const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `branch ${branch}`);
   const lines = [
+    ...archived.map((archive) => `archived ${archiveText(archive)}`),
     ...removed.map((entry) => `removed ${nameOf(entry)}`),
     ...branches.map((branch) => `deleted branch ${plain(branch)}`),
     ...kept.map((entry) => `kept ${nameOf(entry)}: ${plain(entry.reason)}`),

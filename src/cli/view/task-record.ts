@@ -1,5 +1,6 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
+import { archiveText } from '../../tasks/archived-files.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { costText, microsOf, usdText } from '../../tasks/usage.ts';
 import { stateWords, usageWords } from './status.ts';
@@ -30,6 +31,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY): 
     ['exit code', String(task.exitCode ?? '-')],
     ...workFacts(task),
     ...mergeFacts(task),
+    ...(task.archived === undefined ? [] : [['archived', archiveText(task.archived, task.archived.files)] as const]),
     ['started', time(task.startedAt)],
     ['ended', time(task.endedAt)],
   ];

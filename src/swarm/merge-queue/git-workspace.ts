@@ -1,6 +1,7 @@
 /** The repository of a merge queue on this machine. */
 
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
+import { ifSwarmError } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { Batch } from '../../tasks/merge-policy.ts';
@@ -8,7 +9,7 @@ import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import { makeClean } from '../../workspace/clean-checkout.ts';
-import { missingFrom, narrowKept } from '../../workspace/ignored-files.ts';
+import { markBuildOutput, missingFrom } from '../../workspace/ignored-files.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
 import { openCheckout } from '../../workspace/merge-checkout.ts';
 import type { RunPlace, Worktree } from '../../workspace/place.ts';
@@ -147,7 +148,7 @@ async function stack(
 
 /**
  * A task that fails alone may depend on ignored files of its worktree, so the failure names them. After a pass, what the
- * clean checkout has too is no reason to keep a worktree.
+ * clean checkout has too is build output.
  */
 async function compareWithWorktrees(
   clean: Worktree,
@@ -165,7 +166,8 @@ async function compareWithWorktrees(
         failure: { ...outcome.failure, ignored: ignored.map((path) => clip(path, MAX_LINE_CHARS)) },
       };
     }
-    await narrowKept(worktree, clean);
+    // Without this, build output is merely archived.
+    await markBuildOutput(worktree, clean).catch(ifSwarmError);
   }
   return outcome;
 }

@@ -12,10 +12,10 @@ import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../..
 import { readChanges } from '../../workspace/changes.ts';
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
-import { keepFor, keptPaths, untrackedIn } from '../../workspace/ignored-files.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
 import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
+import { uncommittedWork } from '../../workspace/provenance.ts';
 import { pushTask } from '../../workspace/remote.ts';
 import { guardSharedState, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
@@ -27,6 +27,7 @@ import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
 import { HookFailures } from './hook-failures.ts';
 import type { MergeLock } from './merge-lock.ts';
+import { prepareForUpdate, withArchive } from './worktree-archive.ts';
 import {
   conflictText,
   firstLine,
@@ -109,8 +110,6 @@ const MAX_AUTOMATIC_MERGES = 20;
 export class Delivery {
   readonly #options: DeliveryOptions;
   readonly #hookFailures = new HookFailures();
-  /** Untracked paths at the start of the attempt, after `setup`. */
-  #untrackedBefore: ReadonlySet<string> = new Set();
   /** The last note about ignored files. */
   #noted = '';
 
@@ -134,13 +133,9 @@ export class Delivery {
     return [];
   }
 
-  /**
-   * Runs `setup` if the worktree needs it, and returns its failure. `untracked`: the untracked paths at the start of the
-   * attempt, if that was in another process.
-   */
-  async prepare(untracked?: readonly string[]): Promise<Failure | undefined> {
+  /** Runs `setup` if the worktree needs it, and returns its failure. */
+  async prepare(): Promise<Failure | undefined> {
     const failure = await this.#runSetup();
-    this.#untrackedBefore = new Set(untracked ?? (await untrackedIn(this.#options.worktree)));
     await this.#options.merger.report('working');
     return failure;
   }
@@ -190,7 +185,9 @@ export class Delivery {
   async beginAgain(): Promise<void> {
     const { merger, signal, spec, worktree } = this.#options;
     await merger.untilResumed(worktree.place);
-    await beginAgain(worktree, { head: await this.#refresh(), base: spec.base, signal });
+    const head = await this.#refresh();
+    await prepareForUpdate(worktree, head);
+    await beginAgain(worktree, { head, base: spec.base, signal });
     await this.#runSetup();
   }
 
@@ -215,7 +212,10 @@ export class Delivery {
     const subject = { ...task, id: bareId(task.id) };
     const committed = await commitTask(worktree, { task: subject, output, environment, signal });
     if ('refused' in committed) {
-      const reason = this.#hookFailures.reasonForReview(committed.refused, this.#options.spec);
+      const isFinal = 'isFinal' in committed && committed.isFinal === true;
+      const reason = isFinal
+        ? firstLine(committed.refused)
+        : this.#hookFailures.reasonForReview(committed.refused, this.#options.spec);
       if (reason !== undefined) return { kind: 'needs-review', code: 'COMMIT_REFUSED', reason };
       return refuse(committed.refused, committed.refused);
     }
@@ -276,7 +276,7 @@ export class Delivery {
     const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
     if (hasRun && spec.verify !== undefined) record(`verify: ${spec.verify}\n${output}`);
     await this.noteSharedState();
-    if (verdict.kind === 'merged') return { kind: 'done', work };
+    if (verdict.kind === 'merged') return { kind: 'done', work: await withArchive(work, this.#options) };
     const { rejection } = verdict;
     if (rejection.code === 'MERGE_FAILED') return { kind: 'needs-review', ...rejection, work };
     if (rejection.code !== 'NEW_COMMENTS') return { ...(await this.#explain(rejection, work)), work };
@@ -288,7 +288,7 @@ export class Delivery {
     const { code, head, ignored = [] } = rejection;
     await this.#refresh();
     // These files cannot be the cause if the base fails alike.
-    if (code !== 'BASE_FAILING') await this.#keep(ignored);
+    if (code !== 'BASE_FAILING') await this.#noteIgnored(ignored);
     const hasOtherWork = !(await isMergedInto(this.#options.worktree.place, head, commit));
     const described = { ...rejection, hasOtherWork, ignored };
     const isCombination = hasOtherWork && rejection.isBaseRed === undefined;
@@ -314,21 +314,19 @@ export class Delivery {
   async #withoutChange(output: string): Promise<Verdict> {
     const { task, worktree } = this.#options;
     const work = { branch: worktree.branch, merged: false, verified: false };
-    if (task.prompt === undefined || /^\W*NO CHANGES\W*:\W*\w/m.test(output)) return { kind: 'done', work };
-    const kept = await keptPaths(worktree);
-    const isAgents = (path: string): boolean => !this.#untrackedBefore.has(path) || kept.includes(path);
-    const ignored = (await untrackedIn(worktree)).filter(isAgents);
-    await this.#keep(ignored);
+    if (task.prompt === undefined || /^\W*NO CHANGES\W*:\W*\w/m.test(output))
+      return { kind: 'done', work: await withArchive(work, this.#options) };
+    const ignored = await uncommittedWork(worktree);
+    await this.#noteIgnored(ignored);
     return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
   }
 
-  /** Keeps the worktree for these ignored paths, and names them in a note. */
-  async #keep(ignored: readonly string[]): Promise<void> {
+  /** Names these ignored paths in a note. */
+  async #noteIgnored(ignored: readonly string[]): Promise<void> {
     const { note, worktree } = this.#options;
     const text = clip(ignoredNote(ignored, worktree.path), MAX_NOTE_CHARS);
     if (ignored.length === 0 || text === this.#noted) return;
     this.#noted = text;
-    await keepFor(worktree, [...(await keptPaths(worktree)), ...ignored]);
     await note(text);
   }
 
@@ -336,6 +334,7 @@ export class Delivery {
   async #catchUp(): Promise<readonly Conflict[] | undefined> {
     const { environment, merger, report, signal, spec, worktree } = this.#options;
     const head = await this.#refresh();
+    await prepareForUpdate(worktree, head);
     try {
       return (await merger.patiently(() => catchUpWithHead(worktree, { head, base: spec.base, environment, signal })))
         .conflicts;

@@ -57,24 +57,27 @@ describe('work that needs a file which git ignores', () => {
     expect(existsSync(worktreeOf(swarm, 'fix'))).toBe(false);
   });
 
-  test('keeps its worktree when it is merged without that file', async () => {
+  test('has that file archived when it is merged without it', async () => {
     const swarm = new WorktreeSwarm(PLAN);
-    await swarm.work({ fix: writes(NEEDS_IGNORED, { 'main.sh': ': inlined\n' }) });
+    const { fix } = await swarm.work({ fix: writes(NEEDS_IGNORED, { 'main.sh': ': inlined\n' }) });
     await swarm.stop('agent-1');
-    expect(await end(swarm)).toEqual([worktreeOf(swarm, 'fix')]);
-    expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
+    expect(await end(swarm)).toEqual([]);
+    expect(read(fix?.archived?.location ?? '', 'src/lib/util.sh')).toBe('true\n');
   });
 
-  test('keeps its worktree when it has nothing else', async () => {
+  test('is told of it when it has nothing else, and keeps it in place while it may continue', async () => {
     const swarm = new WorktreeSwarm(PLAN);
     const { fix } = await swarm.work({ fix: writes({ 'lib/util.sh': 'true\n' }) });
-    const parked = { code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/$/) };
+    const parked = { code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/util\.sh$/) };
     expect(fix).toMatchObject(parked);
     await swarm.execute({ kind: 'retry', taskId: 'fix' });
     expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
     await swarm.stop('agent-1');
-    await end(swarm);
+    await cleanWorktrees(swarm.repository.top, { resumable: new Set(['raft/r1/task/fix']) });
     expect(read(worktreeOf(swarm, 'fix'), 'lib/util.sh')).toBe('true\n');
+    const { archived } = await cleanWorktrees(swarm.repository.top);
+    expect(read(archived[0]?.location ?? '', 'lib/util.sh')).toBe('true\n');
+    expect(existsSync(worktreeOf(swarm, 'fix'))).toBe(false);
   });
 });
 

@@ -1,0 +1,30 @@
+/** The points of an attempt at which files that no commit has are saved. */
+import { isSystemError, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { WorktreeResult } from '../../tasks/command.ts';
+import { archiveOverwritten, archiveWork } from '../../workspace/archive.ts';
+import { settleSubmodules } from '../../workspace/nested-repositories.ts';
+import type { Worktree } from '../../workspace/place.ts';
+
+/**
+ * Archives the ignored files of finished work, and adds the archive to its result. A failure does not fail the task: its
+ * worktree stays until archiving succeeds.
+ */
+export async function withArchive(
+  work: WorktreeResult,
+  { report, worktree }: { readonly worktree: Worktree; report(text: string): void },
+): Promise<WorktreeResult> {
+  try {
+    return { ...work, ...present({ archived: await archiveWork(worktree) }) };
+  } catch (error) {
+    if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+    report(`cannot archive the ignored files of ${worktree.path}: ${error.message}\n`);
+    return work;
+  }
+}
+
+/** Call before `head` is merged into a worktree or checked out in it. */
+export async function prepareForUpdate(worktree: Worktree, head: string): Promise<void> {
+  await archiveOverwritten(worktree, head);
+  await settleSubmodules(worktree);
+}
