@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
 import { Pauses } from './changes.ts';
 import { isInOneOf, markedFolders, namedFolderOf } from './dependency-folders.ts';
+import { staleSubmodules, strayRepositories } from './nested-repositories.ts';
 import { type Listed, listFiles, unquote } from './path-scan.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { readAttribution, type Writer } from './provenance.ts';
@@ -47,9 +48,26 @@ export async function stageWork(worktree: Worktree, signal: AbortSignal | undefi
   for (const path of placeholders) await rm(join(worktree.path, path), { force: true });
   exclude(worktree, [...marked]);
   await refreshUnchanged(worktree, signal);
-  const updated = await gitIn(worktree, ['add', '--update'], { signal, exitCodes: [1, 128] });
+  const stale = await restoreSubmodules(worktree, starts);
+  const paths = stale.length === 0 ? [] : ['--', '.', ...stale.map((path) => `:(exclude,literal)${path}`)];
+  const updated = await gitIn(worktree, ['add', '--update', ...paths], { signal, exitCodes: [1, 128] });
   const { exitCode, output } = (updated.exitCode === 0 && (await update(['--add', '--replace'], own))) || updated;
   return exitCode === 0 ? undefined : output.trim();
+}
+
+/**
+ * Returns the submodules that the agent has not moved. A merge changes only their gitlinks, which `git add --all` reverts:
+ * these are restored. `starts`: as in the worktree's record.
+ */
+async function restoreSubmodules(worktree: Folder, starts: readonly string[]): Promise<readonly string[]> {
+  const stale = await staleSubmodules(worktree);
+  const [start, before] = starts;
+  if (stale.length === 0 || start === undefined || before === undefined) return stale;
+  const diff = ['diff-index', '--cached', '--name-only', '--ignore-submodules=none', '-z', before, '--', ...stale];
+  const changed = (await gitIn(worktree, ['--literal-pathspecs', ...diff])).stdout.split('\0');
+  const reverted = stale.filter((path) => !changed.includes(path));
+  if (reverted.length > 0) await gitIn(worktree, ['--literal-pathspecs', 'reset', '--quiet', start, '--', ...reverted]);
+  return stale;
 }
 
 /** The untracked files that `stageWork` would add, without other repositories. Changes nothing. */
@@ -73,12 +91,14 @@ async function sortFiles(
   const marked = markedFolders([...isAdded, ...untracked.map(({ path }) => path)], old);
   // Some repositories track their packages.
   const vendored = new Set(added.some(({ path }) => namedFolderOf(path)) ? old.map(namedFolderOf) : []);
+  const hasRepository = [...untracked, ...added].some(({ path }) => path.endsWith('/'));
+  const clones = new Set(hasRepository ? (await strayRepositories(worktree)).map((path) => `${path}/`) : []);
   const writers = new Map<string, Writer>();
   const pauses = new Pauses();
   for (const { path } of [...untracked, ...added]) {
     const folder = namedFolderOf(path);
     const isDependency = folder !== undefined && !(isAdded.has(path) && vendored.has(folder));
-    if (!isDependency && !isInOneOf(marked, path)) writers.set(path, attributionOf(path).writer);
+    if (!isDependency && !isInOneOf(marked, path) && !clones.has(path)) writers.set(path, attributionOf(path).writer);
     await pauses.take();
   }
   return {

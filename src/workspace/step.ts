@@ -5,6 +5,7 @@ import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
+import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
@@ -115,7 +116,8 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   if (earlier === prepared) return NOT_NEEDED;
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
-  const result = resultOf(await asSetup(worktree, () => runStep(worktree, step)), step);
+  const run = () => attributeRepositories(worktree, () => runStep(worktree, step));
+  const result = resultOf(await asSetup(worktree, run), step);
   if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });
   return result;
 }

@@ -100,6 +100,11 @@ test.each([
     changes: ['A -a', 'A :(top)*', 'A "a\\n\\"\\\\\\303\\251"'],
   },
   {
+    why: 'an untouched clone and an empty repository are left out',
+    agent: 'git clone -q . copy; git add copy; git init -q empty; touch new',
+    changes: ['A new'],
+  },
+  {
     why: 'assume-unchanged hides no work',
     agent: 'git update-index --assume-unchanged a.txt; echo changed >a.txt',
     changes: ['M a.txt'],
