@@ -50,7 +50,9 @@ function tryFilter(
       if (result.exitCode === 0 && existsSync(join(path, file))) result = await git(['hash-object', '--', file], TRIAL);
       return result.exitCode === 0 ? undefined : oneLine(result.output);
     };
-    if ((await roundTrip(['checkout-index', '--', file])) === undefined) return undefined;
+    // `git hash-object` does not read them from the index.
+    await git(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], TRIAL);
+    if ((await roundTrip(['checkout-index', '--force', '--', file])) === undefined) return undefined;
     // The filter may be a script of the repository, or read other tracked files.
     await git(['read-tree', '--empty']);
     return roundTrip(['reset', '--quiet', '--hard']);

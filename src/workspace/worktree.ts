@@ -6,6 +6,7 @@ import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
 import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
+import { linkFilterKeys } from './filter-keys.ts';
 import { copyHooks } from './git-hooks.ts';
 import { copyIncluded } from './include.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
@@ -110,6 +111,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     const worktree = { place, path, slot, record, release };
     if (!isReady) return { ...worktree, isNew: true, missing: await populate(worktree, target.signal, target.branch) };
     await removeStaleLocks(place, path, target.branch);
+    await linkFilterKeys(place.repository, path);
     if (isMerging) await undoMerge(worktree, target);
     // A checkout of the merge queue is emptied before each use.
     if (target.branch !== undefined) await recoverProvenance(worktree);
@@ -227,6 +229,7 @@ export async function populate(
 ): Promise<readonly string[]> {
   const { place, path, record } = worktree;
   await removeStaleLocks(place, path, undefined);
+  await linkFilterKeys(place.repository, path);
   forgetGitConfig(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
@@ -260,6 +263,7 @@ async function reconnect(place: RunPlace, { branch, signal }: Target, path: stri
   }
   await rename(join(path, '.git'), join(aside, '.git'));
   await finishMove(path);
+  await linkFilterKeys(place.repository, path);
   await runGit(['reset', '--quiet'], { cwd: path, signal, environment: { GIT_CEILING_DIRECTORIES: dirname(path) } });
 }
 
