@@ -1,4 +1,5 @@
 /** Hosts a planned run: starts its workers, follows the tasks, lands the result and cleans up. */
+
 import { basename } from 'node:path';
 import { type Notifier, openNotifier } from '../integrations/notifications/notify.ts';
 import { hasCode, ifCode, ifSwarmError, isInputError, messageOf, SwarmError } from '../protocol/errors.ts';
@@ -16,6 +17,7 @@ import { spendingOf } from '../tasks/spending.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
 import { readResultTip } from '../workspace/result-branch.ts';
+import { repairSharedState } from '../workspace/shared-state/guard.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
@@ -190,6 +192,8 @@ class HostedRun {
     this.#parts = { client, host };
     void whenAborted(haltSignal)
       .then(() => host.halt())
+      // A killed sandbox leaves `config.lock`. The next run repeats a repair that fails.
+      .then(() => run.settings.worktrees && repairSharedState(run.settings.worktrees.repository).catch(ifSwarmError))
       .then(() => onEvent({ type: 'halted' }));
     onEvent({ type: 'launched' });
     const open = async (): Promise<RunFence> => {

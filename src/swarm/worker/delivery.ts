@@ -17,7 +17,7 @@ import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { uncommittedWork } from '../../workspace/provenance.ts';
 import { pushTask } from '../../workspace/remote.ts';
-import { guardSharedState, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
+import { guardCommit, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
 import { weakenedTests } from '../../workspace/weakened-tests.ts';
@@ -149,10 +149,10 @@ export class Delivery {
 
   /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. */
   async deliver(result: RoundResult): Promise<Verdict> {
-    const { task, worktree } = this.#options;
+    const { task } = this.#options;
     let { approvedCommit } = task;
     for (let merges = 0; ; merges += 1) {
-      const commit = await guardSharedState(worktree, 'command', () => this.#commit(result.output));
+      const commit = await this.#commit(result.output);
       await this.noteSharedState();
       if (typeof commit !== 'string') return commit;
       // An automatic merge adds nothing that was not checked or approved before.
@@ -210,7 +210,9 @@ export class Delivery {
     const lock = await regenerateLockFiles(worktree, { environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS });
     if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     const subject = { ...task, id: bareId(task.id) };
-    const committed = await commitTask(worktree, { task: subject, output, environment, signal });
+    const committed = await guardCommit(worktree, () =>
+      commitTask(worktree, { task: subject, output, environment, signal }),
+    );
     if ('refused' in committed) {
       const isFinal = 'isFinal' in committed && committed.isFinal === true;
       const reason = isFinal

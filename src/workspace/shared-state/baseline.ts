@@ -5,7 +5,7 @@ import { type Comparison, pointsInto, type Repairs } from './comparison.ts';
 import { readSettings, repairConfig } from './config.ts';
 import { fileChange, repairHooks } from './hooks.ts';
 import { lostRefs, readUserRefs, refsFingerprint } from './refs.ts';
-import { changedAt, configFiles, isSame, readWatched, type Snapshot, takeSnapshot } from './snapshot.ts';
+import { changedAt, configFiles, hooksIn, isSame, readWatched, type Snapshot, takeSnapshot } from './snapshot.ts';
 import type { Baseline, Finding } from './store.ts';
 
 /** An installer that has not touched a file for this long has finished writing it. */
@@ -38,6 +38,13 @@ export async function reconcile(options: Reconciliation): Promise<Repairs | 'uns
   }
   store.write('baseline', { ...next, fingerprint });
   return found;
+}
+
+/** True if the hooks are those of the baseline. */
+export function areHooksIntact(baseline: Baseline | undefined): boolean {
+  const { files = {}, hookFolders = [] } = baseline ?? {};
+  const known = Object.keys(files).filter((path) => hookFolders.includes(dirname(path)));
+  return [...known, ...hookFolders.flatMap(hooksIn)].every((path) => isSame(files[path], readWatched(path)));
 }
 
 interface FileRepairs {

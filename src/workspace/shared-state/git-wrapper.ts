@@ -58,8 +58,8 @@ export function installGitWrapper({ common, path, refs, slot }: Installation): v
   }
 }
 
-/** Discards what commands in a worktree have set with `git config`. */
+/** Discards what commands in a worktree have configured, and the hooks that they have installed. */
 export function forgetGitConfig({ slot }: { readonly slot: number }): void {
-  for (const name of ['local', 'local.lock', 'global', 'global.lock'])
-    rmSync(join(folderOf(slot), name), { force: true });
+  for (const name of ['local', 'local.lock', 'global', 'global.lock', 'hooks'])
+    rmSync(join(folderOf(slot), name), { force: true, recursive: true });
 }

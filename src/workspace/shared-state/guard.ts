@@ -8,14 +8,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { holderOf } from '../../storage/folder-lock.ts';
 import { lockOneOf } from '../locks.ts';
 import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../place.ts';
-import { reconcile } from './baseline.ts';
+import { areHooksIntact, reconcile } from './baseline.ts';
 import { addFindings, takeFindings } from './findings.ts';
 import { installGitWrapper } from './git-wrapper.ts';
 import { headLog, moveStashEntries, restoreBranches } from './refs.ts';
-import { realPath } from './snapshot.ts';
+import { hooksStamp, realPath } from './snapshot.ts';
 import { removePlaceholder, staleLocks } from './stale-locks.ts';
 import { type Activity, type Finding, SharedStore } from './store.ts';
 
+const MAX_COMMITS = 5;
 const RETRY_MS = 250;
 /** If other worktrees keep changing shared files for longer, the check is left to them. */
 const MAX_TRIES = 20;
@@ -44,6 +45,21 @@ export async function guardSharedState<T>(
   }
 }
 
+/** As `guardSharedState`. Repeats a commit that was refused while another worktree was replacing the user's hooks. */
+export async function guardCommit<T extends object>(worktree: Worktree, commit: () => Promise<T>): Promise<T> {
+  const store = new SharedStore(gitFolder(worktree.place.repository));
+  for (let tries = 1; ; tries += 1) {
+    const { isDisturbed, outcome } = await guardSharedState(worktree, 'command', async () => {
+      const baseline = store.read('baseline');
+      const folders = baseline?.hookFolders ?? [];
+      const stamp = hooksStamp(folders);
+      const isIntact = areHooksIntact(baseline);
+      return { outcome: await commit(), isDisturbed: !isIntact || hooksStamp(folders) !== stamp };
+    });
+    if (!('refused' in outcome) || !isDisturbed || tries === MAX_COMMITS) return outcome;
+  }
+}
+
 /** Watches the shared state from now until the next command in the worktree, which a claimant is about to get. */
 export function watchClaim(worktree: Worktree): Promise<void> {
   return check(worktree.place.repository, { record: worktree.record, next: activityOf(worktree, 'claim') });
@@ -60,6 +76,11 @@ export async function takeSharedStateNotes({ repository, run }: RunPlace): Promi
   const store = new SharedStore(gitFolder(repository));
   if (!store.read('findings')?.findings.some((one) => one.run === run && !one.isNoted)) return [];
   return withLock(store, async () => takeFindings(store, run, 'note'));
+}
+
+/** Repairs the shared state after the processes of a run were killed. */
+export async function repairSharedState(repository: string): Promise<void> {
+  if (existsSync(new SharedStore(gitFolder(repository)).folder)) await check(repository, {});
 }
 
 /** Repairs the shared state when a run stops. Returns all that was found since its last report. */

@@ -39,7 +39,12 @@ export function takeSnapshot(common: string, hookFolders: readonly string[]): Sn
   return snapshot;
 }
 
-function hooksIn(folder: string): readonly string[] {
+/** Changes with every write to the hooks, even one that is undone. */
+export function hooksStamp(folders: readonly string[]): string {
+  return [...folders, ...folders.flatMap(hooksIn)].map(changedAt).join();
+}
+
+export function hooksIn(folder: string): readonly string[] {
   const names = orElse(() => readdirSync(folder), ifUnreadable) ?? [];
   return names
     .filter((name) => !name.endsWith('.sample') && !name.endsWith(draftOf('')))

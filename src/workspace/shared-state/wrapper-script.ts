@@ -11,10 +11,10 @@ export interface WrapperPaths {
  * A POSIX shell script that stands in for `git`. It starts no other process unless the command is one that it inspects.
  *
  * Files in `folder`: `local` and `global` receive the writes of `git config`, `include` applies `local` to one worktree,
- * and `refs` lists the user's refs, stash entries and remotes as `OBJECT NAME` lines.
+ * `hooks` receives the hooks of installers, and `refs` lists the user's refs, stash entries and remotes as `OBJECT NAME` lines.
  */
 export function wrapperScript({ common, folder }: WrapperPaths): string {
-  const body = [PREAMBLE, CONFIG, REFS, DISPATCH].join('\n').replaceAll('%{', '${');
+  const body = [PREAMBLE, CONFIG, REFS, HOOKS, DISPATCH].join('\n').replaceAll('%{', '${');
   return `#!/bin/sh\nraft_dir=${shellWord(folder)}\nraft_common=${shellWord(common)}\n${body}`;
 }
 
@@ -185,6 +185,16 @@ remote() {
   done
 }`;
 
+const HOOKS = `
+# Installers ask where the hooks are, and get a copy of the directory. A relative core.hooksPath is not shared.
+rev_parse() {
+  case " $* " in *' --git-path hooks'[/\\ ]*) is_users_repository || return ;; *) return ;; esac
+  raft_word=$( (eval "run $raft_options"' config --type=path core.hooksPath') ) || raft_word=$raft_common/hooks
+  case $raft_word in /dev/null | [!/]* | '') return ;; esac
+  if mkdir "$raft_dir/hooks" 2>/dev/null; then cp -RLp "$raft_word/." "$raft_dir/hooks" 2>/dev/null; fi
+  [ -d "$raft_dir/hooks" ] && eval "run $raft_options"' -c "core.hooksPath=$raft_dir/hooks" rev-parse "$@"'
+}`;
+
 const DISPATCH = `
 inspect() {
   raft_words=
@@ -206,6 +216,7 @@ inspect() {
     tag) named_refs refs/tags/ "$@" ;;
     checkout | switch) reset_branch "$@" ;;
     update-ref) update_ref "$@" ;;
+    rev-parse) rev_parse "$@" ;;
     stash) stash "$@" ;;
     remote) remote "$@" ;;
   esac

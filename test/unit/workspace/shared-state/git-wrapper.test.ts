@@ -31,11 +31,26 @@ test('git config in a task changes the configuration of its worktree only', asyn
 
 test("our commit has the user's identity and hooks, whatever the task has configured", async () => {
   const { common, repository, worktree } = await guardedRun();
-  shell(worktree, `cd '${common}'; printf '#!/bin/sh\\necho checked >>"$1"' >hooks/commit-msg; chmod +x hooks/commit-msg`);
+  shell(
+    worktree,
+    `cd '${common}'; printf '#!/bin/sh\\necho checked >>"$1"' >hooks/commit-msg; chmod +x hooks/commit-msg`,
+  );
   await guarded(worktree, 'git config user.email bot@example.com; git config core.hooksPath none; echo b >b.txt');
   const environment = taskEnvironment({ env: {} }, process.env, worktree);
   await commitTask(worktree, { task: { id: 'one', title: 'work' }, output: '', environment });
-  expect(repository.git('log', '-1', '--format=%ae %ce %B', worktree.branch)).toMatch(/^(ann@example.com ){2}.*checked/s);
+  expect(repository.git('log', '-1', '--format=%ae %ce %B', worktree.branch)).toMatch(
+    /^(ann@example.com ){2}.*checked/s,
+  );
+});
+
+test('an installer that asks git for the hooks gets a copy of them', async () => {
+  const { common, report, worktree } = await guardedRun();
+  write(common, { 'hooks/pre-commit': 'mine' });
+  const script = `
+    cat "$(git rev-parse --git-path hooks/pre-commit)"; echo; echo theirs >"$(git rev-parse --git-path hooks)/pre-commit"
+    git config core.hooksPath .husky/_; git rev-parse --git-path hooks`;
+  expect((await guarded(worktree, script)).stdout).toBe('mine\n.husky/_');
+  expect([read(common, 'hooks/pre-commit'), await report()]).toEqual(['mine', []]);
 });
 
 test('a clean checkout forgets the configuration of the previous one', async () => {

@@ -3,8 +3,13 @@ import { existsSync, readdirSync, readlinkSync, statSync, symlinkSync, utimesSyn
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { closeWorktree } from '../../../../src/workspace/clean-up.ts';
-import { guardSharedState, takeSharedStateNotes, watchClaim } from '../../../../src/workspace/shared-state/guard.ts';
-import { read, write } from '../../../support/workspace/repository.ts';
+import {
+  guardCommit,
+  guardSharedState,
+  takeSharedStateNotes,
+  watchClaim,
+} from '../../../../src/workspace/shared-state/guard.ts';
+import { commitWork, read, write } from '../../../support/workspace/repository.ts';
 import { WorktreeSwarm } from '../../swarm/worker/worktree-swarm.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
 
@@ -52,7 +57,7 @@ describe('a hook that points into a worktree', () => {
     const { repository, worktree } = await guardedRun();
     write(repository.folder, { 'hooks/pre-commit': MINE });
     repository.git('config', '--global', 'core.hooksPath', '~/hooks');
-    await guarded(worktree, 'echo "$PWD" >"$(git rev-parse --git-path hooks)/pre-commit"');
+    await guarded(worktree, 'echo "$PWD" >"$(git config --type=path core.hooksPath)/pre-commit"');
     expect(read(repository.folder, 'hooks/pre-commit')).toBe(MINE);
   });
 
@@ -78,6 +83,20 @@ describe('a hook that points into a worktree', () => {
       await checking;
     });
     expect(read(hook)).toBe(MINE);
+  });
+
+  test('does not fail the commit of another task', async () => {
+    const { common, open, worktree } = await guardedRun();
+    writeHook(common);
+    await guarded(worktree, 'true');
+    const other = await open('two');
+    write(other.path, { 'b.txt': 'b\n' });
+    const installs = [INSTALL, 'true'];
+    const outcome = await guardCommit(other, () => {
+      shell(worktree, installs.shift() ?? '');
+      return commitWork(other);
+    });
+    expect([outcome, installs]).toMatchObject([{ commit: expect.any(String) }, []]);
   });
 
   test('is restored by another process after the one that ran setup was killed', async () => {
@@ -121,7 +140,11 @@ test('a value that points into a worktree is restored, and what the user set mea
   const values = repository.git('config', '--get-regexp', 'hookspath|filter.x|http');
   expect(values).toBe('core.hookspath .githooks\nhttp.extraheader secret');
   const findings = await report();
-  expect(findings.map((text) => /\w+\.[\w.]+/.exec(text)?.[0])).toEqual(['core.hookspath', 'filter.x.clean', 'http.extraheader']);
+  expect(findings.map((text) => /\w+\.[\w.]+/.exec(text)?.[0])).toEqual([
+    'core.hookspath',
+    'filter.x.clean',
+    'http.extraheader',
+  ]);
   expect(findings.join()).not.toContain('secret');
 });
 
@@ -140,9 +163,12 @@ test('changes of an unknown author stay, and are reported with what restores the
   expect(read(hook)).toBe('# edited\n');
   const findings = await report();
   expect(findings).toEqual(
-    ['packed-refs.lock exists', 'pre-commit was changed', 'attributes was created', `update-ref refs/tags/v1 ${first}`].map(
-      (text) => expect.stringContaining(text),
-    ),
+    [
+      'packed-refs.lock exists',
+      'pre-commit was changed',
+      'attributes was created',
+      `update-ref refs/tags/v1 ${first}`,
+    ].map((text) => expect.stringContaining(text)),
   );
   expect(copyIn(findings[1])).toBe(MINE);
 });
@@ -150,7 +176,10 @@ test('changes of an unknown author stay, and are reported with what restores the
 test("a user's branch on which a task has committed is moved back, and the worktree keeps the commit", async () => {
   const { report, repository, worktree } = await guardedRun();
   repository.git('branch', 'develop');
-  await guarded(worktree, 'git checkout -q develop; git commit -q --allow-empty -m 1; git commit -q --allow-empty -m 2');
+  await guarded(
+    worktree,
+    'git checkout -q develop; git commit -q --allow-empty -m 1; git commit -q --allow-empty -m 2',
+  );
   expect(repository.git('rev-parse', 'develop')).toBe(repository.git('rev-parse', 'main'));
   expect(repository.in(worktree.path, 'log', '-1', '--format=%s')).toBe('2');
   expect(await report()).toEqual([expect.stringContaining('moved back')]);
@@ -163,7 +192,9 @@ test("a stash entry that a task has left is moved out of the user's stash when i
   repository.git('stash');
   await closeWorktree(worktree, { force: true });
   expect(repository.git('stash', 'list')).toMatch(/^stash@\{0\}: WIP on main: .*$/);
-  expect(repository.git('show', `${repository.git('for-each-ref', '--format=%(refname)', 'refs/raft-stash')}:a.txt`)).toBe('task');
+  expect(
+    repository.git('show', `${repository.git('for-each-ref', '--format=%(refname)', 'refs/raft-stash')}:a.txt`),
+  ).toBe('task');
 });
 
 test("a sandbox's config.lock is removed once no client runs, and git's own never", async () => {
@@ -189,6 +220,10 @@ test("the queue's clean checkout is guarded too, and one task gets a note", asyn
       return 'done';
     },
   });
-  expect([one?.reason || one?.state, read(hook), swarm.repository.git('config', 'user.email')]).toEqual(['completed', MINE, 'ann@example.com']);
+  expect([one?.state, read(hook), swarm.repository.git('config', 'user.email')]).toEqual([
+    'completed',
+    MINE,
+    'ann@example.com',
+  ]);
   expect(swarm.log.machine.tasks.get('one')?.notes.map(({ text }) => text)).toEqual([expect.stringContaining(hook)]);
 });
