@@ -1,9 +1,9 @@
 /** Lets the hooks that guard the user's commits guard those of tasks, where a hook manager has installed them. */
 import { existsSync, readFileSync } from 'node:fs';
-import { constants } from 'node:fs/promises';
+import { constants, realpath } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { ifCode, orElse } from '../protocol/errors.ts';
-import { cp, isWithin } from '../shell/files.ts';
+import { cp, isWithin, rm, writeFile } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit } from '../shell/git.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import { gitFolder, gitIn, type Worktree } from './place.ts';
@@ -63,16 +63,47 @@ export async function gitWithHooks(
   const { repository } = worktree.place;
   const { settings = [], signal } = run;
   const hooks = await hooksDirectory(repository, signal);
-  const isExclusive = usesStash(repository, hooks);
-  const unlock = isExclusive ? await lockOneOf([machineFolder('stash')], { signal, hasHeartbeat: true }) : undefined;
+  const runWith = (own: readonly string[]) =>
+    gitIn(worktree, args, { ...run, hooks: 'configured', settings: [...settings, ...own] });
+  const isLefthook = ownPath(repository, hooks) === undefined && isManagedByLefthook(hooks);
+  if (!isLefthook && !usesStash(repository, hooks)) return runWith(hookSettings(worktree, hooks));
+  const unlock = await lockOneOf([machineFolder('commit-hooks')], { signal, hasHeartbeat: true });
   try {
-    return await gitIn(worktree, args, {
-      ...run,
-      hooks: 'configured',
-      settings: [...settings, ...hookSettings(worktree, hooks)],
-    });
+    return await (isLefthook ? withCopyOf(hooks, worktree, runWith) : runWith(hookSettings(worktree, hooks)));
   } finally {
-    unlock?.();
+    unlock();
+  }
+}
+
+function isManagedByLefthook({ path }: HooksDirectory): boolean {
+  const texts = COMMIT_HOOKS.map((name) => readIfPresent(join(path, name))).filter((text) => text !== '');
+  return texts.length > 0 && texts.every((text) => text.includes('call_lefthook'));
+}
+
+/**
+ * Lefthook installs its hooks again whenever it runs with a changed configuration, so a task's unmerged `lefthook.yml`
+ * would change the user's hooks. It gets a copy of them, and its record of the installed configuration is restored.
+ */
+async function withCopyOf<T>(
+  hooks: HooksDirectory,
+  { path, place }: Worktree,
+  use: (settings: readonly string[]) => Promise<T>,
+): Promise<T> {
+  const copy = join(gitFolderOf(path) ?? path, 'hooks');
+  await rm(copy, { recursive: true, force: true });
+  await cp(await realpath(hooks.path), copy, {
+    recursive: true,
+    dereference: true,
+    filter: (file) => existsSync(file),
+  });
+  const checksum = join(gitFolder(place.repository), 'info/lefthook.checksum');
+  const installed = readIfPresent(checksum);
+  try {
+    return await use([`core.hooksPath=${copy}`]);
+  } finally {
+    if (readIfPresent(checksum) !== installed) {
+      await (installed === '' ? rm(checksum, { force: true }) : writeFile(checksum, installed));
+    }
   }
 }
 

@@ -69,12 +69,14 @@ function leadingPrograms(script: string): readonly string[] {
 
 /** What shells, package managers and Node print when a program or package is not installed. */
 const MISSING = [
-  /^.*: (?:command )?not found$/m,
+  /^.*: command not found$/m,
+  /^.*: (?:line )?\d+: \S+: not found$/m,
+  /^.*\bsh: \S+: not found$/m,
   /^.*node_modules\/\.bin\/\S+: No such file or directory$/m,
   /^.*npx canceled due to missing packages.*$/m,
   /^.*Command "[^"\n]+" not found.*$/m,
   /^.*Couldn't find the node_modules state file.*$/m,
-  /^.*Cannot find (?:module|package) ["'][@\w].*$/m,
+  /^.*Error\b.*: Cannot find (?:module|package) ["'][@\w].*$/m,
 ];
 
 /** The line of a hook's output that reports a missing program or package; undefined if there is none. */

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
@@ -48,6 +48,11 @@ test.each([CODEX, GEMINI])('$client.title edits another package', async (one) =>
   const { execution, home, root } = monorepo();
   const api = await startModelApi(one.format, [one.write(join(root, 'lib/roses'), 'pruned'), { says: 'done' }]);
   const environment = { PATH: process.env.PATH, ...one.configure(api, home) };
+  // Codex would otherwise allow all writes in the temporary directory.
+  appendFileSync(
+    join(home, 'config.toml'),
+    '[sandbox_workspace_write]\nexclude_slash_tmp = true\nexclude_tmpdir_env_var = true\n',
+  );
   const result = await createClientExecutor(one.client, { environment }).execute(execution);
   expect(result).toMatchObject({ outcome: 'completed' });
   expect(existsSync(join(root, 'lib/roses'))).toBe(true);

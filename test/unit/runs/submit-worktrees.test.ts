@@ -4,6 +4,7 @@ import type { RunSettings } from '../../../src/runs/settings.ts';
 import { joinRun } from '../../../src/runs/submit-base.ts';
 import type { Target } from '../../../src/runs/submit-target.ts';
 import { planBranches } from '../../../src/runs/submit-worktrees.ts';
+import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
@@ -16,7 +17,11 @@ function openResult(answers: Readonly<Record<string, unknown>>) {
   const first = repository.commit({ 'base.txt': 'base\n' });
   repository.git('branch', RESULT);
   const query = async ({ kind }: { kind: string }) => (kind in answers ? answers[kind] : expect.fail(kind));
-  const target = { client: { query }, run: undefined } as unknown as Target;
+  const target = {
+    client: { query },
+    folder: swarmFolder(join(repository.folder, 'swarm')),
+    run: undefined,
+  } as unknown as Target;
   const request = { cwd: repository.top, project: openProject({ dir: join(repository.folder, 'state') }), tasks: [] };
   const plan = (more: object = {}) => planBranches(target, { ...request, merging: {}, ...more });
   return { first, plan, repository };
