@@ -43,6 +43,21 @@ const SLOW_VERIFY =
   'case $PWD in *merge+) touch "$HOME/verifying"; until [ -e "$HOME/go" ]; do sleep 0.02; done;; esac';
 
 describe('a claimed task in a worktree', () => {
+  test('gets the directory in which its swarm was started, unless it names another', async () => {
+    const repository = new TestRepository();
+    repository.commit(FILES);
+    const client = await openClient(await openSwarm({ workspace: join(repository.top, 'test') }), { name: 'ann' });
+    const task = { prompt: 'do it', workspace: 'worktree' } as const;
+    await client.submit([
+      { ...task, id: 'here' },
+      { ...task, id: 'top', directory: '/' },
+    ]);
+    await expect(client.submit([{ ...task, directory: 'nowhere' }])).rejects.toThrow('cannot work in nowhere');
+    const path = join(repository.place.root, 'tasks', 'here');
+    expect((await client.claim({ taskId: 'here' }))?.worktree).toEqual({ path, cwd: join(path, 'test') });
+    expect((await client.task('top'))?.worktree).not.toHaveProperty('directory');
+  });
+
   test('is completed only when its changes pass verify, and is then merged', async () => {
     const verify = 'grep -q "$WANTED $TASK_ID" a.txt || { echo "a.txt is wrong"; exit 1; }';
     const { client, repository, start } = await openProject({ setup: 'echo ready > installed', verify });

@@ -14,9 +14,9 @@ test('paths start at the directory of the task, and reach the whole worktree', a
   const { folder, use } = await openPackage('web', 'Write, Grep, Glob');
   await use('Write', { file_path: '../lib/c.txt', content: 'new' });
   expect(read(folder, '../lib/c.txt')).toBe('new');
-  expect(await use('Glob', { pattern: '**/*.txt' })).toMatchObject({ content: 'a.txt' });
-  expect(await use('Grep', { pattern: 'rose', path: '../lib' })).toMatchObject({ content: '../lib/b.txt' });
-  expect(await use('Write', { file_path: '../../c.txt', content: '' })).toMatchObject({ isError: true });
+  expect(await use('Glob', { pattern: '**/*.txt' })).toMatchObject({ text: 'a.txt' });
+  expect(await use('Grep', { pattern: 'rose', path: '../lib' })).toMatchObject({ text: '../lib/b.txt' });
+  expect(await use('Write', { file_path: '../../c.txt', content: '' })).toMatchObject({ kind: 'refused' });
 });
 
 test.each([
@@ -24,5 +24,5 @@ test.each([
   { why: 'the protection of files that run by themselves', directory: '.github', tools: 'Write', path: 'ci.yml' },
 ])('the directory does not shift $why', async ({ directory, path, tools }) => {
   const { use } = await openPackage(directory, tools);
-  expect(await use('Write', { file_path: path, content: '' })).toMatchObject({ isError: true });
+  expect(await use('Write', { file_path: path, content: '' })).toMatchObject({ kind: 'refused' });
 });
