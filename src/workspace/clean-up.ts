@@ -404,6 +404,6 @@ async function tryArchive(
     return files === undefined ? {} : { archive: { task: taskOf(worktree.record), ...files } };
   } catch (error) {
     if (!(error instanceof SwarmError || isSystemError(error))) throw error;
-    return { reason: `its ignored files could not be archived: ${error.message}` };
+    return { reason: `its ignored files could not be archived (${error.message}); fix that, or delete it manually` };
   }
 }

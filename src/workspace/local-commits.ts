@@ -1,7 +1,7 @@
 /** Decides which commits of a nested repository would be lost with the worktree around it. */
 import { existsSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { isAbsolute, join, posix, resolve } from 'node:path';
+import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { ifMissing, ifSwarmError } from '../protocol/errors.ts';
 import { makeTemporaryFolder, rm } from '../shell/files.ts';
 import { runGit } from '../shell/git.ts';
@@ -62,7 +62,10 @@ async function receivedCommits(
   const isOutside = (url: string): boolean => {
     const paths = ['', '.git'].map((end) => resolve(repository.checkout ?? repository.gitDir, localPath(url) + end));
     const path = paths.find(existsSync);
-    return isNetworkUrl(url) || (path !== undefined && !diesWith(worktree.path, realpathSync.native(path)));
+    if (isNetworkUrl(url) || path === undefined) return isNetworkUrl(url);
+    // The worktree itself is a remote whose refs are the user's.
+    const source = repositoryAt(worktree.path, relative(worktree.path, path.replace(/\/\.git$/, '')));
+    return source === undefined ? !diesWith(worktree.path, realpathSync.native(path)) : !source.ownsRefs;
   };
   const config = ['config', '-z', '--get-regexp', '^remote\\..*\\.url$'];
   const { stdout } = await gitInNested(repository, config, { exitCodes: [1] });

@@ -157,7 +157,11 @@ export async function strayRepositories(worktree: Folder): Promise<readonly stri
   const start = (await readRecord(worktree.record))?.starts?.[0] ?? 'HEAD';
   const others = paths.filter((path) => !submodules.has(path) && !paths.some((outer) => path.startsWith(`${outer}/`)));
   const tracked = await entriesAt(worktree, start, others);
-  return others.filter((path) => !tracked.has(path));
+  if (tracked.size === 0) return others;
+  // A former submodule that was removed from the index is stray too.
+  const { stdout } = await gitIn(worktree, ['--literal-pathspecs', 'ls-files', '-z', '--', ...tracked.keys()]);
+  const isStaged = (path: string): boolean => ['\0', '/'].some((end) => `\0${stdout}`.includes(`\0${path}${end}`));
+  return others.filter((path) => !(tracked.has(path) && isStaged(path)));
 }
 
 /** Call before other commits are merged or checked out: git then changes gitlinks, but not the submodules. */

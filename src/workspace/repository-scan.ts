@@ -1,5 +1,5 @@
 /** Finds the git repositories inside a worktree. It starts no process, because nearly all worktrees have none. */
-import { realpathSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { ifCode, orElse } from '../protocol/errors.ts';
@@ -80,6 +80,8 @@ export function gitInNested(
 
 function gitDirOf(checkout: string): string | undefined {
   return orElse(() => {
+    // Reading a named pipe would block.
+    if (statSync(join(checkout, '.git')).isFIFO()) return undefined;
     const named = gitFolderOf(checkout);
     return named && realpathSync.native(named);
   }, ifUnreadable);

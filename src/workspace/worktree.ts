@@ -10,6 +10,7 @@ import { linkFilterKeys } from './filter-keys.ts';
 import { copyHooks } from './git-hooks.ts';
 import { copyIncluded } from './include.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
+import { attributeRepositories } from './nested-repositories.ts';
 import {
   commitOf,
   excludeFile,
@@ -233,11 +234,18 @@ export async function populate(
   forgetGitConfig(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
-  const missing = isBare ? [] : await copyIncluded(place.repository, path, signal);
+  const missing = isBare ? [] : await include(worktree, signal);
   if (!isBare && branch !== undefined) await copyHooks(worktree, signal);
   await Promise.all([startProvenance(worktree), refreshUnchanged(worktree, signal)]);
   await changeRecord(record, { isReady: true });
   return missing;
+}
+
+/** An included directory may be a repository with the user's own work. */
+function include(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+  const { path, place } = worktree;
+  const copy = () => copyIncluded(place.repository, path, signal);
+  return existsSync(join(place.repository, '.worktreeinclude')) ? attributeRepositories(worktree, copy) : copy();
 }
 
 /** Removes the lock files of a killed git process. No other process uses this worktree. */

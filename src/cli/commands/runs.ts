@@ -39,7 +39,9 @@ export function defineRuns(runs: Command): void {
       .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
       .action(landRun),
     withReach(new Command('delete'), 'raft-manager runs delete plan-1226-0605')
-      .description('remove a run that is not running from the history; its branches and worktrees stay')
+      .description(
+        'remove a run that is not running from the history, with its archived files; its branches and worktrees stay',
+      )
       .argument('<run>', RUN)
       .action(deleteRun),
   ];

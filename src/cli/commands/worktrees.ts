@@ -78,7 +78,9 @@ async function clean({ force, run, ...options }: CleanOptions): Promise<void> {
   const repository = await findRepository(process.cwd());
   const cleaned = await cleanRuns(contextOf(openProject(), options), repository, { run, force: force === true });
   printResult(options, cleaned, () => linesOf(cleaned));
-  const isKept = cleaned.kept.some(({ usedBy }) => usedBy === null);
+  const isKept = cleaned.kept.some(
+    ({ state, usedBy }) => usedBy === null && ['uncommitted', 'unmerged'].includes(state),
+  );
   if (isKept && !options.json)
     printLine('To delete these changes permanently: raft-manager worktrees clean --run RUN --force');
 }
