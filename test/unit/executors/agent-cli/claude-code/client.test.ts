@@ -201,7 +201,7 @@ describe('a client without a result', () => {
     expect(end).toMatchObject({ outcome: 'timed-out', reason: 'timed out after 400 ms' });
   });
 
-  test('ends with all its processes when the task is cancelled', async () => {
+  test('ends with all its processes when the task is cancelled, after five seconds to clean up', async () => {
     const garden = openGarden();
     const { heard, onOutput } = hearing('The roses');
     const controller = new AbortController();
@@ -209,8 +209,10 @@ describe('a client without a result', () => {
     const running = garden.execute({ begun }, { onOutput, signal: controller.signal });
     await heard;
     expect(processesWith(garden.folder).length).toBeGreaterThan(2);
+    const cancelledAt = performance.now();
     controller.abort('lost');
     expect(await running).toMatchObject({ outcome: 'cancelled', usage: { turns: 2 } });
+    expect(performance.now() - cancelledAt).toBeGreaterThan(4_900);
     expect(processesWith(garden.folder)).toEqual([]);
   });
 });
