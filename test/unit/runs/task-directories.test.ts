@@ -5,6 +5,7 @@ import { planWorktrees } from '../../../src/runs/worktree-plan.ts';
 import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
 import { levelOf } from '../../../src/tasks/level.ts';
 import { parseCommand } from '../../../src/tasks/schema.ts';
+import { watchCheckout } from '../../../src/workspace/changes.ts';
 import { TestRepository, write } from '../../support/workspace/repository.ts';
 
 function openMonorepo() {
@@ -52,6 +53,13 @@ test('a dependency may create the directory', async () => {
   const { plan, warnings } = openMonorepo();
   expect(await plan('', [{}, { directory: 'packages/new', dependsOn: ['t0'] }])).toEqual([undefined, 'packages/new']);
   expect(warnings).toContain('task t1 will fail unless one of its dependencies creates packages/new');
+});
+
+test('a state directory in a package is no change of the checkout', async () => {
+  const { repository } = openMonorepo();
+  const changes = await watchCheckout(repository.top);
+  write(repository.top, { 'packages/web/.raft-manager/swarm/log': '', 'packages/web/b': '' });
+  expect(await changes()).toEqual(['packages/web/b has changed']);
 });
 
 function submission(directory: string) {

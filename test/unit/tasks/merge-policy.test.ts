@@ -116,6 +116,7 @@ describe('the policy', () => {
 
   test.each([
     { why: 'another verify', worktree: { verify: 'make' }, more: {} },
+    { why: 'another directory', worktree: { directory: 'web' }, more: {} },
     { why: 'another setup', worktree: { setup: 'npm ci' }, more: {} },
     { why: 'other variables', worktree: {}, more: { env: { CI: '1' } } },
     { why: 'variables of the worker', worktree: {}, more: { envFrom: ['TOKEN'] } },
