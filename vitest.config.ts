@@ -51,6 +51,8 @@ const projects: Record<ProjectName, Options> = {
   client: {},
   board: {},
   etcd: { fileParallelism: false },
+  // Needs git-crypt and git-lfs, which `.ci/run` installs.
+  filters: {},
   // Needs the public files in the directory CONFORMANCE_DATA.
   conformance: {},
   // Needs the npm registry and Claude Code. An installation from git compiles the package.

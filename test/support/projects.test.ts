@@ -35,6 +35,7 @@ describe('the scripts of package.json', () => {
     { path: 'test/e2e/agent-clients/executor.test.ts', script: 'test:client' },
     { path: 'test/e2e/install/package.test.ts', script: 'test:install' },
     { path: 'test/e2e/etcd/refusals.test.ts', script: 'test:etcd' },
+    { path: 'test/e2e/filters/lfs.test.ts', script: 'test:filters' },
     { path: 'test/correctness/conformance/quorum.test.ts', script: 'test:conformance' },
     { path: 'test/correctness/mutants/mutants.test.ts', script: 'test:mutants' },
     { path: 'test/correctness/faults/wal.test.ts', script: 'test:faults' },
@@ -50,7 +51,7 @@ describe('the scripts of package.json', () => {
 
   test('are all in .ci/run', () => {
     const run = [...readFileSync('.ci/run', 'utf8').matchAll(/^\s*run_tests (\S+) \d+$/gm)].map(([, name]) => name);
-    expect(new Set(run)).toEqual(new Set(testScripts));
+    expect(new Set(run)).toEqual(new Set([...testScripts, 'test:old-git']));
   });
 });
 

@@ -11,6 +11,7 @@ export type ProjectName =
   | 'client'
   | 'install'
   | 'etcd'
+  | 'filters'
   | 'conformance'
   | 'mutants'
   | 'faults'
@@ -72,6 +73,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/e2e\/agent-clients\//, 'client'],
   [/^test\/e2e\/install\//, 'install'],
   [/^test\/e2e\/etcd\//, 'etcd'],
+  [/^test\/e2e\/filters\//, 'filters'],
   [/^test\/correctness\/faults\//, 'faults'],
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],
   [/^test\/e2e\/(cli|runs)\//, 'process'],
