@@ -32,7 +32,7 @@ export async function reconcile(options: Reconciliation): Promise<Repairs | 'uns
   const next = paths.length === 0 ? baseline : await accept(comparison, baseline, found);
   const fingerprint = refsFingerprint(common);
   if (fingerprint !== baseline.fingerprint) {
-    const refs = await readUserRefs(repository);
+    const refs = await readUserRefs(repository, stored && store.refs);
     found.changed.push(...(await lostRefs(repository, { before: store.refs, now: refs })));
     store.refs = refs;
   }

@@ -67,7 +67,9 @@ export function watchClaim(worktree: Worktree): Promise<void> {
 
 /** Repairs the shared state before the worktree with this record is removed. */
 export function releaseSharedState(repository: string, record: string): Promise<void> {
-  const repair = ({ run }: Activity) => moveStashEntries(repository, taskBranch(run, idOf(basename(record))));
+  const store = new SharedStore(gitFolder(repository));
+  const repair = ({ run }: Activity) =>
+    moveStashEntries(repository, { branch: taskBranch(run, idOf(basename(record))), userRefs: store.refs });
   return check(repository, { record, repair });
 }
 

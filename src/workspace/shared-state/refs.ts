@@ -1,6 +1,6 @@
 /** The user's branches, tags and stash. */
 import { lstatSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { gitFolderOf } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
@@ -25,14 +25,16 @@ export function refsFingerprint(common: string): string {
   return hashOf(stamps.join('\n'));
 }
 
-/** `OBJECT NAME` lines. The name of each stash entry is `stash`. */
-export async function readUserRefs(repository: string): Promise<string> {
+/** `OBJECT NAME` lines. The name of each stash entry is `stash`. `earlier`: the previous result; undefined before the first task, when all entries are the user's. */
+export async function readUserRefs(repository: string, earlier: string | undefined): Promise<string> {
   const asked = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads', 'refs/tags', 'refs/stash'];
   const refs = parseRefs((await gitAt({ repository }, asked)).stdout);
   const stash = refs.delete('refs/stash') ? await readStash(repository) : [];
   return [
     ...[...refs].filter(([name]) => !OWN_BRANCH.test(name)).map(([name, object]) => `${object} ${name}\n`),
-    ...stash.filter(({ branch }) => !branch.startsWith('raft/')).map(({ commit }) => `${commit} stash\n`),
+    ...stash
+      .filter(({ branch, commit }) => !branch.startsWith('raft/') || (earlier?.includes(`${commit} stash\n`) ?? true))
+      .map(({ commit }) => `${commit} stash\n`),
   ].join('');
 }
 
@@ -47,7 +49,12 @@ async function readStash(repository: string): Promise<readonly { commit: string;
   const asked = ['log', '--walk-reflogs', '--no-show-signature', '--format=%H %s', 'refs/stash', '--'];
   const { stdout } = await gitAt({ repository }, asked, { exitCodes: [128] });
   const entries = [...stdout.matchAll(/^(\S+) (?:(?:WIP on|On) (\S+):)?/gm)];
-  return entries.map(([, commit = '', branch = '']) => ({ commit, branch }));
+  const listed = await gitAt({ repository }, ['for-each-ref', '--format=%(refname:strip=2)', 'refs/heads']);
+  // Old releases of git record only the last component of the branch.
+  const byLast = new Map<string, string | undefined>();
+  for (const name of listed.stdout.split('\n'))
+    byLast.set(basename(name), byLast.has(basename(name)) ? undefined : name);
+  return entries.map(([, commit = '', branch = '']) => ({ commit, branch: byLast.get(branch) ?? branch }));
 }
 
 /** What was deleted or rewritten between two results of `readUserRefs`. New refs and new commits lose nothing. */
@@ -124,12 +131,15 @@ export async function restoreBranches(
 }
 
 /** Moves the stash entries that were made on a task's branch to refs, so that the user's `git stash pop` skips them. */
-export async function moveStashEntries(repository: string, branch: string): Promise<readonly Finding[]> {
+export async function moveStashEntries(
+  repository: string,
+  { branch, userRefs }: { readonly branch: string; readonly userRefs: string },
+): Promise<readonly Finding[]> {
   if (!linesOf(join(gitFolder(repository), 'logs', 'refs', 'stash')).length) return [];
   const findings: Finding[] = [];
   for (;;) {
     const stash = await readStash(repository);
-    const at = stash.findIndex((entry) => entry.branch === branch);
+    const at = stash.findIndex((entry) => entry.branch === branch && !userRefs.includes(`${entry.commit} stash\n`));
     const commit = stash[at]?.commit;
     if (commit === undefined) return findings;
     const ref = `refs/raft-stash/${commit.slice(0, 12)}`;

@@ -168,8 +168,10 @@ stash() {
   raft_branch=$(plain symbolic-ref --quiet --short HEAD) || raft_branch='(no branch)'
   if [ $raft_action = clear ]; then set -- --walk-reflogs refs/stash; else set -- -1 "$raft_entry"; fi
   plain log --no-show-signature --format='%H %s' "$@" -- 2>/dev/null | while read -r raft_word raft_rest; do
-    case $raft_rest in
-      "WIP on $raft_branch:"* | "On $raft_branch:"*) grep -Fqx "$raft_word stash" "$raft_dir/refs" || continue ;;
+    raft_name=%{raft_rest%%:*}
+    # Old releases of git record only the last component of the branch.
+    case %{raft_name#*[Oo]n } in
+      "$raft_branch" | "%{raft_branch##*/}") grep -Fqx "$raft_word stash" "$raft_dir/refs" || continue ;;
     esac
     refuse "remove the stash entry \"$raft_rest\""
   done || exit
