@@ -1,5 +1,7 @@
+import { invariant } from '../protocol/errors.ts';
 import { gitIn } from './place.ts';
-import type { CommitSettings } from './signing.ts';
+import { changeRecord, readRecord } from './record.ts';
+import { type CommitSettings, commitSettings } from './signing.ts';
 import type { TaskWorktree } from './worktree.ts';
 
 export interface Commit {
@@ -16,8 +18,13 @@ export interface Commit {
 export const UTF8_MESSAGES = ['i18n.commitEncoding=UTF-8'];
 
 /** The commits that `revisions` select along first parents, oldest first. */
-export async function readCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
-  const options = ['--header', '--encoding=UTF-8', '--first-parent', '--reverse'];
+export function readCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
+  return readAllCommits(worktree, ['--first-parent', ...revisions]);
+}
+
+/** The commits that `revisions` select, each after its parents. */
+export async function readAllCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
+  const options = ['--header', '--encoding=UTF-8', '--topo-order', '--reverse'];
   const { stdout } = await gitIn(worktree, ['rev-list', ...options, ...revisions, '--']);
   return stdout.split('\0').slice(0, -1).map(parseCommit);
 }
@@ -71,20 +78,60 @@ export async function rewriteCommits(
       tip = commit.id;
       continue;
     }
-    const parents = [...(tip === undefined ? [] : [tip]), ...merged].flatMap((id) => ['-p', id]);
-    const { stdout } = await gitIn(worktree, ['commit-tree', signingOption(settings), ...parents, commit.tree], {
-      input: message,
-      settings: UTF8_MESSAGES,
-      environment: { ...settings.identity, ...authorOf(commit) },
-      signal,
-    });
-    tip = stdout.trim();
+    const parents = [...(tip === undefined ? [] : [tip]), ...merged];
+    tip = await writeCommit(worktree, { ...commit, message, parents }, { settings, signal });
   }
   const before = commits.at(-1)?.id;
   if (tip !== undefined && before !== undefined && tip !== before) {
     await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, tip, before], { signal });
   }
   return tip;
+}
+
+/**
+ * Replaces the commits `from` and their descendants with one commit that has the files, message and author of the tip. It
+ * descends from all that they have merged. `commits` are in the order of `readAllCommits` and end at the tip of the task's
+ * branch. No hooks run. Returns the new tip.
+ */
+export async function squashCommits(
+  worktree: TaskWorktree,
+  commits: readonly Commit[],
+  { from, signal }: { readonly from: readonly Commit[]; readonly signal: AbortSignal | undefined },
+): Promise<string> {
+  const tip = commits.at(-1);
+  invariant(tip !== undefined, 'there are commits to squash');
+  const dropped = new Set(from.map(({ id }) => id));
+  for (const { id, parents } of commits) if (parents.some((parent) => dropped.has(parent))) dropped.add(id);
+  const parentsOf = new Map(commits.map(({ id, parents }) => [id, parents]));
+  let first: string | undefined = tip.id;
+  while (first !== undefined && dropped.has(first)) first = parentsOf.get(first)?.[0];
+  const merged = [...dropped].flatMap((id) => parentsOf.get(id) ?? []).filter((id) => !dropped.has(id));
+  const candidates = [...new Set([first ?? [], merged].flat())];
+  const [settings, { stdout: independent }] = await Promise.all([
+    commitSettings(worktree),
+    gitIn(worktree, ['merge-base', '--independent', ...candidates], { signal }),
+  ]);
+  const parents = candidates.filter((id) => independent.includes(id));
+  const squashed = await writeCommit(worktree, { ...tip, parents }, { settings, signal });
+  await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, squashed, tip.id], { signal });
+  const { message } = (await readRecord(worktree.record)) ?? {};
+  if (message?.commit === tip.id) await changeRecord(worktree.record, { message: { ...message, commit: squashed } });
+  return squashed;
+}
+
+async function writeCommit(
+  worktree: TaskWorktree,
+  commit: Commit,
+  { settings, signal }: Pick<Rewrite, 'settings' | 'signal'>,
+): Promise<string> {
+  const parents = commit.parents.flatMap((id) => ['-p', id]);
+  const { stdout } = await gitIn(worktree, ['commit-tree', signingOption(settings), ...parents, commit.tree], {
+    input: commit.message,
+    settings: UTF8_MESSAGES,
+    environment: { ...settings.identity, ...authorOf(commit) },
+    signal,
+  });
+  return stdout.trim();
 }
 
 export function signingOption({ isSigned }: CommitSettings): string {

@@ -54,7 +54,12 @@ export async function catchUp(worktree: TaskWorktree, remote: string, { signal }
   const pushed = await commitOf(place, copy, { signal });
   if (pushed === undefined || (await isMergedInto(place, pushed, `refs/heads/${branch}`))) return;
   // Exit code 1 or 128: there are other commits or changes here, with which the work continues.
-  await gitIn(worktree, ['merge', '--quiet', '--ff-only', pushed], { signal, exitCodes: [1, 128] });
+  const run = { signal, exitCodes: [1, 128] };
+  if ((await gitIn(worktree, ['merge', '--quiet', '--ff-only', pushed], run)).exitCode === 0) return;
+  // A branch without commits of the task may have started from a later head than the pushed one.
+  if (place.head !== undefined && (await isMergedInto(place, `refs/heads/${branch}`, place.head))) {
+    await gitIn(worktree, ['checkout', '--quiet', '--no-overwrite-ignore', '-B', branch, pushed, '--'], run);
+  }
 }
 
 /**

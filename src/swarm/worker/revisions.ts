@@ -20,6 +20,8 @@ export class Revisions {
 
   /** Counts one revision. False if none is left for this kind of failure. */
   take({ about, rejection }: Pick<Retry, 'about' | 'rejection'>): boolean {
+    // `holdBack` has its own limit, which spans attempts.
+    if (about === 'held') return true;
     if (about === 'conflict') return ++this.#conflicts <= MAX_CONFLICTS;
     // A command cannot react to a failure. It can only run again, on other files.
     if (this.#worker === 'command') return about === 'combination' && ++this.#fixes === 1;

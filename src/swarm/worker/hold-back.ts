@@ -1,0 +1,103 @@
+/** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
+import { hostname } from 'node:os';
+import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { HELD_BACK } from '../../tasks/decision.ts';
+import { clip } from '../../tasks/text.ts';
+import type { Finding } from '../../workspace/held/inspector.ts';
+import { screenCommit } from '../../workspace/held/screen.ts';
+import { commitOf } from '../../workspace/place.ts';
+import { changeRecord, readRecord } from '../../workspace/record.ts';
+import type { DeliveryOptions, Retry } from './delivery.ts';
+
+type Options = Pick<DeliveryOptions, 'isRequested' | 'note' | 'report' | 'signal' | 'spec' | 'task' | 'worktree'>;
+
+export interface Screening {
+  /** The commit to deliver. Its history may have been squashed. */
+  readonly commit: string;
+  /** Set if the agent must be told first. */
+  readonly retry?: Retry;
+  /** Set if the commit needs approval. */
+  readonly reason?: string;
+}
+
+/** An agent that adds new findings in every round is not told for ever. */
+const MAX_WARNINGS = 3;
+const MAX_LISTED = { message: 40, line: 3 } as const;
+
+const REMEDIES: Readonly<Record<Finding['rule'], string>> = {
+  secret: 'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
+  size: 'Delete large files, or generate them when they are needed.',
+  link: 'Delete such links, or make them relative links to files of this repository.',
+  gitlink: 'Point a submodule to a commit that its remote has, or add the files without their repository.',
+};
+
+/** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
+export async function holdBack(options: Options, work: Record<'commit' | 'start', string>): Promise<Screening> {
+  const { note, report, signal, spec, task, worktree } = options;
+  const { base, maxFileBytes, remote } = spec;
+  const { approvedCommit } = task;
+  const screened = await screenCommit(worktree, { ...work, approvedCommit, base, maxFileBytes, signal });
+  const { commit, findings, removed } = screened;
+  if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);
+  if (findings.length === 0 || (await options.isRequested?.(commit))) return { commit };
+  const reason = `${HELD_BACK}${summary(findings)}`;
+  const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
+  if (task.prompt !== undefined && (await isFirstWarning(options, subjects))) {
+    const message = agentText(findings);
+    return { commit, retry: { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', reason, message } };
+  }
+  const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
+  const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...listed(findings)];
+  await note(clip(text.join('\n'), MAX_NOTE_CHARS));
+  return { commit, reason };
+}
+
+/**
+ * Why the approved commit cannot be delivered: it was held back on another machine. Returned once on each machine, so
+ * that a retry can start again if that machine is gone.
+ */
+export async function missingApproval(options: Options): Promise<string | undefined> {
+  const { spec, task, worktree } = options;
+  const { approvedCommit: commit } = task;
+  if (commit === undefined || spec.remote === undefined || (await commitOf(worktree.place, commit))) return undefined;
+  if (!(await isFirstWarning(options, [`missing ${commit}`]))) return undefined;
+  const push = `git push --force ${spec.remote} ${worktree.branch}`;
+  return `the approved commit ${commit.slice(0, 12)} was not pushed and is not on ${hostname()}. Run "${push}" on the machine that has it, then retry; otherwise a retry starts the task again`;
+}
+
+/** Records a warning about `subjects`. False if one of them was the subject of an earlier warning. */
+async function isFirstWarning({ worktree }: Options, subjects: readonly string[]): Promise<boolean> {
+  const warnings = (await readRecord(worktree.record))?.warnings ?? [];
+  const earlier = new Set(warnings.flat());
+  if (warnings.length >= MAX_WARNINGS || subjects.some((subject) => earlier.has(subject))) return false;
+  await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
+  return true;
+}
+
+function agentText(findings: readonly Finding[]): string {
+  const isInMessage = findings.some(({ path }) => path === undefined);
+  return [
+    'Your changes were not merged, because they contain content that must not enter the repository:',
+    ...listed(findings),
+    ...new Set(findings.map(({ rule }) => REMEDIES[rule])),
+    ...(isInMessage ? ['End your final message with the line "COMMIT: " followed by a new commit message.'] : []),
+    'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
+    'If the task requires this content, leave it and explain why in your final message. A user then decides.',
+  ].join('\n');
+}
+
+function listed(findings: readonly Finding[]): readonly string[] {
+  const more = findings.length - MAX_LISTED.message;
+  const lines = findings.slice(0, MAX_LISTED.message).map((finding) => `- ${describe(finding)}`);
+  return more > 0 ? [...lines, `- and ${more} more`] : lines;
+}
+
+function summary(findings: readonly Finding[]): string {
+  const more = findings.length - MAX_LISTED.line;
+  return findings.slice(0, MAX_LISTED.line).map(describe).join('; ') + (more > 0 ? `; and ${more} more` : '');
+}
+
+function describe({ kind, line, path }: Finding): string {
+  const location = path === undefined ? 'the commit message' : line === undefined ? path : `${path}:${line}`;
+  return `${location}: ${kind}`.replace(/\p{Cc}/gu, '?');
+}
