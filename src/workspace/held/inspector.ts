@@ -23,8 +23,8 @@ export interface InspectorOptions {
   /** The commits that the task builds on. What they contain is not the task's. */
   readonly known: readonly string[];
   readonly maxFileBytes: number;
-  /** Whether others can get the commit that a gitlink of `commit` names. */
-  isAvailable(gitlink: Entry, commit: string): Promise<boolean>;
+  /** Whether others can get the commit that a gitlink names. */
+  isAvailable(gitlink: Entry): Promise<boolean>;
 }
 
 /** Larger blobs are judged by their size alone. */
@@ -49,7 +49,7 @@ export class Inspector {
       ...(await this.#secrets(files, changes)),
       ...(await this.#large(files)),
       ...(await this.#links(commit, changes)),
-      ...(await this.#gitlinks(commit, changes)),
+      ...(await this.#gitlinks(changes)),
     ];
   }
 
@@ -149,13 +149,13 @@ export class Inspector {
     return leaving.filter(({ id }) => !before.has(id)).map(({ id, path }) => ({ rule: 'link', path, kind, value: id }));
   }
 
-  async #gitlinks(commit: string, changes: readonly Change[]): Promise<readonly Finding[]> {
+  async #gitlinks(changes: readonly Change[]): Promise<readonly Finding[]> {
     const findings: Finding[] = [];
     const gitlinks = changes.filter(({ mode }) => mode === GITLINK_MODE);
     const knownIds = gitlinks.length === 0 ? undefined : await this.#knownIds();
     for (const gitlink of gitlinks) {
       const { id, path } = gitlink;
-      if (knownIds?.has(id) || (await this.#options.isAvailable(gitlink, commit))) continue;
+      if (knownIds?.has(id) || (await this.#options.isAvailable(gitlink))) continue;
       const kind = `a gitlink to commit ${id.slice(0, 12)}, which exists nowhere else`;
       findings.push({ rule: 'gitlink', path, kind, value: id });
     }

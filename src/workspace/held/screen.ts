@@ -1,5 +1,5 @@
 /** Checks a task's commit before it is pushed or submitted. */
-import { existsElsewhere } from '../nested-repositories.ts';
+import { existsElsewhere } from '../local-commits.ts';
 import { type Commit, readAllCommits, squashCommits } from '../own-commits.ts';
 import { commitOf } from '../place.ts';
 import type { TaskWorktree } from '../worktree.ts';
@@ -49,7 +49,7 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   ]);
   const inspector = new Inspector({
     ...{ known, maxFileBytes, objects, secrets },
-    isAvailable: ({ id, path }) => existsElsewhere(worktree, { path, commit: id }),
+    isAvailable: ({ id, path }) => existsElsewhere(worktree, path, id),
   });
   const message = commits.at(-1)?.message ?? '';
   const present = [...(await inspector.files(commit, changes)), ...(await inspector.message(message))];

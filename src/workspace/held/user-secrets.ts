@@ -6,6 +6,7 @@ import { basename, dirname, join } from 'node:path';
 import { ifCode } from '../../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { Pauses } from '../changes.ts';
+import { gitFolder } from '../place.ts';
 import { isNeverCommitted as isDependencyPath } from '../worktree.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
@@ -32,18 +33,17 @@ const MIN_COPY_CHARS = { secret: 8, included: 64 } as const;
 
 const unreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP');
 
-/** The untracked files that have the name of a secret file, and those that `.worktreeinclude` names. */
+/** The untracked files with the name of a secret file, those that `.worktreeinclude` names, and those of git-crypt. */
 export async function readUserSecrets(checkout: string, signal: AbortSignal | undefined): Promise<UserSecrets> {
   const copies = new Map<string, string>();
   const values: SecretValue[] = [];
   const pauses = new Pauses();
-  for (const source of await secretPaths(checkout, signal)) {
+  for (const [source, isSecretFile] of await secretPaths(checkout, signal)) {
     const found = await stat(join(checkout, source)).catch(unreadable);
     if (!found?.isFile() || found.size > MAX_FILE_BYTES) continue;
     const bytes = await readFile(join(checkout, source)).catch(unreadable);
     if (bytes === undefined) continue;
     const text = withoutNul(bytes.toString());
-    const isSecretFile = isSecretPath(source);
     const isCertificate = /^-----BEGIN (?:CERTIFICATE|PUBLIC KEY)/m.test(text) && !text.includes('PRIVATE KEY');
     if (!isCertificate && text.trim().length >= MIN_COPY_CHARS[isSecretFile ? 'secret' : 'included']) {
       copies.set(digestOf(normalized(text)), source).set(digestOf(bytes), source);
@@ -78,20 +78,22 @@ function isSecretPath(path: string): boolean {
   return !TEMPLATE.test(path) && (SECRET_FILE.test(basename(path)) || SECRET_FOLDER.test(basename(dirname(path))));
 }
 
-async function secretPaths(checkout: string, signal: AbortSignal | undefined): Promise<readonly string[]> {
+/** Each with whether it is a secret file, and not merely included. */
+async function secretPaths(checkout: string, signal: AbortSignal | undefined): Promise<readonly [string, boolean][]> {
   // A bare repository has no files.
   if (gitFolderOf(checkout) === undefined) return [];
   const list = async (...options: readonly string[]): Promise<readonly string[]> => {
-    const { stdout } = await runGit(['ls-files', '-z', '--others', ...options], { cwd: checkout, signal });
+    const { stdout } = await runGit(['ls-files', '-z', ...options], { cwd: checkout, signal });
     return stdout.split('\0').filter((path) => path !== '' && isSearched(path));
   };
   const include = join(checkout, '.worktreeinclude');
-  const [untracked, included] = await Promise.all([
-    list('--directory'),
-    existsSync(include) ? list('--ignored', `--exclude-from=${include}`) : [],
+  const [untracked, included, encrypted] = await Promise.all([
+    list('--others', '--directory'),
+    existsSync(include) ? list('--others', '--ignored', `--exclude-from=${include}`) : [],
+    existsSync(join(gitFolder(checkout), 'git-crypt')) ? list('--', ':(attr:filter=git-crypt)') : [],
   ]);
-  const named = [...(await expand(checkout, untracked)), ...included].filter(isSecretPath);
-  return [...new Set([...named, ...included])].slice(0, MAX_FILES);
+  const secret = new Set([...[...(await expand(checkout, untracked)), ...included].filter(isSecretPath), ...encrypted]);
+  return [...new Set([...secret, ...included])].slice(0, MAX_FILES).map((path) => [path, secret.has(path)]);
 }
 
 function isSearched(path: string): boolean {
