@@ -1,5 +1,6 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { transientError } from './infrastructure.ts';
+import { uploadLfsObjects } from './lfs.ts';
 import { commitOf, gitAt, gitIn, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs } from './remote-refs.ts';
@@ -81,7 +82,9 @@ export async function pushResult(
   remote: string,
   { commit, signal }: OpenOptions & { readonly commit: string },
 ): Promise<boolean> {
-  return push(place, remote, { refspec: `${commit}:refs/heads/${resultBranch(place.run)}`, signal });
+  const ref = `refs/heads/${resultBranch(place.run)}`;
+  await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
+  return push(place, remote, { refspec: `${commit}:${ref}`, signal });
 }
 
 async function push(

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { HELD_BACK } from '../../tasks/decision.ts';
 import { clip } from '../../tasks/text.ts';
-import type { Finding } from '../../workspace/held/inspector.ts';
+import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
@@ -24,7 +24,7 @@ export interface Screening {
 const MAX_WARNINGS = 3;
 const MAX_LISTED = { message: 40, line: 3 } as const;
 
-const REMEDIES: Readonly<Record<Finding['rule'], string>> = {
+const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
   secret: 'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
   size: 'Delete large files, or generate them when they are needed.',
   link: 'Delete such links, or make them relative links to files of this repository.',
@@ -79,7 +79,7 @@ function agentText(findings: readonly Finding[]): string {
   return [
     'Your changes were not merged, because they contain content that must not enter the repository:',
     ...listed(findings),
-    ...new Set(findings.map(({ rule }) => REMEDIES[rule])),
+    ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
     ...(isInMessage ? ['End your final message with the line "COMMIT: " followed by a new commit message.'] : []),
     'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
     'If the task requires this content, leave it and explain why in your final message. A user then decides.',
@@ -92,12 +92,12 @@ function listed(findings: readonly Finding[]): readonly string[] {
   return more > 0 ? [...lines, `- and ${more} more`] : lines;
 }
 
-function summary(findings: readonly Finding[]): string {
+function summary(findings: readonly Described[]): string {
   const more = findings.length - MAX_LISTED.line;
   return findings.slice(0, MAX_LISTED.line).map(describe).join('; ') + (more > 0 ? `; and ${more} more` : '');
 }
 
-function describe({ kind, line, path }: Finding): string {
+function describe({ kind, line, path }: Described): string {
   const location = path === undefined ? 'the commit message' : line === undefined ? path : `${path}:${line}`;
   return `${location}: ${kind}`.replace(/\p{Cc}/gu, '?');
 }

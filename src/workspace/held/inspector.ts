@@ -1,5 +1,6 @@
 /** Judges the objects that a task adds. */
 import { Pauses } from '../changes.ts';
+import type { FileVersion, Unfiltered } from '../unfiltered.ts';
 import { leavingLinks } from './links.ts';
 import { type Change, type Entry, GITLINK_MODE, isFile, LINK_MODE, type Objects } from './objects.ts';
 import { MAX_MATCH_CHARS, type Match, tokensIn } from './tokens.ts';
@@ -7,7 +8,7 @@ import type { UserSecrets } from './user-secrets.ts';
 
 /** Content that must not land without approval. */
 export interface Finding {
-  readonly rule: 'secret' | 'size' | 'link' | 'gitlink';
+  readonly rule: 'secret' | 'size' | 'link' | 'gitlink' | 'filter';
   /** Undefined for the commit message. */
   readonly path: string | undefined;
   readonly line?: number;
@@ -17,7 +18,10 @@ export interface Finding {
   readonly value: string;
 }
 
-export interface InspectorOptions {
+/** The part of a finding that may be shown. */
+export type Described = Pick<Finding, 'kind' | 'line' | 'path'>;
+
+interface InspectorOptions {
   readonly objects: Objects;
   readonly secrets: UserSecrets;
   /** The commits that the task builds on. What they contain is not the task's. */
@@ -25,6 +29,7 @@ export interface InspectorOptions {
   readonly maxFileBytes: number;
   /** Whether others can get the commit that a gitlink names. */
   isAvailable(gitlink: Entry): Promise<boolean>;
+  findUnfiltered(versions: readonly FileVersion[]): Promise<readonly Unfiltered[]>;
 }
 
 /** Larger blobs are judged by their size alone. */
@@ -48,6 +53,7 @@ export class Inspector {
     return [
       ...(await this.#secrets(files, changes)),
       ...(await this.#large(files)),
+      ...(await this.#unfiltered(files)),
       ...(await this.#links(commit, changes)),
       ...(await this.#gitlinks(changes)),
     ];
@@ -134,6 +140,13 @@ export class Inspector {
         return { rule: 'size', path, kind, value: id };
       });
     return this.#withoutKnownObjects(findings);
+  }
+
+  async #unfiltered(files: readonly Change[]): Promise<readonly Finding[]> {
+    const found = await this.#options.findUnfiltered(files.map(({ id, path }) => ({ path, blob: id })));
+    return this.#withoutKnownObjects(
+      found.map(({ blob, path, reason }) => ({ rule: 'filter', path, kind: `a file that ${reason}`, value: blob })),
+    );
   }
 
   /** A changed link can redirect others, so all are resolved. */

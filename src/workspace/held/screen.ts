@@ -1,9 +1,12 @@
 /** Checks a task's commit before it is pushed or submitted. */
+import { isDependencyPath, isInOneOf, markedFolders } from '../dependency-folders.ts';
+import { readAttribution } from '../provenance.ts';
+import { findUnfiltered } from '../unfiltered.ts';
 import { existsElsewhere } from '../local-commits.ts';
 import { type Commit, readAllCommits, squashCommits } from '../own-commits.ts';
 import { commitOf } from '../place.ts';
 import type { TaskWorktree } from '../worktree.ts';
-import { type Finding, Inspector } from './inspector.ts';
+import { type Described, type Finding, Inspector } from './inspector.ts';
 import { isFile, Objects } from './objects.ts';
 import { readUserSecrets } from './user-secrets.ts';
 
@@ -29,7 +32,7 @@ export interface Screened {
   /** What its files and message contain without approval. */
   readonly findings: readonly Finding[];
   /** What only its earlier commits contained. They were squashed, so it is gone from the history. */
-  readonly removed: readonly Finding[];
+  readonly removed: readonly Described[];
 }
 
 /**
@@ -50,19 +53,14 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const inspector = new Inspector({
     ...{ known, maxFileBytes, objects, secrets },
     isAvailable: ({ id, path }) => existsElsewhere(worktree, path, id),
+    findUnfiltered: (versions) => findUnfiltered(worktree, versions, start),
   });
   const message = commits.at(-1)?.message ?? '';
   const present = [...(await inspector.files(commit, changes)), ...(await inspector.message(message))];
 
-  const earlier = commits.slice(0, -1);
-  const added = earlier.length === 0 ? undefined : await objects.changesOf(earlier.map(({ id }) => id));
-  const tainted = new Map<Commit, readonly Finding[]>();
-  for (const one of earlier) {
-    const files = await inspector.files(one.id, added?.get(one.id) ?? []);
-    const gone = without([...files, ...(await inspector.message(one.message))], present);
-    if (gone.length > 0) tainted.set(one, gone);
-  }
-  const tip = tainted.size === 0 ? commit : await squashCommits(worktree, commits, { from: [...tainted.keys()], signal });
+  const tainted = await taintedCommits(worktree, commits, { inspector, objects, present });
+  const from = [...tainted.keys()];
+  const tip = from.length === 0 ? commit : await squashCommits(worktree, commits, { from, signal });
   const screened = { commit: tip, removed: [...tainted.values()].flat() };
 
   const approved = present.length > 0 && approvedCommit !== undefined && (await commitOf(place, approvedCommit));
@@ -72,6 +70,45 @@ export async function screenCommit(worktree: TaskWorktree, options: ScreenOption
   const relevant = (await objects.changes(start, approved)).filter((one) => paths.has(one.path) || !isFile(one));
   const covered = [...(await inspector.files(approved, relevant)), ...(await inspector.message(then?.message ?? ''))];
   return { ...screened, findings: without(present, covered) };
+}
+
+interface Tip {
+  readonly inspector: Inspector;
+  readonly objects: Objects;
+  /** The findings in its files and message. */
+  readonly present: readonly Finding[];
+}
+
+/** The commits before the tip that have findings, or files that are not the agent's, which the tip does not have. */
+async function taintedCommits(
+  worktree: TaskWorktree,
+  commits: readonly Commit[],
+  { inspector, objects, present }: Tip,
+): Promise<ReadonlyMap<Commit, readonly Described[]>> {
+  const tainted = new Map<Commit, readonly Described[]>();
+  const [earlier, tip] = [commits.slice(0, -1), commits.at(-1)];
+  if (earlier.length === 0 || tip === undefined) return tainted;
+  const [added, entries, attributionOf] = await Promise.all([
+    objects.changesOf(earlier.map(({ id }) => id)),
+    objects.tree(tip.id),
+    readAttribution(worktree),
+  ]);
+  const kept = new Set(entries.map(({ path }) => path));
+  for (const one of earlier) {
+    const changes = added.get(one.id) ?? [];
+    const dropped = changes.filter(({ before, path }) => before.length === 0 && !kept.has(path)).map(({ path }) => path);
+    const marked = markedFolders(dropped, kept);
+    const stray = dropped
+      .filter((path) => isDependencyPath(path) || isInOneOf(marked, path) || attributionOf(path).writer !== 'agent')
+      .map((path) => ({ path, kind: 'a file that is never committed' }));
+    // Installed packages are too many to search, and the commit goes anyway.
+    const gone =
+      stray.length > 0
+        ? stray
+        : without([...(await inspector.files(one.id, changes)), ...(await inspector.message(one.message))], present);
+    if (gone.length > 0) tainted.set(one, gone);
+  }
+  return tainted;
 }
 
 function without(findings: readonly Finding[], others: readonly Finding[]): readonly Finding[] {

@@ -7,7 +7,7 @@ import { ifCode } from '../../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { Pauses } from '../changes.ts';
 import { gitFolder } from '../place.ts';
-import { isNeverCommitted as isDependencyPath } from '../worktree.ts';
+import { isDependencyPath } from '../dependency-folders.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
 

@@ -137,3 +137,20 @@ test('an approval covers the same secret at the same path, and nothing else', as
     'undefined:1 a GitHub token',
   ]);
 });
+
+test('squashes a commit with installed packages, but not one with a draft', async () => {
+  const { commit, git, path, screen } = await openTask({});
+  const draft = commit({ 'draft.txt': '1' });
+  write(path, { 'node_modules/dep/index.js': '1' });
+  commit({});
+  git('rm', '--quiet', '-r', 'draft.txt', 'node_modules');
+  commit({ 'b.txt': '1' });
+  expect((await screen()).removed).toMatchObject([{ path: 'node_modules/dep/index.js' }]);
+  expect(git('rev-parse', 'HEAD^@')).toBe(draft);
+});
+
+test('finds content in place of a Git LFS pointer', async () => {
+  const { commit, screen } = await openTask({ '.gitattributes': '*.psd filter=lfs\n' });
+  commit({ 'logo.psd': 'pixels' });
+  expect((await screen()).findings).toMatchObject([{ rule: 'filter', path: 'logo.psd' }]);
+});
