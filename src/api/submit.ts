@@ -9,7 +9,7 @@ import type { NewTask, SubmitOptions } from './client-port.ts';
 import { type Connection, severalRuns } from './connect.ts';
 
 /** The keys of the task file that the log does not have. */
-const FILE_KEYS = ['workspace', 'directory', 'setup', 'verify', 'timeout', 'maxCostUsd'] as const;
+const FILE_KEYS = ['workspace', 'directory', 'setup', 'verify', 'maxFileSize', 'timeout', 'maxCostUsd'] as const;
 
 /** Tasks that need no branch, defaults or warnings take one command. All others go through the service. */
 export async function submitThrough(

@@ -163,7 +163,7 @@ export class SwarmClient implements Swarm {
    *
    * @throws SwarmError STALE_FENCE if the claim is no longer valid. VERIFY_FAILED, MERGE_CONFLICT, NO_CHANGES,
    *   COMMIT_REFUSED, SETUP_FAILED, RESERVED or NEW_COMMENTS: the task stays claimed, and the message says what to fix.
-   *   NEEDS_APPROVAL: the changes weaken tests, and the task was parked for review.
+   *   NEEDS_APPROVAL: the changes weaken tests or are held back, and the task was parked for review.
    */
   async complete(claim: TaskFence & { readonly task?: ClaimedTask['task'] }, ending: Ending = {}): Promise<void> {
     const result = { output: '', ...ending };

@@ -10,6 +10,8 @@ interface WorkspaceKeys {
    * where the run was started.
    */
   readonly directory?: string;
+  /** A larger file that the task adds needs approval: bytes, or a size such as `40MiB`. Default: 10 MiB. */
+  readonly maxFileSize?: number | string;
   /** A shell command that prepares a new worktree, such as `npm ci`. */
   readonly setup?: string;
   /** A shell command that must succeed before the changes are merged, such as `npm test`. */

@@ -90,9 +90,11 @@ async function firstFollowUp(
   const { worktree } = options;
   const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
   const isApproved = tip !== undefined && tip === task.approvedCommit;
+  const isMissing = task.approvedCommit !== undefined && !(await commitOf(worktree.place, task.approvedCommit));
   return joined(
     followUpOf(task).followUp,
     feedback,
+    isMissing ? 'A user has approved a commit that exists only on another machine. Do the task again.' : undefined,
     isApproved ? 'A user has approved the commit in this worktree. Complete the task without changing it.' : undefined,
   );
 }

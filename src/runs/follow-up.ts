@@ -86,8 +86,8 @@ async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefi
   if (worktree.run === run?.id) return spec;
   const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
   if (result !== undefined && worktree.run !== SINGLE_TASKS) return spec;
-  const { directory = TOP_DIRECTORY, setup, verify } = worktree;
-  return { ...task, workspace: 'worktree', ...present({ directory, setup, verify }) };
+  const { directory = TOP_DIRECTORY, maxFileBytes: maxFileSize, setup, verify } = worktree;
+  return { ...task, workspace: 'worktree', ...present({ directory, maxFileSize, setup, verify }) };
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

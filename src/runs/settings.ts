@@ -12,6 +12,7 @@ import type { RunJson } from '../tasks/run.ts';
 
 const defaults = z.object({
   directory: z.exactOptional(z.string()),
+  maxFileBytes: z.exactOptional(z.int()),
   retries: z.exactOptional(z.int()),
   setup: z.exactOptional(z.string()),
   verify: z.exactOptional(z.string()),

@@ -140,7 +140,7 @@ async function placementOf(
   const usual: TaskDefaults = inherited
     ? { directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' }
     : defaultsOf(target, context);
-  const { directory, setup, verify, workspace } = { ...usual, ...present(request) };
+  const { directory, maxFileBytes, setup, verify, workspace } = { ...usual, ...present(request) };
   const isChosen = workspace !== undefined;
   const merging = mergeOptionsOf(request);
   const given = present({ setup: request.setup, verify: request.verify, ...merging });
@@ -149,7 +149,7 @@ async function placementOf(
     workspace === 'worktree'
       ? await planBranches(target, { ...context, merging, tasks: [], ...present({ dryRun: request.dryRun }) })
       : undefined;
-  const ofNew = branches && worktreeSpec(branches.place, present({ directory, setup, verify }));
+  const ofNew = branches && worktreeSpec(branches.place, present({ directory, maxFileBytes, setup, verify }));
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
     if (request.workspace === 'shared') return undefined;
     if (own !== undefined) return { ...own, ...given };

@@ -160,8 +160,14 @@ async function submitTo(
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
 }
 
-function stepsOf({ directory = TOP_DIRECTORY, reverts, setup, verify }: WorktreeSpec): Partial<WorktreeSpec> {
-  return present({ directory, setup, verify, reverts });
+function stepsOf({
+  directory = TOP_DIRECTORY,
+  maxFileBytes,
+  reverts,
+  setup,
+  verify,
+}: WorktreeSpec): Partial<WorktreeSpec> {
+  return present({ directory, maxFileBytes, setup, verify, reverts });
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

@@ -127,6 +127,7 @@ const taskSpec = record<command.TaskSpec>(
         batch: positive,
         reverts: text,
         directory: text,
+        maxFileBytes: positive,
       },
     ),
   },

@@ -70,6 +70,8 @@ export interface WorktreeSpec {
   readonly history?: 'linear' | 'merge';
   /** Maximum number of tasks that are verified together with this one, including itself. Default: no limit. */
   readonly batch?: number;
+  /** A larger file that the task adds needs approval. Default: 10 MiB. */
+  readonly maxFileBytes?: number;
   /** The commit of a merged task that this task reverts. */
   readonly reverts?: string;
 }

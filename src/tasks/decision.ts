@@ -24,6 +24,9 @@ export function waitsForPerson(
   return state === 'parked' && !waitsForSubmission(reason);
 }
 
+/** Starts the reason of a task that is parked because it adds a secret or other content that must not land. */
+export const HELD_BACK = 'held back: ';
+
 /** What the log accepts for a task that waits. */
 export function choicesOf({
   attempts,

@@ -98,7 +98,8 @@ function usesHistoryFields(command: TaskCommand): boolean {
 }
 
 function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
-  return (continues ?? worktree?.history ?? worktree?.batch ?? worktree?.reverts ?? worktree?.directory) !== undefined;
+  const { batch, directory, history, maxFileBytes, reverts } = worktree ?? {};
+  return (continues ?? history ?? batch ?? reverts ?? directory ?? maxFileBytes) !== undefined;
 }
 
 /** The result as all members at `level` understand it. */

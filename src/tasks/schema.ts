@@ -106,6 +106,7 @@ const taskSpec = z
         verify: work.exactOptional(),
         remote: remoteName.exactOptional(),
         history: z.enum(['linear', 'merge']).exactOptional(),
+        maxFileBytes: z.int().positive().exactOptional(),
         batch: z.int().positive().max(limits.MAX_MERGE_BATCH).exactOptional(),
         reverts: commitId.exactOptional(),
       })

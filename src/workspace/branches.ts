@@ -4,8 +4,11 @@ import { shellWord } from '../shell/processes.ts';
 import { lockError } from './infrastructure.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
+import { pathsInTheWay } from './submodule-files.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
+
+const MAX_NAMED_PATHS = 10;
 
 /** Why a branch cannot be updated, and the command that updates it manually. */
 export interface Obstacle {
@@ -87,6 +90,11 @@ export async function moveForward(
   }
   const reason = await downloadLfsObjects(place, branch, { from, to });
   if (reason !== undefined) return { reason, command };
+  const inTheWay = status.stdout === '' ? await pathsInTheWay(checkout, { from, to }) : [];
+  if (inTheWay.length > 0) {
+    const advice = `the merge would replace files of a submodule or nested repository in ${checkout}; move them away first: ${inTheWay.slice(0, MAX_NAMED_PATHS).join(', ')}`;
+    return { reason: advice, command };
+  }
   // By default git replaces an ignored file of the user with a committed one of the same name.
   const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {

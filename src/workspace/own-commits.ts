@@ -111,8 +111,8 @@ export async function squashCommits(
     commitSettings(worktree),
     gitIn(worktree, ['merge-base', '--independent', ...candidates], { signal }),
   ]);
-  const parents = candidates.filter((id) => independent.includes(id));
-  const squashed = await writeCommit(worktree, { ...tip, parents }, { settings, signal });
+  const kept = candidates.filter((id) => independent.includes(id));
+  const squashed = await writeCommit(worktree, { ...tip, parents: kept }, { settings, signal });
   await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, squashed, tip.id], { signal });
   const { message } = (await readRecord(worktree.record)) ?? {};
   if (message?.commit === tip.id) await changeRecord(worktree.record, { message: { ...message, commit: squashed } });

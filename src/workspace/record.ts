@@ -46,6 +46,8 @@ const recordSchema = z.object({
       told: z.string().optional(),
     })
     .optional(),
+  /** The subjects of each warning about held-back content. See `holdBack`. */
+  warnings: z.array(z.array(z.string())).optional(),
   /** The state of the task's commit message between rounds. See `commitTask`. */
   message: z
     .object({

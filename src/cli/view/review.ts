@@ -2,7 +2,7 @@
 
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { choicesOf, type Decision } from '../../tasks/decision.ts';
+import { choicesOf, type Decision, HELD_BACK } from '../../tasks/decision.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import type { TaskChanges } from '../../workspace/task-diff.ts';
@@ -39,7 +39,9 @@ export function listedLines(task: TaskDetail, changes: TaskChanges | undefined):
   const commands = choicesOf(task).map(
     (choice) => `raft-manager review ${choice} ${task.id}${choice === 'answer' ? ' TEXT' : ''}`,
   );
-  return [...headerLines(task, 0), ...diffLines(changes), ...outputLines(task), ...section('next steps', commands)];
+  // This output often ends up in a log.
+  const shown = changes && task.reason.startsWith(HELD_BACK) ? { ...changes, text: undefined } : changes;
+  return [...headerLines(task, 0), ...diffLines(shown), ...outputLines(task), ...section('next steps', commands)];
 }
 
 function diffLines(changes: TaskChanges | undefined): readonly string[] {

@@ -7,6 +7,7 @@ import { present } from '../../protocol/present.ts';
 import { PRIORITIES, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';
 import { parseDirectory } from '../../tasks/directory.ts';
 import { microsOf } from '../../tasks/usage.ts';
+import { parseFileSize } from './file-size.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 
 export interface Placed {
@@ -26,7 +27,7 @@ export interface PlacedTask {
 }
 
 /** `directory` may also be `TOP_DIRECTORY`. */
-type WorktreeSteps = Pick<WorktreeSpec, 'directory' | 'setup' | 'verify'>;
+type WorktreeSteps = Pick<WorktreeSpec, 'directory' | 'maxFileBytes' | 'setup' | 'verify'>;
 
 /** For tasks that say nothing else. */
 export interface TaskDefaults extends WorktreeSteps {
@@ -70,9 +71,24 @@ const TASK_KEYS = [
   'directory',
   'setup',
   'verify',
+  'maxFileSize',
 ];
 
-const FILE_KEYS = ['tasks', 'retries', 'workspace', 'directory', 'setup', 'verify', 'into', 'history', 'batch'];
+/** Keys of a task or a file that apply only in a worktree. */
+const STEP_KEYS = ['verify', 'setup', 'directory', 'maxFileSize'];
+
+const FILE_KEYS = [
+  'tasks',
+  'retries',
+  'workspace',
+  'directory',
+  'setup',
+  'verify',
+  'maxFileSize',
+  'into',
+  'history',
+  'batch',
+];
 
 /** Names of these keys in other tools. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
@@ -130,9 +146,7 @@ export function readContent(root: YamlValue, problems: Problem[], { given, other
   const history = readChoice(entries, { key: 'history', choices: HISTORIES }, problems);
   const batch = readInteger(entries, { key: 'batch', min: 1, max: limits.MAX_MERGE_BATCH }, problems);
   const tasks = readTasks(root, { entries, defaults }, problems);
-  const idle = ['verify', 'setup', 'directory', 'into', 'history', 'batch']
-    .map((key) => entries.get(key))
-    .find(Boolean);
+  const idle = [...STEP_KEYS, 'into', 'history', 'batch'].map((key) => entries.get(key)).find(Boolean);
   if (idle !== undefined && tasks.length > 0 && tasks.every(({ steps }) => steps === undefined)) {
     problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   }
@@ -175,7 +189,7 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
   const dependsOn = readNames(entries, { key: 'dependsOn', max: limits.MAX_DEPENDENCIES }, problems);
   const timeoutMs = readTimeout(entries, problems);
   const own = readDefaults(entries, problems);
-  const { retries, workspace, directory, setup, verify } = { ...defaults, ...own };
+  const { retries, workspace, directory, maxFileBytes, setup, verify } = { ...defaults, ...own };
   const spec: TaskSpec = present({
     id: id.text,
     title: title ?? id.text,
@@ -194,9 +208,8 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
     maxTokens: readInteger(entries, { key: 'maxTokens', min: 1, max: limits.MAX_USAGE }, problems),
     maxCostMicros: readCost(entries, problems),
   });
-  const steps = workspace === 'worktree' ? { steps: present({ directory, setup, verify }) } : {};
-  const idle =
-    workspace === 'worktree' ? undefined : (entries.get('verify') ?? entries.get('setup') ?? entries.get('directory'));
+  const steps = workspace === 'worktree' ? { steps: present({ directory, maxFileBytes, setup, verify }) } : {};
+  const idle = workspace === 'worktree' ? undefined : STEP_KEYS.map((key) => entries.get(key)).find(Boolean);
   if (idle !== undefined) problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
   return { spec, at: id.at, dependsOn, requires, ...steps };
 }
@@ -211,9 +224,20 @@ function readDefaults(entries: YamlEntries, problems: Problem[]): TaskDefaults {
     retries: readInteger(entries, { key: 'retries', min: 0, max: limits.MAX_ATTEMPTS - 1 }, problems),
     workspace: readChoice(entries, { key: 'workspace', choices: WORKSPACES }, problems),
     directory: readDirectory(entries, problems),
+    maxFileBytes: readFileSize(entries, problems),
     setup: readText(entries, { key: 'setup', max: limits.MAX_WORK_CHARS }, problems),
     verify: readText(entries, { key: 'verify', max: limits.MAX_WORK_CHARS }, problems),
   });
+}
+
+function readFileSize(entries: YamlEntries, problems: Problem[]): number | undefined {
+  const value = entries.get('maxFileSize')?.value;
+  const bytes = value?.kind === 'scalar' ? parseFileSize(value.text) : undefined;
+  if (value === undefined || bytes !== undefined) return bytes;
+  const came = value.kind === 'scalar' ? quoted(value.text) : kindName(value);
+  const message = `\`maxFileSize\` must be bytes or a number with kB, MB, GB, KiB, MiB or GiB (\`40MiB\`), above 0, got ${came}`;
+  problems.push({ at: value.at, message });
+  return undefined;
 }
 
 function readDirectory(entries: YamlEntries, problems: Problem[]): string | undefined {

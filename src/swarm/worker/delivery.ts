@@ -25,6 +25,7 @@ import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { checkSetup } from '../merge-queue/check.ts';
 import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
+import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
 import type { MergeLock } from './merge-lock.ts';
 import { prepareForUpdate, withArchive } from './worktree-archive.ts';
@@ -93,8 +94,11 @@ export interface CheckFailure {
 /** The agent can fix it, after `feedback`. */
 export interface Retry extends CheckFailure {
   readonly kind: 'retry';
-  /** `combination`: it fails together with work that was merged after it started. `base`: the base fails alike. */
-  readonly about: 'check' | 'combination' | 'conflict' | 'base';
+  /**
+   * `combination`: it fails together with work that was merged after it started. `base`: the base fails alike.
+   * `held`: it has content that must not land.
+   */
+  readonly about: 'check' | 'combination' | 'conflict' | 'base' | 'held';
   /** For the agent. */
   readonly message: string;
   /** Present if the merge queue has returned it. */
@@ -225,24 +229,29 @@ export class Delivery {
   }
 
   async #submit(
-    commit: string,
+    tip: string,
     { approvedCommit, ...result }: RoundResult & { readonly approvedCommit: string | undefined },
   ): Promise<Verdict> {
     const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, worktree } = this.#options;
-    const { base, directory, remote, verify } = spec;
-    if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
-    const start = await ownStart(worktree, commit);
+    const { base, remote } = spec;
+    const start = await ownStart(worktree, tip);
+    const { commit, reason: held, retry } = await holdBack(this.#options, { commit: tip, start });
+    if (retry !== undefined) return retry;
     const work = await this.#describe(start, commit);
+    const findWeakened = async () => (approvedCommit === tip ? [] : this.#weakenedTests(commit));
+    if (held !== undefined) {
+      // One approval covers both, so the reason names both.
+      const reason = [held, ...(await findWeakened())].join('; ');
+      return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason, work };
+    }
+    if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     const files = () => changedPaths(worktree, commit);
     const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: reservedTimeoutMs });
     if (reserved !== undefined) {
       const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
       return { kind: 'needs-review', code: 'RESERVED', reason, work };
     }
-    const isApproved = approvedCommit === commit || (await this.#options.isRequested?.(commit));
-    const weakened = isApproved
-      ? []
-      : await weakenedTests({ verify, directory, changes: await readChanges(worktree, commit, directory) });
+    const weakened = await findWeakened();
     if (weakened.length > 0) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened.join(' '), work };
     const message = await takeComments();
     if (message !== undefined) return { kind: 'commented', message };
@@ -250,6 +259,13 @@ export class Delivery {
     const bringsBase =
       !(await isMergedInto(place, base, place.head ?? base)) && (await isMergedInto(place, base, commit));
     return this.#merge({ commit, start, ...(bringsBase && { onto: base }) }, { ...result, work });
+  }
+
+  async #weakenedTests(commit: string): Promise<readonly string[]> {
+    const { spec, worktree } = this.#options;
+    const { directory, verify } = spec;
+    if (await this.#options.isRequested?.(commit)) return [];
+    return weakenedTests({ verify, directory, changes: await readChanges(worktree, commit, directory) });
   }
 
   async #describe(start: string, commit: string): Promise<WorktreeResult> {

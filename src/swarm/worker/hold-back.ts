@@ -25,7 +25,8 @@ const MAX_WARNINGS = 3;
 const MAX_LISTED = { message: 40, line: 3 } as const;
 
 const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
-  secret: 'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
+  secret:
+    'Delete copies of secret files. Read secrets from the environment, and use placeholders in examples and tests.',
   size: 'Delete large files, or generate them when they are needed.',
   link: 'Delete such links, or make them relative links to files of this repository.',
   gitlink: 'Point a submodule to a commit that its remote has, or add the files without their repository.',

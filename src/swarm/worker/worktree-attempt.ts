@@ -15,6 +15,7 @@ import { hasMergeOf } from '../../workspace/task-start.ts';
 import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Merger } from '../merge-queue/merger.ts';
 import { type CheckFailure, Delivery, type DeliveryOptions, type Retry, type Verdict } from './delivery.ts';
+import { missingApproval } from './hold-back.ts';
 import { RevertRounds } from './revert-rounds.ts';
 import { Revisions } from './revisions.ts';
 import { conflictText } from './worktree-feedback.ts';
@@ -94,6 +95,8 @@ export class WorktreeAttempt {
       return this.#untilMerged(unchanged);
     }
     const earlier = await this.#delivery.earlierVerdict();
+    const elsewhere = earlier === undefined ? await missingApproval(this.#options) : undefined;
+    if (elsewhere !== undefined) return this.#parked(unchanged, { code: 'NEEDS_APPROVAL', reason: elsewhere });
     const conflicts = earlier === undefined ? await this.#delivery.open() : [];
     const missing = earlier === undefined ? await whyNoDirectory(worktree, this.#options.spec.directory) : undefined;
     if (missing !== undefined) {

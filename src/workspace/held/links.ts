@@ -26,9 +26,9 @@ function leaves(path: string, targetOf: (path: string) => string | undefined): b
   let hops = 0;
   for (let name = rest.pop(); name !== undefined && hops <= MAX_HOPS; name = rest.pop()) {
     if (name === '' || name === '.') continue;
-    if (name.toLowerCase() === '.git') return true;
+    if (isExit(name, resolved)) return true;
     if (name === '..') {
-      if (resolved.pop() === undefined) return true;
+      resolved.pop();
       continue;
     }
     const target = targetOf([...resolved, name].join('/'));
@@ -41,4 +41,8 @@ function leaves(path: string, targetOf: (path: string) => string | undefined): b
     hops += 1;
   }
   return false;
+}
+
+function isExit(name: string, folder: readonly string[]): boolean {
+  return name === '..' ? folder.length === 0 : name.toLowerCase() === '.git';
 }

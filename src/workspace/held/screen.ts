@@ -1,10 +1,10 @@
 /** Checks a task's commit before it is pushed or submitted. */
 import { isDependencyPath, isInOneOf, markedFolders } from '../dependency-folders.ts';
-import { readAttribution } from '../provenance.ts';
-import { findUnfiltered } from '../unfiltered.ts';
 import { existsElsewhere } from '../local-commits.ts';
 import { type Commit, readAllCommits, squashCommits } from '../own-commits.ts';
 import { commitOf } from '../place.ts';
+import { readAttribution } from '../provenance.ts';
+import { findUnfiltered } from '../unfiltered.ts';
 import type { TaskWorktree } from '../worktree.ts';
 import { type Described, type Finding, Inspector } from './inspector.ts';
 import { isFile, Objects } from './objects.ts';
@@ -96,7 +96,9 @@ async function taintedCommits(
   const kept = new Set(entries.map(({ path }) => path));
   for (const one of earlier) {
     const changes = added.get(one.id) ?? [];
-    const dropped = changes.filter(({ before, path }) => before.length === 0 && !kept.has(path)).map(({ path }) => path);
+    const dropped = changes
+      .filter(({ before, path }) => before.length === 0 && !kept.has(path))
+      .map(({ path }) => path);
     const marked = markedFolders(dropped, kept);
     const stray = dropped
       .filter((path) => isDependencyPath(path) || isInOneOf(marked, path) || attributionOf(path).writer !== 'agent')

@@ -9,6 +9,13 @@ export interface SecretValue {
   readonly source: string;
 }
 
+interface SourceFile {
+  readonly source: string;
+  readonly isSecretFile: boolean;
+}
+
+type Candidate = readonly [name: string, value: string];
+
 const MAX_LINE_CHARS = 8192;
 /** A longer value is recognized by its end: JWTs and keys share their beginning. */
 const MAX_VALUE_CHARS = 200;
@@ -28,30 +35,36 @@ const PLACEHOLDER =
  * The values in a file that are secret by their name, and passwords in URLs. In a file that `isSecretFile`, random values
  * count too, with any name or none.
  */
-export function secretValuesOf(text: string, file: { source: string; isSecretFile: boolean }): readonly SecretValue[] {
+export function secretValuesOf(text: string, file: SourceFile): readonly SecretValue[] {
   const { isSecretFile, source } = file;
   const values: SecretValue[] = [];
-  const add = (name: string, whole: string): void => {
-    const value = whole.slice(-MAX_VALUE_CHARS);
-    if (value.length < 4 || PLACEHOLDER.test(whole)) return;
-    if (isDistinctive(value)) values.push({ value, source });
-    else if (isSecretFile || /pass|secret/i.test(name)) values.push({ value, name, source });
-  };
   let isPublicBlock = false;
   for (const whole of text.split('\n')) {
     const line = whole.slice(0, MAX_LINE_CHARS).trim();
     if (line.startsWith('-----')) isPublicBlock = /^-----BEGIN .{0,20}(?:CERTIFICATE|PUBLIC KEY)/.test(line);
-    if (isSecretFile && !isPublicBlock && /^[\w+/.-]+={0,2}$/.test(line) && isRandom(line)) add('', line);
-    for (const [, name = '', double, single, bare = ''] of line.matchAll(ASSIGNMENT)) {
-      const value = double ?? single ?? bare.replace(/[,;]$/, '');
-      if (PUBLIC_NAME.test(name) || value.startsWith('-----')) continue;
-      if (SECRET_NAME.test(name) || (isSecretFile && isRandom(value))) add(name, value);
+    const candidates = isPublicBlock ? [] : [...assignedIn(line, file), ...unassignedIn(line, file)];
+    for (const [name, found] of candidates.filter(([, one]) => one.length >= 4 && !PLACEHOLDER.test(one))) {
+      const value = found.slice(-MAX_VALUE_CHARS);
+      if (isDistinctive(value)) values.push({ value, source });
+      else if (isSecretFile || /pass|secret/i.test(name)) values.push({ value, name, source });
     }
-    for (const [, user = '', password = ''] of line.matchAll(URL_PASSWORD)) if (password !== user) add(user, password);
-    if (!source.endsWith('netrc')) continue;
-    for (const [, name = '', password = ''] of line.matchAll(NETRC_PASSWORD)) add(name, password);
   }
   return values;
+}
+
+function* assignedIn(line: string, { isSecretFile }: SourceFile): Generator<Candidate> {
+  for (const [, name = '', double, single, bare = ''] of line.matchAll(ASSIGNMENT)) {
+    const value = double ?? single ?? bare.replace(/[,;]$/, '');
+    if (PUBLIC_NAME.test(name) || value.startsWith('-----')) continue;
+    if (SECRET_NAME.test(name) || (isSecretFile && isRandom(value))) yield [name, value];
+  }
+}
+
+function* unassignedIn(line: string, { isSecretFile, source }: SourceFile): Generator<Candidate> {
+  if (isSecretFile && /^[\w+/.-]+={0,2}$/.test(line) && isRandom(line)) yield ['', line];
+  for (const [, user = '', password = ''] of line.matchAll(URL_PASSWORD)) if (password !== user) yield [user, password];
+  if (!source.endsWith('netrc')) return;
+  for (const [, name = '', password = ''] of line.matchAll(NETRC_PASSWORD)) yield [name, password];
 }
 
 /** Unlikely to be a word or an identifier of the source code. */

@@ -6,8 +6,8 @@ import { basename, dirname, join } from 'node:path';
 import { ifCode } from '../../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { Pauses } from '../changes.ts';
-import { gitFolder } from '../place.ts';
 import { isDependencyPath } from '../dependency-folders.ts';
+import { gitFolder } from '../place.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
 

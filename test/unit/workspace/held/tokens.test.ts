@@ -31,9 +31,19 @@ describe("the values of a user's file", () => {
     { why: 'a password in a URL', file: 'DB=pg://shop:made-up-4711@db', text: 'x made-up-4711', isFound: true },
     { why: 'a short value with its name', file: 'PASSWORD=made-up', text: 'password: "made-up"', isFound: true },
     { why: 'a short value in prose', file: 'PASSWORD=made-up', text: 'a made-up story', isFound: false },
-    { why: 'a placeholder', file: 'TOKEN=your-token-goes-here-1', text: 'TOKEN=your-token-goes-here-1', isFound: false },
+    {
+      why: 'a placeholder',
+      file: 'TOKEN=your-token-goes-here-1',
+      text: 'TOKEN=your-token-goes-here-1',
+      isFound: false,
+    },
     { why: 'a public value', file: `NEXT_PUBLIC_KEY=${long}`, text: long, isFound: false },
-    { why: 'a setting', file: 'MODEL=large-model-2024-05\nPORT=3000', text: 'large-model-2024-05 3000', isFound: false },
+    {
+      why: 'a setting',
+      file: 'MODEL=large-model-2024-05\nPORT=3000',
+      text: 'large-model-2024-05 3000',
+      isFound: false,
+    },
   ])('$why', ({ file, isFound, text }) => {
     const search = searchFor(secretValuesOf(file, { source: '.env', isSecretFile: true }));
     expect(search(text).map(({ kind }) => kind)).toEqual(isFound ? ['a secret value from .env'] : []);
