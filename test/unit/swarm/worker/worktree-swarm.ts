@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Execution, ExecutionResult, Executor } from '../../../../src/executors/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { present } from '../../../../src/protocol/present.ts';
 import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
 import { openAttempt } from '../../../../src/swarm/worker/attempt-context.ts';
 import type { AttemptOptions } from '../../../../src/swarm/worker/attempt-options.ts';
@@ -88,7 +89,9 @@ export class WorktreeSwarm {
   ): Promise<Readonly<Record<string, TaskJson>>> {
     for (const [id, script] of Object.entries(scripts)) this.scripts.set(id, script);
     for (const worker of this.#workers.values()) await worker.join();
-    const tasks = Object.keys(scripts).map((id) => ({ id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }));
+    const tasks = Object.keys(scripts).map((id) =>
+      present({ id, prompt: `do ${id}`, worktree: this.#spec, ...specs[id] }),
+    );
     await this.execute(parseCommand({ kind: 'submit', key: `${this.log.index}`, tasks }));
     return this.settled();
   }
