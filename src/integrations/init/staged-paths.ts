@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { ifMissing, orElse } from '../../protocol/errors.ts';
+import { ifMissing, ifSwarmError, orElse } from '../../protocol/errors.ts';
+import { rmSync, writeFileSync } from '../../shell/files.ts';
 import { git } from '../../shell/git.ts';
 
 /**
@@ -13,10 +14,14 @@ export function stagedPaths(cwd: string): readonly string[] {
   const changed = changedSince(cwd);
   const merged = mergeHeads(cwd);
   if (merged.length === 0) return changed;
-  const carried = merged.length === 1 ? automaticMerge(cwd, merged[0] ?? '') : undefined;
-  const edited = new Set(carried === undefined ? changed : changedSince(cwd, carried));
   const differing = merged.map((head) => new Set(changedSince(cwd, head)));
-  return changed.filter((path) => edited.has(path) && differing.every((paths) => paths.has(path)));
+  const candidates = changed.filter((path) => differing.every((paths) => paths.has(path)));
+  const [head = '', ...others] = merged;
+  if (others.length > 0) return candidates;
+  const carried = automaticMerge(cwd, head);
+  if (carried === undefined) return candidates.filter((path) => !isMergedText(cwd, { head, path }));
+  const edited = new Set(changedSince(cwd, carried));
+  return candidates.filter((path) => edited.has(path));
 }
 
 /** The staged files that differ from the commit or tree `tree`. Default: HEAD, which may not exist yet. */
@@ -28,7 +33,7 @@ function changedSince(cwd: string, tree?: string): readonly string[] {
 }
 
 function mergeHeads(cwd: string): readonly string[] {
-  const path = resolve(cwd, git(['rev-parse', '--git-path', 'MERGE_HEAD'], { cwd }).trimEnd());
+  const path = gitPath(cwd, 'MERGE_HEAD');
   return orElse(() => readFileSync(path, 'utf8').trim().split('\n'), ifMissing) ?? [];
 }
 
@@ -40,4 +45,27 @@ function automaticMerge(cwd: string, head: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** True if the staged file is the result of a merge without conflicts. False for binary and renamed files. */
+function isMergedText(cwd: string, { head, path }: { readonly head: string; readonly path: string }): boolean {
+  const files: string[] = [];
+  const textAt = (revision: string): string => git(['cat-file', 'blob', `${revision}:${path}`], { cwd });
+  const merge = (): boolean => {
+    for (const revision of ['HEAD', git(['merge-base', 'HEAD', head], { cwd }).trim(), head]) {
+      const file = gitPath(cwd, `raft-manager-guard-${process.pid}-${files.length}`);
+      files.push(file);
+      writeFileSync(file, textAt(revision));
+    }
+    return git(['merge-file', '--stdout', ...files], { cwd }) === textAt(':0');
+  };
+  try {
+    return orElse(merge, ifSwarmError) === true;
+  } finally {
+    for (const file of files) rmSync(file, { force: true });
+  }
+}
+
+function gitPath(cwd: string, name: string): string {
+  return resolve(cwd, git(['rev-parse', '--git-path', name], { cwd }).trimEnd());
 }

@@ -19,7 +19,8 @@ function write(name: string, lines: readonly string[]): void {
 beforeEach(() => {
   folder = ownFolder();
   vi.stubEnv('GIT_CONFIG_GLOBAL', '/dev/null');
-  git('init', '--quiet', '--initial-branch', 'main');
+  git('init', '--quiet');
+  git('symbolic-ref', 'HEAD', 'refs/heads/main');
 });
 afterEach(() => {
   vi.unstubAllEnvs();
