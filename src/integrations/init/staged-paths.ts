@@ -14,7 +14,7 @@ export function stagedPaths(cwd: string): readonly string[] {
   const changed = changedSince(cwd);
   const merged = mergeHeads(cwd);
   if (merged.length === 0) return changed;
-  const differing = merged.map((head) => new Set(changedSince(cwd, head)));
+  const differing = merged.map((parent) => new Set(changedSince(cwd, parent)));
   const candidates = changed.filter((path) => differing.every((paths) => paths.has(path)));
   const [head = '', ...others] = merged;
   if (others.length > 0) return candidates;
