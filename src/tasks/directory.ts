@@ -4,7 +4,7 @@ import type { WorktreeSpec } from './command.ts';
 /** Names the top of the repository in a task file. A `WorktreeSpec` has no `directory` then. */
 export const TOP_DIRECTORY = '/';
 
-export const MAX_DIRECTORY_CHARS = 1024;
+const MAX_DIRECTORY_CHARS = 1024;
 
 /** Whether `path` has the form of `WorktreeSpec.directory`, which cannot name anything outside a worktree's files. */
 export function isDirectoryPath(path: string): boolean {
