@@ -3,9 +3,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
+import { readBlobHeads } from './blobs.ts';
 import { oneLine } from './infrastructure.ts';
+import { gitAt } from './place.ts';
 import { type Git, withIndexOf } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
+
+const GIT_CRYPT_HEADER_BYTES = 22;
 
 /** As in the worktree of a task. */
 const TRIAL = { environment: { GIT_LFS_SKIP_SMUDGE: '1' }, exitCodes: [1, 128, 141] };
@@ -17,8 +21,9 @@ const TRIAL = { environment: { GIT_LFS_SKIP_SMUDGE: '1' }, exitCodes: [1, 128, 1
  * @throws SwarmError BAD_INPUT if git fails because of a filter.
  */
 export async function checkFilters(repository: string, base: string): Promise<readonly string[]> {
-  const samples = await withIndexOf(repository, base, sampleFiles);
-  if (samples.size === 0) return [];
+  const files = await withIndexOf(repository, base, filteredFiles);
+  if (files.length === 0) return [];
+  const samples = new Map(files.map(({ filter, path }) => [filter, path]));
   const defined = await definedFilters(repository);
   for (const [filter, file] of samples) {
     const cause = defined.has(filter) ? await tryFilter(repository, { base, file }) : undefined;
@@ -28,14 +33,42 @@ export async function checkFilters(repository: string, base: string): Promise<re
       `git filter "${filter}" of ${file} fails in a new worktree: ${cause}. Install its program on the PATH or correct filter.${filter} in the git configuration; it cannot use untracked files of your checkout`,
     );
   }
+  await checkShortPlaintext(
+    repository,
+    files.filter(({ filter }) => isGitCrypt(filter) && defined.has(filter)),
+  );
   return [...samples].flatMap(([filter, file]) => noteOn({ file, filter, isDefined: defined.has(filter) }) ?? []);
 }
 
-/** One regular file for each filter. */
-async function sampleFiles(git: Git): Promise<ReadonlyMap<string, string>> {
+interface FilteredFile {
+  readonly path: string;
+  readonly blob: string;
+  readonly filter: string;
+}
+
+async function filteredFiles(git: Git): Promise<readonly FilteredFile[]> {
   const { stdout } = await git(['ls-files', '--stage', '-z', '--', '.', ':(exclude,attr:!filter)']);
-  const files = stdout.split('\0').flatMap((entry) => /^100\d+ \S+ 0\t(.+)$/s.exec(entry)?.[1] ?? []);
-  return new Map([...(await filtersOf(git, files))].map(([file, filter]) => [filter, file]));
+  const entries = stdout.matchAll(/(?<=^|\0)100\d+ (\w+) 0\t([^\0]+)/g);
+  const blobs = new Map([...entries].map(([, blob = '', path = '']) => [path, blob]));
+  return [...(await filtersOf(git, blobs.keys()))].map(([path, filter]) => ({
+    path,
+    filter,
+    blob: blobs.get(path) ?? '',
+  }));
+}
+
+/** git-crypt 0.7 checks out an unencrypted file as empty if it is shorter than the header, and a task would commit that. */
+async function checkShortPlaintext(repository: string, files: readonly FilteredFile[]): Promise<void> {
+  const ids = files.map(({ blob }) => blob);
+  const blobs = await readBlobHeads((args, run) => gitAt({ repository }, args, run), ids, 0);
+  for (const { blob, path } of files) {
+    const size = blobs.get(blob)?.size ?? 0;
+    if (size === 0 || size >= GIT_CRYPT_HEADER_BYTES) continue;
+    throw new SwarmError(
+      'BAD_INPUT',
+      `${path} was committed unencrypted, and git-crypt would empty it in a worktree. Run "git-crypt status --fix" and commit`,
+    );
+  }
 }
 
 /** Returns git's error, if any. */

@@ -93,7 +93,7 @@ function encryptionError({ blob, file, filter, isDefined, start }: Facts): strin
     return `cannot be encrypted, because the repository is locked (no filter "${filter}"); undo the change`;
   if (!isGitCrypt(filter)) return undefined;
   if (!blob.startsWith(GIT_CRYPT_HEADER))
-    return 'is not encrypted with git-crypt; its rule in .gitattributes must stay';
+    return 'is not encrypted with git-crypt; keep its rule in .gitattributes and run "git add --renormalize FILE"';
   if (!file.startsWith(GIT_CRYPT_HEADER)) return undefined;
   return `was edited while it was encrypted; restore it with "git checkout ${start.slice(0, 12)} -- FILE" and edit the plaintext`;
 }

@@ -134,6 +134,14 @@ test('git refuses to commit what another one has reserved, and lets all through 
   });
 });
 
+test('the guard is added to the shared hook from a linked worktree', async () => {
+  const { folder, git, run } = openRepository();
+  git('commit', '--allow-empty', '-m', 'x');
+  git('worktree', 'add', '--quiet', 'linked');
+  expect(await run(['init', '--pre-commit'], { cwd: join(folder, 'linked') })).toMatchObject({ exitCode: 0 });
+  expect(readFileSync(join(folder, '.git/hooks/pre-commit'), 'utf8')).toContain('guard --staged');
+});
+
 test('a clone in a repository is held to what is reserved around it, and its own swarm is asked, too', async () => {
   const { folder, run } = openRepository({ RAFT_MANAGER_DIR: undefined });
   const library = join(folder, 'vendor/lib');

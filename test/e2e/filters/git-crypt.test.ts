@@ -68,6 +68,15 @@ test.each([
   await expect(checkRepository(repository.top)).rejects.toThrow(cause);
 });
 
+test('a run is rejected if git-crypt would empty an unencrypted file', async () => {
+  const { repository } = await unlocked();
+  repository.commit({ 'short.txt': 'short\n' });
+  write(repository.top, { '.gitattributes': `${ATTRIBUTES}*.txt filter=git-crypt\n` });
+  repository.git('add', '.gitattributes');
+  repository.git('commit', '--quiet', '--message', 'Encrypt text files');
+  await expect(checkRepository(repository.top)).rejects.toThrow('short.txt was committed unencrypted');
+});
+
 test('in a locked repository, tasks can change only files that are not encrypted', async () => {
   const { repository, base, crypt } = await unlocked();
   crypt(repository.top, 'lock');
