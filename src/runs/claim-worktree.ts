@@ -10,7 +10,7 @@ import { mergeDirectly } from '../swarm/merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
 import { Merger } from '../swarm/merge-queue/merger.ts';
 import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
-import { commentsIn } from '../swarm/worker/comments.ts';
+import { commentsIn, followUpOf } from '../swarm/worker/comments.ts';
 import type { DeliveryOptions } from '../swarm/worker/delivery.ts';
 import { ProgressFeed } from '../swarm/worker/progress-feed.ts';
 import { taskEnvironment } from '../swarm/worker/task-environment.ts';
@@ -130,6 +130,7 @@ async function openAttempt(
         title: task.title,
         prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
         approvedCommit: task.approvedCommit,
+        answer: followUpOf(task).followUp,
       },
       environment: {
         ...taskEnvironment(variables, environment, worktree),

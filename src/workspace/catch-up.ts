@@ -1,14 +1,18 @@
 /** Brings the worktree of a task up to date with the head of the result. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
-import { gitFolderOf } from '../shell/git.ts';
+import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeConflicts } from './conflict-record.ts';
+import { mergeEncryptedFiles } from './filtered-conflicts.ts';
+import { forkOf } from './lineage.ts';
 import { deferLockConflicts } from './lock-files.ts';
 import { gitIn, isMergedInto, resultBranch } from './place.ts';
+import { isMergeIntact } from './reconcile.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { attach, currentBranch, hasOnlyCommits, mergeHeads, readReflog, setCheckpoint } from './reflog.ts';
+import { describeOpen, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
 import type { Step } from './step.ts';
 import { ownStart, START_TRAILER, taskOf } from './task-start.ts';
+import { unmergedPaths } from './versions.ts';
 import type { OpenOptions, TaskWorktree } from './worktree.ts';
 
 export interface CatchUpOptions extends OpenOptions {
@@ -24,27 +28,35 @@ export interface Conflict {
   readonly file: string;
   /** The incoming commits that changed it, one per line, latest first. */
   readonly theirs: string;
+  /** For the agent: what conflicts, and how to resolve it. */
+  readonly description: string;
+  readonly hasMarkers: boolean;
 }
 
 /** A file that many tasks change would otherwise fill the agent's prompt. */
 const MAX_NAMED_COMMITS = 20;
 
 /**
- * Merges `head`, and `base` if `head` does not contain it, into a worktree in which everything is committed. Conflict
- * markers stay for the agent, and the next commit concludes the merge. A merge that is in progress is left as it is.
+ * Merges `head`, and `base` if `head` does not contain it, into a worktree in which everything is committed. Conflicts
+ * are recorded and stay for the agent, and the next commit concludes the merge. A merge that is in progress or has open
+ * conflicts is left as it is.
  * Conflicts in lock files are deferred to `regenerateLockFiles`, so the merge may be in progress without any conflicts.
  *
- * @throws SwarmError BAD_INPUT when uncommitted changes are in the way; as `runGit` does.
+ * @throws SwarmError BAD_INPUT when uncommitted changes are in the way, or `reconcile` must run first; as `runGit` does.
  */
 export async function catchUpWithHead(
   worktree: TaskWorktree,
   options: CatchUpOptions,
 ): Promise<{ readonly conflicts: readonly Conflict[] }> {
   const { base, environment, head, signal } = options;
-  const { path, record } = worktree;
-  if (existsSync(join(gitFolderOf(path) ?? path, 'MERGE_HEAD'))) {
-    return { conflicts: await openConflicts(worktree, { signal }) };
+  const { record } = worktree;
+  const open = await readConflicts(worktree);
+  if (open !== undefined || (await mergeHeads(worktree)).length > 0) {
+    const conflicts = await openConflicts(worktree, { signal });
+    if (conflicts.length > 0 || !(await isConcluded(worktree, open))) return { conflicts };
   }
+  await checkOnCourse(worktree);
+  await writeConflicts(worktree, undefined);
   if ((await output(worktree, ['rev-list', '--max-count=1', head, base, '^HEAD', '--'], signal)) === '') {
     // The branch came from another machine, and may build on `base`.
     if ((await readRecord(record))?.starts === undefined) await changeRecord(record, { base });
@@ -59,10 +71,31 @@ export async function catchUpWithHead(
     }
     throw error;
   });
-  await deferLockConflicts(worktree, await unmergedFiles(worktree, signal), { environment, signal });
-  const conflicts = await openConflicts(worktree, { signal });
+  const [theirs] = await mergeHeads(worktree);
+  if (theirs !== undefined) {
+    await mergeEncryptedFiles(worktree, signal);
+    await deferLockConflicts(worktree, [...(await unmergedPaths(worktree)).keys()], { environment, signal });
+    await recordMerge(worktree, { base: await forkOf(worktree, 'HEAD', theirs), ours: 'HEAD', theirs }, theirs);
+  }
+  await setCheckpoint(worktree);
   await changeRecord(record, { isMerging: false });
-  return { conflicts };
+  return { conflicts: theirs === undefined ? [] : await openConflicts(worktree, { signal }) };
+}
+
+async function isConcluded(worktree: TaskWorktree, record: ConflictRecord | undefined): Promise<boolean> {
+  if (record === undefined || (await mergeHeads(worktree)).length > 0) return false;
+  return isMergeIntact(worktree, record, await readReflog(worktree));
+}
+
+/** An interrupted round may have left the worktree anywhere, also on a branch of the user. */
+async function checkOnCourse(worktree: TaskWorktree): Promise<void> {
+  const reflog = await readReflog(worktree);
+  const hasMoved = reflog.isComplete && !hasOnlyCommits(reflog) && reflog.moves.at(-1)?.to !== reflog.checkpoint;
+  if (hasMoved || (await currentBranch(worktree)) !== worktree.branch) {
+    const message = `cannot merge into ${worktree.path} before its next commit: the agent has moved HEAD`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  if (!reflog.isComplete && worktree.isNew) await setCheckpoint(worktree);
 }
 
 /** `combined`: see `combine`. Leaves `isMerging` set in the record. */
@@ -131,7 +164,7 @@ async function merge(
     signal,
   });
   if (exitCode === 0) return true;
-  if ((await unmergedFiles(worktree, signal)).length > 0) return false;
+  if ((await unmergedPaths(worktree, { signal })).size > 0) return false;
   throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${said.trim()}`, { exitCode });
 }
 
@@ -148,18 +181,31 @@ function startMessage({ place, record }: TaskWorktree, subject: string): string 
   return `${subject}\n\n${START_TRAILER}: ${place.run}/${taskOf(record)}`;
 }
 
-/** The conflicts that `catchUpWithHead` has left and that are not resolved in the index. */
+/** The conflicts that `catchUpWithHead` has left and that are not resolved. None if the agent has aborted the merge. */
 export async function openConflicts(
   worktree: TaskWorktree,
   { signal }: OpenOptions = {},
 ): Promise<readonly Conflict[]> {
-  const incoming = ['--no-merges', '--full-history', '--right-only', '--cherry-pick', 'HEAD...MERGE_HEAD'];
+  const record = await recordUnmerged(worktree);
+  if (record === undefined || !(await isMergeIntact(worktree, record, await readReflog(worktree)))) return [];
+  const range = `HEAD...${record.incoming ?? 'MERGE_HEAD'}`;
+  const incoming = ['--no-merges', '--full-history', '--right-only', '--cherry-pick', range];
   const log = ['--literal-pathspecs', 'log', '--no-show-signature', '--format=%h %s', `-${MAX_NAMED_COMMITS}`];
   const conflicts: Conflict[] = [];
-  for (const file of await unmergedFiles(worktree, signal)) {
+  for (const { conflict, why } of await unresolved(worktree, record)) {
+    const paths = conflict.entries.map(({ path }) => path);
+    const [{ path: file, favoured }] = conflict.entries;
     // Exit code 128: there is no MERGE_HEAD, because the conflict is from another command of the agent.
-    const { stdout } = await gitIn(worktree, [...log, ...incoming, '--', file], { exitCodes: [128], signal });
-    conflicts.push({ file, theirs: stdout.trim() });
+    const { stdout } = await gitIn(worktree, [...log, ...incoming, '--', ...paths, conflict.renamedFrom ?? file], {
+      exitCodes: [128],
+      signal,
+    });
+    conflicts.push({
+      file,
+      theirs: stdout.trim(),
+      description: describeOpen({ conflict, why }),
+      hasMarkers: why === 'markers' && favoured !== undefined,
+    });
   }
   return conflicts;
 }
@@ -170,15 +216,14 @@ export async function openConflicts(
  */
 export async function beginAgain(worktree: TaskWorktree, options: CatchUpOptions): Promise<void> {
   const { base, head, signal } = options;
+  // The command may have switched to a branch of the user, which must not be reset.
+  if ((await currentBranch(worktree)) !== worktree.branch) await attach(worktree, head);
   await gitIn(worktree, ['reset', '--quiet', '--hard', head], { signal });
   const start = (await combine(worktree, options)) ?? head;
   if (start !== head) await gitIn(worktree, ['reset', '--quiet', '--hard', start], { signal });
+  await writeConflicts(worktree, undefined);
+  await setCheckpoint(worktree);
   await changeRecord(worktree.record, { base, isMerging: false, starts: [start] });
-}
-
-async function unmergedFiles(worktree: TaskWorktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
-  const { stdout } = await gitIn(worktree, ['diff', '--name-only', '--diff-filter=U', '-z'], { signal });
-  return stdout.split('\0').filter((name) => name !== '');
 }
 
 async function output(worktree: TaskWorktree, args: readonly string[], signal?: AbortSignal): Promise<string> {

@@ -1,9 +1,7 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { hasCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { rm } from '../shell/files.ts';
-import { gitFolderOf } from '../shell/git.ts';
 import { asData, withoutMiddle } from '../tasks/text.ts';
 import {
   asSubject,
@@ -18,18 +16,22 @@ import {
   proposedMessage,
   withTrailersOf,
 } from './commit-message.ts';
-import { nestedRepository } from './nested-repositories.ts';
+import { writeConflicts } from './conflict-record.ts';
+import { gitWithHooks } from './git-hooks.ts';
+import { refuseNestedWork } from './nested-repositories.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
 import { gitIn, resultBranch, type Worktree } from './place.ts';
+import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
-import { leftMarkers, whereElse } from './resolution.ts';
+import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
+import { leftMarkers } from './resolution.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 import { changesSince, stageWork } from './stage.ts';
 import { ownStart } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
-import { removeStaleLocks, type TaskWorktree } from './worktree.ts';
+import type { TaskWorktree } from './worktree.ts';
 
-export interface CommitOptions {
+export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly task: CommitSubject;
   /** The agent's final message. */
   readonly output: string;
@@ -38,13 +40,21 @@ export interface CommitOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** For the git hooks. Default: five minutes. */
   readonly timeoutMs?: Millis;
+  /** Runs once the worktree is on the task's branch and has no conflicts. A text that it returns refuses the commit. */
+  readonly beforeStaging?: () => Promise<string | undefined>;
 }
 
 /**
  * `commit`: the tip of the task's branch; undefined if the task has changed nothing. `refused`: why there is no commit,
- * written for the agent, which can fix it: the output of a git hook, remaining conflict markers, another branch.
+ * written for the agent, which can fix it: the output of a git hook, unresolved conflicts, work left behind.
+ * `isFinal`: the agent has been told before, so the task needs review.
  */
-export type CommitOutcome = { readonly commit: string | undefined } | { readonly refused: string };
+export type CommitOutcome = { readonly commit: string | undefined } | Refusal;
+
+interface Refusal {
+  readonly refused: string;
+  readonly isFinal?: boolean;
+}
 
 type MessageState = NonNullable<WorktreeRecord['message']>;
 
@@ -56,7 +66,7 @@ const MAX_HOOK_OUTPUT_CHARS = 2000;
 const MAX_QUOTED_MESSAGE_CHARS = 500;
 
 /**
- * Commits everything in the worktree that git does not ignore, and concludes a merge. The tip then has the task's final
+ * Commits the agent's work on the task's branch (see `reconcile`), and concludes a merge. The tip then has the task's final
  * message: clean, with the task's trailer, and accepted by the user's hooks. Never prompts. Returns the same commit
  * until the files or the proposed message change.
  *
@@ -66,10 +76,23 @@ const MAX_QUOTED_MESSAGE_CHARS = 500;
  * @throws SwarmError as `runGit` does.
  */
 export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
-  const { output, signal, task } = options;
-  const state = await noteProposal(worktree, output);
-  const staged = await stageAll(worktree, signal);
+  await noteProposal(worktree, options.output);
+  const staged = await stageAll(worktree, options);
   if ('refused' in staged) return staged;
+  const outcome = await commitStaged(worktree, staged, options);
+  if ('refused' in outcome) return outcome;
+  if ((await readReflog(worktree)).moves.length > 0) await setCheckpoint(worktree);
+  await writeConflicts(worktree, undefined);
+  return outcome;
+}
+
+async function commitStaged(
+  worktree: TaskWorktree,
+  staged: { readonly needsCommit: boolean },
+  options: CommitOptions,
+): Promise<CommitOutcome> {
+  const { signal, task } = options;
+  const state = (await readRecord(worktree.record))?.message ?? {};
   const trailer = taskTrailer(worktree.place.run, task.id);
   const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
   if (!staged.needsCommit && !(await hasWork(worktree, tip))) return { commit: undefined };
@@ -120,38 +143,33 @@ export async function recentSubjects(worktree: Worktree): Promise<readonly strin
 }
 
 /** Stores a new proposal before anything can fail, because the agent's next answer need not repeat it. */
-async function noteProposal(worktree: Worktree, output: string): Promise<MessageState> {
+async function noteProposal(worktree: Worktree, output: string): Promise<void> {
   const state = (await readRecord(worktree.record))?.message ?? {};
   const proposal = proposedMessage(output) ?? (state.isRejected ? lastLine(output) : undefined);
-  if (proposal === undefined) return state;
+  if (proposal === undefined) return;
   const message = { ...state, isRejected: false, pending: proposal === state.accepted ? undefined : proposal };
   await changeRecord(worktree.record, { message });
-  return message;
 }
 
 async function stageAll(
   worktree: TaskWorktree,
-  signal: AbortSignal | undefined,
-): Promise<{ readonly needsCommit: boolean } | { readonly refused: string }> {
-  const elsewhere = await whereElse(worktree);
-  if (elsewhere !== undefined) return { refused: elsewhere };
-  // The agent has exited, and may have been killed during a commit.
-  await removeStaleLocks(worktree.place, worktree.path, worktree.branch);
-  const error = await stageWork(worktree, signal);
+  options: CommitOptions,
+): Promise<{ readonly needsCommit: boolean } | Refusal> {
+  const nested = await refuseNestedWork(worktree);
+  if (nested !== undefined) return nested;
+  const error =
+    (await reconcile(worktree, options)) ??
+    (await options.beforeStaging?.()) ??
+    (await stageWork(worktree, options.signal));
   if (error !== undefined) return { refused: error };
-  const staged = await changesSince(worktree, 'HEAD');
-  const isMerge = existsSync(gitFile(worktree, 'MERGE_HEAD'));
-  const other = ['MERGE_HEAD', 'REVERT_HEAD'].find((name) => existsSync(gitFile(worktree, name)));
-  const refused =
-    (await nestedRepository(worktree, staged)) ??
-    (other === undefined ? undefined : await leftMarkers(worktree, staged, other));
-  // Git cannot amend during a cherry-pick.
-  const needsCommit = staged.length > 0 || isMerge || existsSync(gitFile(worktree, 'CHERRY_PICK_HEAD'));
-  return refused === undefined ? { needsCommit } : { refused };
-}
-
-function gitFile({ path }: Worktree, name: string): string {
-  return join(gitFolderOf(path) ?? path, name);
+  const [other] = ['MERGE_HEAD', 'CHERRY_PICK_HEAD', 'REVERT_HEAD'].filter((name) =>
+    existsSync(gitFile(worktree, name)),
+  );
+  const refused = other === undefined ? undefined : await leftMarkers(worktree, other);
+  if (refused !== undefined) return { refused };
+  // Git cannot amend during a merge or a cherry-pick.
+  if (other !== undefined && other !== 'REVERT_HEAD') return { needsCommit: true };
+  return { needsCommit: (await changesSince(worktree, 'HEAD')).length > 0 };
 }
 
 function headOf({ place }: Worktree): string {
@@ -211,11 +229,10 @@ async function runCommit(
   await rm(draft, { force: true });
   const options = ['--quiet', '--allow-empty', '--cleanup=whitespace', '--file=-', ...(isAmended ? ['--amend'] : [])];
   try {
-    const { exitCode, output } = await gitIn(worktree, ['commit', signingOption(settings), ...options], {
+    const { exitCode, output } = await gitWithHooks(worktree, ['commit', signingOption(settings), ...options], {
       input: message,
-      hooks: 'configured',
       settings: UTF8_MESSAGES,
-      environment: { ...settings.identity, ...environment },
+      environment: { ...settings.identity, ...environment, ...CHECKPOINT },
       signal,
       timeoutMs,
       exitCodes: [1],

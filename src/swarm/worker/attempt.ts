@@ -249,6 +249,7 @@ class AttemptRun {
           title: record.spec.title,
           prompt: isPrompt(record.spec) ? record.spec.prompt : undefined,
           approvedCommit: record.approvedCommit,
+          answer: followUpOf(record).followUp,
         },
         lastOutput: (record.merge?.result ?? record.last)?.output ?? '',
         runAgent: (message) => agent.run(message),

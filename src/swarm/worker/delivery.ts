@@ -16,7 +16,9 @@ import { isTransient } from '../../workspace/infrastructure.ts';
 import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { uncommittedWork } from '../../workspace/provenance.ts';
+import { setCheckpoint } from '../../workspace/reflog.ts';
 import { pushTask } from '../../workspace/remote.ts';
+import { applyDecisions } from '../../workspace/resolution.ts';
 import { guardCommit, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
@@ -48,6 +50,8 @@ export interface DeliveryOptions {
     readonly prompt: string | undefined;
     /** The commit that a user has approved for merging. */
     readonly approvedCommit: string | undefined;
+    /** The comments of users since the last attempt, whose `KEEP` lines decide conflicts. */
+    readonly answer?: string | undefined;
   };
   readonly spec: WorktreeSpec;
   readonly worktree: TaskWorktree;
@@ -113,6 +117,8 @@ const MAX_AUTOMATIC_MERGES = 20;
 /** Takes the work in a task's worktree through the merge queue. Instances and claimants both use it. */
 export class Delivery {
   readonly #options: DeliveryOptions;
+  /** What was corrected after the agent's git commands, until the agent is told. */
+  #correction: string | undefined;
   readonly #hookFailures = new HookFailures();
   /** The last note about ignored files. */
   #noted = '';
@@ -125,6 +131,7 @@ export class Delivery {
   async open(): Promise<readonly Conflict[]> {
     const { environment, signal, spec, task, worktree } = this.#options;
     const { head } = worktree.place;
+    await applyDecisions(worktree, task.answer ?? '');
     // An earlier attempt may have stopped while its agent was resolving conflicts.
     if (!worktree.isNew || head === undefined) return openConflicts(worktree, { signal });
     const { conflicts } = await catchUpWithHead(worktree, { head, base: spec.base, environment, signal });
@@ -181,8 +188,10 @@ export class Delivery {
     if (rejection) await merger.untilResumed(worktree.place);
     const conflicts = (rejection && (await this.#catchUp())) || [];
     const failure = await this.#runSetup();
-    if (conflicts.length > 0) return conflictText(conflicts);
-    return failure === undefined ? message : [message ?? [], setupText(failure)].flat().join('\n\n');
+    const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [message, failure && setupText(failure)];
+    const correction = this.#correction;
+    this.#correction = undefined;
+    return [correction, ...texts].filter((text) => text !== undefined).join('\n\n') || undefined;
   }
 
   /** For a command: waits for free capacity, and discards its work so that it can run on the merged files. */
@@ -211,12 +220,20 @@ export class Delivery {
       const message = `Your changes could not be committed:\n${outputTail(said)}`;
       return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
     };
-    const lock = await regenerateLockFiles(worktree, { environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS });
-    if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
+    let lock: Awaited<ReturnType<typeof regenerateLockFiles>>;
+    const beforeStaging = async (): Promise<string | undefined> => {
+      lock = await regenerateLockFiles(worktree, { environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS });
+      return lock?.reason;
+    };
+    const onCorrected = (text: string): Promise<void> => {
+      this.#correction = text;
+      return this.#options.note(clip(text, MAX_NOTE_CHARS));
+    };
     const subject = { ...task, id: bareId(task.id) };
     const committed = await guardCommit(worktree, () =>
-      commitTask(worktree, { task: subject, output, environment, signal }),
+      commitTask(worktree, { task: subject, output, environment, signal, beforeStaging, onCorrected }),
     );
+    if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     if ('refused' in committed) {
       const isFinal = 'isFinal' in committed && committed.isFinal === true;
       const reason = isFinal
@@ -236,6 +253,7 @@ export class Delivery {
     const { base, remote } = spec;
     const start = await ownStart(worktree, tip);
     const { commit, reason: held, retry } = await holdBack(this.#options, { commit: tip, start });
+    if (commit !== tip) await setCheckpoint(worktree);
     if (retry !== undefined) return retry;
     const work = await this.#describe(start, commit);
     const findWeakened = async () => (approvedCommit === tip ? [] : this.#weakenedTests(commit));

@@ -3,7 +3,9 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import type { WorktreeSpec } from '../../tasks/command.ts';
 import { clip } from '../../tasks/text.ts';
-import { beginAgain } from '../../workspace/catch-up.ts';
+import { beginAgain, type Conflict, openConflicts } from '../../workspace/catch-up.ts';
+import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
+import { mergeEncryptedFiles } from '../../workspace/filtered-conflicts.ts';
 import { isLockFile } from '../../workspace/lock-files.ts';
 import { commitOf, gitIn } from '../../workspace/place.ts';
 import { revertCommit } from '../../workspace/revert.ts';
@@ -55,7 +57,10 @@ export class RevertRounds {
       const isEmpty = !(await this.#hasWork());
       return { result: done(isEmpty ? 'NO CHANGES: the changes are already undone' : `COMMIT: ${message}`) };
     }
-    if (task.prompt !== undefined) return { message: revertConflictText(conflicts, message) };
+    if (task.prompt !== undefined) {
+      await mergeEncryptedFiles(worktree, signal);
+      return { message: revertConflictText(await openConflicts(worktree, { signal }), message) };
+    }
     // A retry must be able to revert again, on a later head.
     await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal });
     const reason = `the revert conflicts with later work; revert that first, or undo the changes in ${worktree.path}, then retry. Files: ${conflicts.join(', ')}`;
@@ -79,12 +84,13 @@ export class RevertRounds {
 
 const LOCK_ADVICE = 'Do not edit a lock file: restore it from HEAD, and update it with its package manager.';
 
-function revertConflictText(conflicts: readonly string[], message: string): string {
+function revertConflictText(conflicts: readonly Conflict[], message: string): string {
   return [
-    'The revert is applied in this worktree, but it conflicts with later work in the files below.',
+    'The revert ("theirs") is applied in this worktree, but it conflicts with later work ("ours") in the files below.',
     "Resolve each conflict so that the reverted task's changes are gone and the later ones are kept, and remove the markers. Do not run git revert, merge, rebase or stash.",
-    ...conflicts,
-    ...(conflicts.some(isLockFile) ? [LOCK_ADVICE] : []),
+    ...conflicts.map(({ description, file }) => `${quotedPath(file)}\n${description}`),
+    ...(conflicts.some(({ file }) => isLockFile(file)) ? [LOCK_ADVICE] : []),
+    HOW_TO_KEEP,
     `End your final message with:\nCOMMIT: ${message}`,
   ].join('\n');
 }

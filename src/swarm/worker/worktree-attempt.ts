@@ -8,6 +8,7 @@ import { watchCheckout } from '../../workspace/changes.ts';
 import { checkWorktrees, findRepository } from '../../workspace/check.ts';
 import { whyNoDirectory } from '../../workspace/directory.ts';
 import { commitOf } from '../../workspace/place.ts';
+import { withOwnMoves } from '../../workspace/reflog.ts';
 import { catchUp, fetchRun } from '../../workspace/remote.ts';
 import { fetchCommits } from '../../workspace/result-branch.ts';
 import { guardSharedState } from '../../workspace/shared-state/guard.ts';
@@ -58,7 +59,8 @@ export async function openTaskWorktree(spec: WorktreeSpec, location: TaskLocatio
   const { repository, root } = await checkWorktrees(cwd, { base, worktrees });
   const worktree = await openWorktree(await merger.open({ repository, root }), taskId, { onLocked, signal });
   try {
-    if (remote !== undefined && !worktree.isNew) await catchUp(worktree, remote, { signal });
+    if (remote !== undefined && !worktree.isNew)
+      await withOwnMoves(worktree, () => catchUp(worktree, remote, { signal }));
     return worktree;
   } catch (error) {
     worktree.release();

@@ -1,5 +1,6 @@
 import type { Rejection } from '../../tasks/queue-command.ts';
 import type { Conflict } from '../../workspace/catch-up.ts';
+import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
@@ -9,11 +10,18 @@ export const MAX_FEEDBACK_CHARS = 12_000;
 const MAX_PATHS = { message: 40, line: 3 } as const;
 
 export function conflictText(conflicts: readonly Conflict[]): string {
-  const files = conflicts.map(({ file, theirs }) => `${file}, changed by:\n${theirs}`);
+  const files = conflicts
+    .slice(0, MAX_PATHS.message)
+    .map(({ description, file, theirs }) => `${quotedPath(file)}, changed by:\n${theirs}\n${description}`);
+  const others = conflicts.slice(MAX_PATHS.message).map(({ file }) => quotedPath(file));
+  const marked = conflicts.filter(({ hasMarkers }) => hasMarkers).length;
+  const markers = marked === conflicts.length ? ' The files below now contain conflict markers.' : '';
   return [
-    'Other tasks have been merged and changed the same lines as you. The files below now contain conflict markers.',
-    'Resolve each conflict so that both their changes and yours are kept, and remove the markers. Do not run git merge, rebase or stash. Then finish whatever is left of your task.',
+    `Other work ("theirs") has been merged and conflicts with yours ("ours").${markers}`,
+    'Resolve each conflict so that both their changes and yours are kept. Do not run git merge, rebase, reset or stash. Then finish whatever is left of your task.',
+    HOW_TO_KEEP,
     ...files,
+    ...(others.length === 0 ? [] : [`Further conflicts: ${others.join(', ')}`]),
   ].join('\n');
 }
 

@@ -48,13 +48,13 @@ test('a conflict has both sides and their ancestor, and names the commits that c
   await land(repository, 'theirs', { 'a.txt': LINES.replace('one', 'first').replace('two', 'theirs') });
   const { head } = await land(repository, 'other', { 'b.txt': 'b\n' });
   const conflicts = [{ file: 'a.txt', theirs: expect.stringMatching(/^\w+ Do theirs$/) }];
-  expect(await catchUpWithHead(worktree, { head, base })).toEqual({ conflicts });
+  expect(await catchUpWithHead(worktree, { head, base })).toMatchObject({ conflicts });
   expect(read(worktree.path, 'a.txt')).toMatch(/<{7} .*\nours\n\|{7} .*\ntwo\n={7}\ntheirs\n>{7} /);
 
   worktree.release();
   const again = await openWorktree({ ...repository.place, head }, 't');
-  expect(await openConflicts(again)).toEqual(conflicts);
-  expect(await catchUpWithHead(again, { head, base })).toEqual({ conflicts });
+  expect(await openConflicts(again)).toMatchObject(conflicts);
+  expect(await catchUpWithHead(again, { head, base })).toMatchObject({ conflicts });
   write(again.path, { 'a.txt': LINES.replace('one', 'first').replace('two', 'both') });
   const resolved = await committed(again);
   expect(await ownPaths(head)).toEqual(['a.txt']);
@@ -158,7 +158,7 @@ test("the agent resolves a conflict between head and base, and the user's change
   const { repository, head, worktree, commit } = await runningTask();
   const user = LINES.replace('one', 'user').replace('three', 'user');
   const base = repository.commit({ 'a.txt': user, 'user.txt': 'u\n' });
-  expect(await catchUpWithHead(worktree, { head, base })).toEqual({
+  expect(await catchUpWithHead(worktree, { head, base })).toMatchObject({
     conflicts: [{ file: 'a.txt', theirs: expect.stringContaining(base.slice(0, 7)) }],
   });
   const resolved = commit({ 'a.txt': user.replace('user', 'both') });

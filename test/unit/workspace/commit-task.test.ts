@@ -1,6 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { catchUpWithHead } from '../../../src/workspace/catch-up.ts';
 import { checkRepository } from '../../../src/workspace/check.ts';
 import { commitTask, recentSubjects } from '../../../src/workspace/commit.ts';
 import { changeRecord } from '../../../src/workspace/record.ts';
@@ -103,8 +104,10 @@ test('takes the messages of the agent, cleans them and adds no commit', async ()
 
 test('never rewrites a commit of the user', async () => {
   const { commit, git, message, repository } = await openTask();
+  repository.git('checkout', '--quiet', '-b', 'feature');
   const theirs = repository.commit({ 'b.txt': 'b' });
-  git('merge', '--quiet', '--ff-only', 'main');
+  repository.git('checkout', '--quiet', 'main');
+  git('merge', '--quiet', '--ff-only', 'feature');
   await commit();
   expect(git('rev-parse', 'HEAD^')).toBe(theirs);
   expect(message()).toBe(`Add a greeting\n\n${TRAILER}`);
@@ -148,14 +151,15 @@ test('restores the trailer and removes control characters after a hook has repla
 test.each(['raft-manager', 'the agent'])(
   'a conflict with the base counts as work when %s concludes it',
   async (who) => {
-    const { commit, edit, git, repository } = await openTask();
+    const { commit, edit, git, repository, worktree } = await openTask();
     edit('head');
     git('commit', '--quiet', '--all', '-m', 'landed');
     git('branch', '--force', 'raft/r1/result', 'HEAD');
     const base = repository.commit({ 'a.txt': 'base' });
-    git('merge', '--quiet', '--no-commit', '--strategy=ours', base);
-    if (who === 'the agent') git('commit', '--quiet', '--no-edit');
-    const outcome = await commit();
+    await catchUpWithHead(worktree, { head: git('rev-parse', 'HEAD'), base });
+    edit('head');
+    if (who === 'the agent') git('commit', '--quiet', '--all', '--no-edit');
+    const outcome = await commit('KEEP OURS: a.txt');
     expect(outcome).toEqual({ commit: git('rev-parse', 'HEAD') });
     expect(git('rev-parse', 'HEAD^2')).toBe(base);
     expect(await commit()).toEqual(outcome);

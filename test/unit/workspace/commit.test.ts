@@ -39,14 +39,8 @@ const REFUSED: readonly Refused[] = [
       git(join(path, 'app'), 'add', '.');
       git(join(path, 'app'), 'commit', '--quiet', '-m', 'x');
     },
-    refused: /^app: cannot commit the files of a nested git repository/,
+    refused: /^work in a nested git repository cannot be merged: app has commits/,
     fix: (_, { path }) => rmSync(join(path, 'app/.git'), { recursive: true }),
-  },
-  {
-    why: 'the agent left the branch',
-    prepare: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', '-b', 'feature'),
-    refused: /on branch feature.*git switch raft\/r1\/task\/t/,
-    fix: ({ in: git }, { path }) => git(path, 'checkout', '--quiet', 'raft/r1/task/t'),
   },
   {
     why: 'a rebase has not ended',

@@ -28,7 +28,7 @@ test('a conflict is brought to the agent with both sides, and ends with its next
   const theirs = await finish(place, 'theirs', { 'a.txt': 'one\ntheirs\n', 'b.txt': 'theirs\n' });
   const [head, base] = [git('rev-parse', 'raft/r1/result'), git('rev-parse', 'main')];
   const { conflicts } = await catchUpWithHead(ours, { head, base });
-  expect(conflicts).toEqual([{ file: 'a.txt', theirs: expect.stringMatching(/^\w+ work$/) }]);
+  expect(conflicts).toMatchObject([{ file: 'a.txt', theirs: expect.stringMatching(/^\w+ work$/) }]);
   expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   expect(await commitWork(ours, 'x')).toEqual({ refused: expect.stringContaining('remain in a.txt') });
   write(ours.path, { 'a.txt': 'one\nours\n||||||| 9bde562\ntwo\ntheirs\n' });
