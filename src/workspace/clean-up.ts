@@ -16,7 +16,14 @@ import { removeAll } from './remove-all.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
 import { releaseSharedState } from './shared-state/guard.ts';
 import { taskOf } from './task-start.ts';
-import { type CommitState, hasUnmerged, inspectFolder, judgeTips, type TaskTip } from './task-state.ts';
+import {
+  type CommitState,
+  type FolderWork,
+  hasUnmerged,
+  inspectFolder,
+  judgeTips,
+  type TaskTip,
+} from './task-state.ts';
 import { MERGE_FOLDER, stateOf, type TaskWorktree } from './worktree.ts';
 
 /** Worktree and branch of a task, or of the result of a run. */
@@ -208,9 +215,9 @@ async function cleanRun(repository: string, options: RunToClean): Promise<Cleane
   const archived: Cleaned['archived'][number][] = [];
   for (const found of entries) {
     const { record: _, risk: _risk, ...entry } = found;
-    const { archive, reason } = await removeOne(repository, found, options);
+    const { archive, holder = entry.usedBy, reason } = await removeOne(repository, found, options);
     if (archive !== undefined) archived.push({ run, ...archive });
-    if (reason !== undefined) kept.push({ ...entry, reason });
+    if (reason !== undefined) kept.push({ ...entry, usedBy: holder, reason });
     else if (entry.usedAt !== null) removed.push(entry);
   }
   const keep = (reason: KeptRun['reason']): CleanedRun => ({
@@ -230,6 +237,8 @@ interface Removal {
   /** Why the folder stays. */
   readonly reason?: string;
   readonly archive?: TaskArchive;
+  /** The process that has locked it since it was listed. */
+  readonly holder?: number | null;
 }
 
 /** Removes the folder of one entry. */
@@ -243,7 +252,9 @@ async function removeOne(repository: string, found: Found, { active, force, resu
   if (!force && path !== null && resumable.has(branch) && (await uncommittedWork({ path, record })).length > 0) {
     return { reason: 'its task is unfinished and has ignored files' };
   }
-  const release = await lockOneOf([record], { timeoutMs: 0 });
+  const release = await lockOneOf([record], { timeoutMs: 0 }).catch(ifCode('DATA_LOCKED'));
+  // Its worker may be removing it right now.
+  if (release === undefined) return { reason: 'it is in use', holder: holderOf(record) ?? null };
   try {
     return await removeFolder(repository, record);
   } finally {
@@ -317,12 +328,22 @@ async function readTips(repository: string, entries: readonly Located[], refs: R
   const tips: TaskTip[] = [];
   for (const { branch, path, record, task } of entries) {
     if (task === null) continue;
-    const folder = path === null ? { head: undefined } : await inspectFolder(repository, { path, record });
+    const folder = path === null ? { head: undefined } : await tryInspect(repository, { path, record });
     if ('risk' in folder) uncommitted.set(task, folder.risk);
     const commits = 'risk' in folder ? [] : distinct([refs.get(`refs/heads/${branch}`), folder.head]);
     tips.push(...commits.map((commit) => ({ taskId: task, commit, record })));
   }
   return { tips, uncommitted };
+}
+
+/** A worktree that cannot be read, or that its worker removes meanwhile, must not fail the listing of the others. */
+async function tryInspect(repository: string, folder: Pick<TaskWorktree, 'path' | 'record'>): Promise<FolderWork> {
+  try {
+    return await inspectFolder(repository, folder);
+  } catch (error) {
+    if (!(error instanceof SwarmError || isSystemError(error))) throw error;
+    return existsSync(folder.path) ? { risk: `it cannot be read: ${error.message}` } : { head: undefined, ignored: [] };
+  }
 }
 
 /** Combines the states of a task's branch and HEAD. `isLanded` refers to the result. */

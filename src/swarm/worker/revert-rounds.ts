@@ -1,4 +1,5 @@
 /** The part of a task with `WorktreeSpec.reverts` that needs no agent. */
+
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import type { WorktreeSpec } from '../../tasks/command.ts';
@@ -11,6 +12,7 @@ import { commitOf, gitIn } from '../../workspace/place.ts';
 import { revertCommit } from '../../workspace/revert.ts';
 import { ownStart } from '../../workspace/task-start.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
+import { prepareForUpdate } from './worktree-archive.ts';
 
 interface RevertOptions {
   readonly spec: WorktreeSpec;
@@ -49,7 +51,10 @@ export class RevertRounds {
     };
     if (await this.#hasWork()) return task.prompt === undefined ? { result: done('') } : { message: undefined };
     const { head } = worktree.place;
-    if (!worktree.isNew && head !== undefined) await beginAgain(worktree, { head, base: spec.base, signal });
+    if (!worktree.isNew && head !== undefined) {
+      await prepareForUpdate(worktree, head);
+      await beginAgain(worktree, { head, base: spec.base, signal });
+    }
     const { conflicts, message, tree } = await revertCommit(worktree, this.#commit, { remote: spec.remote, signal });
     this.#tree = tree;
     if (conflicts.length === 0) {

@@ -83,6 +83,15 @@ test('what setup does is no work, and a later setup takes none of the work', asy
   expect(existsSync(worktree.path)).toBe(false);
 });
 
+test("the user's work in an included repository is not the agent's", async () => {
+  const { git, place, sh, top } = withSubmodule();
+  sh(top, 'echo tmp/ >.worktreeinclude; git init -q tmp/a; touch tmp/a/draft');
+  const worktree = await openWorktree({ ...place, head: git('rev-parse', 'HEAD') }, 't');
+  expect(existsSync(join(worktree.path, 'tmp/a/draft'))).toBe(true);
+  expect(await nestedWork(worktree)).toEqual([]);
+  worktree.release();
+});
+
 test("a filter in a nested repository's configuration does not run", async () => {
   const { found, sh, worktree } = await opened();
   sh(`git clone -q "$LIB" tmp/a; cd tmp/a; git config filter.x.clean 'touch ../ran; cat'

@@ -1,0 +1,78 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { listArchives } from '../../../../src/workspace/archive.ts';
+import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
+import { read, write } from '../../../support/workspace/repository.ts';
+import { withSubmodule } from '../../../support/workspace/submodule.ts';
+import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
+
+const files = { '.gitignore': 'tmp/\n' };
+const writes =
+  (written: Readonly<Record<string, string>>, answer = ''): Script =>
+  ({ cwd }) => {
+    write(cwd, written);
+    return answer;
+  };
+
+test.each([6, 5])('a merged task has its ignored files archived, except build output (level %i)', async (level) => {
+  const steps = { setup: 'mkdir -p tmp; echo 1 >tmp/config; echo 1 >tmp/made', verify: 'echo $$ >tmp/built' };
+  const swarm = new WorktreeSwarm({ files, level, ...steps });
+  const { a } = await swarm.work({ a: writes({ 'b.txt': '', 'tmp/notes': 'n', 'tmp/built': '', 'tmp/config': '2' }) });
+  await swarm.stop('agent-1');
+  const [{ task: _task, ...archive } = { task: '' }] = await listArchives(swarm.repository.top, 'r1');
+  expect(archive).toMatchObject({ files: 2, bytes: 2, paths: ['tmp/config', 'tmp/notes'] });
+  expect([a?.merged, a?.archived]).toEqual([true, level === 6 ? archive : undefined]);
+  expect(existsSync(join(swarm.repository.place.root, 'r1', 'a'))).toBe(false);
+});
+
+test('a task without changes names its archive', async () => {
+  const swarm = new WorktreeSwarm({ files });
+  const { a } = await swarm.work({ a: writes({ 'tmp/report': 'r' }, 'NO CHANGES: see the report') });
+  expect(read(a?.archived?.location ?? '', 'tmp/report')).toBe('r');
+});
+
+test("an ignored file is archived before another task's file replaces it", async () => {
+  const swarm = new WorktreeSwarm({ files, agents: 2 });
+  const task =
+    (own: string): Script =>
+    ({ cwd }, round) => {
+      write(cwd, { 'a.txt': own, ...(round === 1 && { [`tmp/${own}`]: 'tracked', [`tmp/${1 - Number(own)}`]: own }) });
+      swarm.repository.in(cwd, 'add', '--force', `tmp/${own}`);
+      return '';
+    };
+  const { a, b } = await swarm.work({ a: task('0'), b: task('1') });
+  expect([a?.merged, b?.merged]).toEqual([true, true]);
+  expect([read(a?.archived?.location ?? '', 'tmp/1'), read(b?.archived?.location ?? '', 'tmp/0')]).toEqual(['0', '1']);
+});
+
+function submoduleSwarm() {
+  const swarm = new WorktreeSwarm();
+  const { git, sh, top } = withSubmodule(swarm.repository);
+  const worktree = { run: 'r1', base: git('rev-parse', 'HEAD'), setup: 'git submodule -q update --init' };
+  const runs =
+    (script: string): Script =>
+    ({ cwd }) =>
+      sh(cwd, script);
+  return { git, runs, sh, swarm, top, worktree };
+}
+
+test.each([
+  { why: 'leaves staging to the worker', stage: '' },
+  { why: 'stages everything', stage: 'git add --all' },
+])('an update of a submodule lands without clones, and stays when a concurrent task $why', async ({ stage }) => {
+  const { git, runs, sh, swarm, top, worktree } = submoduleSwarm();
+  const newer = sh(top, 'cd "$LIB"; git commit -q --allow-empty -m newer; git rev-parse HEAD');
+  const clones = 'git clone -q "$LIB" clone; git init -q empty';
+  const bump = runs(`echo bump >a.txt; git -C lib checkout -q ${newer}; ${clones}; touch lib/a.log`);
+  // The first attempt of `b` sets up its worktree before the update; the second conflicts with it.
+  const other: Script = ({ cwd }, round) =>
+    round === 1 ? { outcome: 'failed', reason: 'later', next: 'park' } : sh(cwd, `echo b >a.txt; ${stage}`);
+  await swarm.work({ b: other }, { b: { worktree } });
+  await swarm.work({ a: bump }, { a: { worktree } });
+  await swarm.execute({ kind: 'retry', taskId: 'b' });
+  const { a, b } = await swarm.settled();
+  expect(swarm.told.get('b')?.at(-1)).toContain('conflict');
+  expect([a?.merged, b?.merged, a?.archived?.paths]).toEqual([true, true, ['lib/a.log']]);
+  expect(git('ls-tree', 'raft/r1/result', 'lib', 'clone', 'empty')).toBe(`160000 commit ${newer}\tlib`);
+});
