@@ -252,9 +252,9 @@ export class Delivery {
     const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, worktree } = this.#options;
     const { base, remote } = spec;
     const start = await ownStart(worktree, tip);
-    const { commit, reason: held, retry } = await holdBack(this.#options, { commit: tip, start });
+    const { commit, reason: held, warning } = await holdBack(this.#options, { commit: tip, start });
     if (commit !== tip) await setCheckpoint(worktree);
-    if (retry !== undefined) return retry;
+    if (warning !== undefined) return { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning };
     const work = await this.#describe(start, commit);
     const findWeakened = async () => (approvedCommit === tip ? [] : this.#weakenedTests(commit));
     if (held !== undefined) {

@@ -1,21 +1,31 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 import { hostname } from 'node:os';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import type { WorktreeSpec } from '../../tasks/command.ts';
 import { HELD_BACK } from '../../tasks/decision.ts';
 import { clip } from '../../tasks/text.ts';
 import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
-import type { DeliveryOptions, Retry } from './delivery.ts';
+import type { TaskWorktree } from '../../workspace/worktree.ts';
 
-type Options = Pick<DeliveryOptions, 'isRequested' | 'note' | 'report' | 'signal' | 'spec' | 'task' | 'worktree'>;
+/** See `DeliveryOptions`. */
+interface Options {
+  readonly task: { readonly prompt: string | undefined; readonly approvedCommit: string | undefined };
+  readonly spec: WorktreeSpec;
+  readonly worktree: TaskWorktree;
+  readonly signal: AbortSignal;
+  isRequested?(commit: string): Promise<boolean>;
+  report(text: string): void;
+  note(text: string): Promise<void>;
+}
 
-export interface Screening {
+interface Screening {
   /** The commit to deliver. Its history may have been squashed. */
   readonly commit: string;
   /** Set if the agent must be told first. */
-  readonly retry?: Retry;
+  readonly warning?: { readonly reason: string; readonly message: string };
   /** Set if the commit needs approval. */
   readonly reason?: string;
 }
@@ -45,7 +55,7 @@ export async function holdBack(options: Options, work: Record<'commit' | 'start'
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
   if (task.prompt !== undefined && (await isFirstWarning(options, subjects))) {
     const message = agentText(findings);
-    return { commit, retry: { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', reason, message } };
+    return { commit, warning: { reason, message } };
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...listed(findings)];
