@@ -235,8 +235,7 @@ export class Delivery {
     );
     if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     if ('refused' in committed) {
-      const isFinal = 'isFinal' in committed && committed.isFinal === true;
-      const reason = isFinal
+      const reason = committed.isFinal
         ? firstLine(committed.refused)
         : this.#hookFailures.reasonForReview(committed.refused, this.#options.spec);
       if (reason !== undefined) return { kind: 'needs-review', code: 'COMMIT_REFUSED', reason };

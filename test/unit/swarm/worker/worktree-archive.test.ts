@@ -57,6 +57,16 @@ function submoduleSwarm() {
   return { git, runs, sh, swarm, top, worktree };
 }
 
+test('a commit in a submodule goes back to the agent, then to review, and stays', async () => {
+  const { runs, sh, swarm, top, worktree } = submoduleSwarm();
+  const { a } = await swarm.work({ a: runs('git -C lib commit -q --allow-empty -m mine') }, { a: { worktree } });
+  expect(swarm.told.get('a')).toEqual([undefined, expect.stringContaining('lib has commits that exist nowhere else')]);
+  expect(a).toMatchObject({ state: 'parked', code: 'COMMIT_REFUSED', reason: expect.stringContaining('lib has') });
+  await swarm.stop('agent-1');
+  const { kept } = await cleanWorktrees(top);
+  expect(sh(kept[0]?.path ?? '', 'git -C lib log -1 --format=%s')).toBe('mine');
+});
+
 test.each([
   { why: 'leaves staging to the worker', stage: '' },
   { why: 'stages everything', stage: 'git add --all' },
