@@ -19,6 +19,7 @@ import {
   editTree,
   hasChange,
   isFile,
+  statIn,
   textOf,
   unmergedPaths,
   type Version,
@@ -39,6 +40,8 @@ export interface Transfer {
    * - `resolved-merge`: likewise, but git has shown its conflicts to the agent.
    */
   readonly kind: 'restore' | 'merge' | 'resolved-merge';
+  /** Paths that still have the markers of an earlier merge of `to`. */
+  readonly marked?: ReadonlySet<string>;
 }
 
 export interface Plan {
@@ -58,6 +61,7 @@ interface File {
 
 /** The merge that does the transfer for the staged files; undefined if they need none. */
 export async function planTransfer(worktree: Worktree, transfer: Transfer): Promise<Plan | undefined> {
+  await trackAgain(worktree, transfer);
   const ours = (await gitIn(worktree, ['write-tree'])).stdout.trim();
   const files = await readFiles(worktree, transfer, ours);
   const changed = files.filter(({ fork, to }) => to !== fork);
@@ -66,8 +70,8 @@ export async function planTransfer(worktree: Worktree, transfer: Transfer): Prom
   );
   const kept = new Map<string, Version>();
   for (const file of files) {
-    if (file.staged === file.to || (await isUpToDate(worktree, file, { ...transfer, hasTarget })))
-      kept.set(file.path, file.to);
+    const isMerged = file.staged === file.to || transfer.marked?.has(file.path);
+    if (isMerged || (await isUpToDate(worktree, file, { ...transfer, hasTarget }))) kept.set(file.path, file.to);
   }
   if (kept.size === files.length) return undefined;
   const lacking = changed.filter(
@@ -75,6 +79,16 @@ export async function planTransfer(worktree: Worktree, transfer: Transfer): Prom
   );
   const base = await editTree(worktree, transfer.from, kept);
   return { sides: { base, ours, theirs: transfer.to }, doubtful: hasTarget ? lacking.map(({ path }) => path) : [] };
+}
+
+/** A mixed reset leaves the target's new files untracked, and staging skips those that are ignored. */
+async function trackAgain(worktree: Worktree, { from, to }: Transfer): Promise<void> {
+  const added = [...(await changesBetween(worktree, from, to))].filter(([path, change]) => {
+    return change.from === undefined && statIn(worktree, path)?.isDirectory() === false;
+  });
+  if (added.length === 0) return;
+  const input = added.map(([path]) => `${path}\0`).join('');
+  await gitIn(worktree, ['update-index', '--add', '--replace', '-z', '--stdin'], { input });
 }
 
 async function readFiles(

@@ -104,8 +104,8 @@ async function sortBases(
   const moves = reflog.moves.filter(({ from, to }) => from !== to);
   const resets = new Set(moves.filter(isReset).flatMap(({ from, to }) => [from, to]));
   const histories = [now, ...[...resets].map((id) => historyOf(commits, id))];
-  // A commit changes no file, also if it replaces the start.
-  const hasMoved = !reflog.isComplete || moves.some(({ message }) => !message.startsWith('commit'));
+  // A commit changes no file, also if it replaces the start. The switch to an orphan branch has no entry.
+  const hasMoved = !reflog.isComplete || moves.some(({ message }) => !/^commit(?! \(initial\))/.test(message));
   const forwarded = moves.filter(({ message }) => /^(?:merge|pull).*: Fast-forward/.test(message)).map(({ to }) => to);
   const incomingBases = merging.flatMap((id) => historyOf(commits, id).bases);
   const brought = new Set([...incomingBases, ...now.bases.filter((id) => id !== now.first || forwarded.includes(id))]);

@@ -3,7 +3,14 @@ import { existsSync } from 'node:fs';
 import { hasCode } from '../protocol/errors.ts';
 import { rm, writeFile } from '../shell/files.ts';
 import { combinedMessage } from './commit-message.ts';
-import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeConflicts } from './conflict-record.ts';
+import {
+  type ConflictRecord,
+  pathsOf,
+  readConflicts,
+  recordMerge,
+  recordUnmerged,
+  writeConflicts,
+} from './conflict-record.ts';
 import { quotedPath } from './conflict-text.ts';
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
 import { isTransient } from './infrastructure.ts';
@@ -25,7 +32,7 @@ import {
   readReflog,
   setCheckpoint,
 } from './reflog.ts';
-import { checkResolutions } from './resolution.ts';
+import { checkResolutions, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
 import { stageWork } from './stage.ts';
 import { isAncestor, type LogEntry } from './task-start.ts';
@@ -164,12 +171,15 @@ class Rebuild {
       merging.includes(commit) ||
       reflog.moves.some(({ message }) => /^commit \(merge\)|^[^:]*\(continue\)/.test(message)) ||
       (commit === incoming && reflog.moves.every(({ message }) => message.startsWith('commit')));
+    const record = this.#options.isIntact ? undefined : await readConflicts(this.#worktree);
+    const open = record === undefined ? [] : await unresolved(this.#worktree, record);
+    const marked = new Set(open.flatMap(({ conflict, why }) => (why === 'markers' ? pathsOf(conflict) : [])));
     for (const [at, commit] of merged.entries()) {
       if (commit === incoming && this.#options.isIntact) continue;
       const fork = await forkOf(this.#worktree, commit, checkpoint);
       const kind = isShown(commit) ? 'resolved-merge' : 'merge';
       const correction = `The worktree lacked changes of ${commit.slice(0, 12)} after the agent's git commands, so that commit was merged again.`;
-      if (!(await this.#transfer({ from: fork, to: commit, fork, lastSound, kind }, correction)))
+      if (!(await this.#transfer({ from: fork, to: commit, fork, lastSound, kind, marked }, correction)))
         return merged.slice(0, at + 1);
     }
     return merged;

@@ -7,7 +7,7 @@ import { gitIn, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 import type { TaskWorktree } from './worktree.ts';
 
-const ACTION = 'raft-manager';
+const ACTION = 'raft-manager checkpoint';
 
 /** The environment of a git command after which HEAD is known to be right: its reflog entry is a checkpoint. */
 export const CHECKPOINT = { GIT_REFLOG_ACTION: ACTION };
@@ -83,7 +83,7 @@ export function hasOnlyCommits({ isComplete, moves }: Reflog): boolean {
 
 /** Makes HEAD the checkpoint. From then on git keeps the reflog, also if `core.logAllRefUpdates` is off. */
 export async function setCheckpoint(worktree: Worktree): Promise<void> {
-  await gitIn(worktree, ['update-ref', '--create-reflog', '-m', `${ACTION}: checkpoint`, 'HEAD', 'HEAD']);
+  await gitIn(worktree, ['update-ref', '--create-reflog', '-m', `${ACTION}: up to date`, 'HEAD', 'HEAD']);
 }
 
 /** Runs `move`, and sets a checkpoint if it has moved HEAD, so that this is not taken for the agent's doing. */

@@ -133,12 +133,20 @@ export async function applyDecisions(worktree: Worktree, text: string): Promise<
     const choice = pathsOf(conflict)
       .map((path) => choices.get(path))
       .find((one) => one !== undefined);
-    if (choice === 'ours' || choice === 'theirs')
-      for (const entry of conflict.entries) await keepSide(worktree, { conflict, entry }, choice);
-    if (choice !== undefined || conflict.kind !== 'undone')
-      conflicts.push(choice === undefined ? conflict : { ...conflict, isDecided: true });
+    if (choice !== undefined) await keep(worktree, conflict, choice);
+    if (choice !== undefined) conflicts.push({ ...conflict, isDecided: true });
+    else if (conflict.kind !== 'undone') conflicts.push(conflict);
   }
   await writeConflicts(worktree, { ...record, conflicts });
+}
+
+async function keep(worktree: Worktree, conflict: StoredConflict, choice: Side | 'current'): Promise<void> {
+  if (choice !== 'current') {
+    for (const entry of conflict.entries) await keepSide(worktree, { conflict, entry }, choice);
+  } else if (conflict.kind === 'submodule') {
+    // `git add` fails on a conflicting submodule that is not checked out.
+    await setEntries(worktree, await versionsInWorktree(worktree, pathsOf(conflict)));
+  }
 }
 
 async function keepSide(
