@@ -84,8 +84,9 @@ function listOf(keys: readonly string[]): string {
 
 /** `ours`: new values that point into a worktree. `replaced`: those that they overwrote. `isChanged`: apart from that. */
 function differenceOf(key: string, { is, was, worktrees }: Record<'is' | 'was' | 'worktrees', readonly string[]>) {
-  const section = key.slice(0, key.lastIndexOf('.'));
-  const ours = is.filter((value) => !was.includes(value) && pointsInto(worktrees, `${section} ${value}`));
+  // Users set it to review a worktree, and it does no harm when that is gone.
+  const suspects = key === 'safe.directory' ? [] : is;
+  const ours = suspects.filter((value) => !was.includes(value) && pointsInto(worktrees, value));
   const others = is.filter((value) => !ours.includes(value));
   const replaced = ours.length > 0 && others.length === 0 ? was : [];
   const isChanged = JSON.stringify([...others, ...replaced]) !== JSON.stringify(was) && !isRoutine(key, was);

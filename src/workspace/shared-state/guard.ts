@@ -134,13 +134,13 @@ async function checkOnce(
   const active = [...all].filter(([, { kind }]) => kind !== 'idle');
   const running = new Map(active.filter(([key, one]) => key !== record && isRunning(key, one)));
   if (own !== undefined && repair !== undefined) addFindings(store, [own.run], await repair(own));
-  const worktrees = [...new Set([...all.values()].flatMap(({ path }) => [path, realPath(path)]))];
-  const found = await reconcile({ repository, store, worktrees, isBusy: running.size > 0 });
-  if (found === 'unsettled' && !isLast) return false;
   const runs = active.map(([, one]) => one.run);
   const hasClient = [...running.values()].some(({ kind }) => kind === 'client');
   const told = run === undefined ? runs : [...runs, run];
   addFindings(store, told, [...(hasClient ? [] : removePlaceholder(common)), ...staleLocks(common)]);
+  const worktrees = [...new Set([...all.values()].flatMap(({ path }) => [path, realPath(path)]))];
+  const found = await reconcile({ repository, store, worktrees, isBusy: running.size > 0 });
+  if (found === 'unsettled' && !isLast) return false;
   if (found !== 'unsettled') {
     addFindings(store, told, found.repaired);
     // What changed while nothing of ours ran is the user's.

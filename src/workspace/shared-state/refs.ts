@@ -25,7 +25,11 @@ export function refsFingerprint(common: string): string {
   return hashOf(stamps.join('\n'));
 }
 
-/** `OBJECT NAME` lines. The name of each stash entry is `stash`. `earlier`: the previous result; undefined before the first task, when all entries are the user's. */
+/**
+ * `OBJECT NAME` lines. The name of each stash entry is `stash`.
+ *
+ * `earlier`: the previous result; undefined before the first task, when all entries are the user's.
+ */
 export async function readUserRefs(repository: string, earlier: string | undefined): Promise<string> {
   const asked = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads', 'refs/tags', 'refs/stash'];
   const refs = parseRefs((await gitAt({ repository }, asked)).stdout);
