@@ -37,7 +37,10 @@ test("an ignored file is archived before another task's file replaces it", async
   const task =
     (own: string): Script =>
     ({ cwd }, round) => {
-      write(cwd, { 'a.txt': own, ...(round === 1 && { [`tmp/${own}`]: 'tracked', [`tmp/${1 - Number(own)}`]: own }) });
+      write(cwd, {
+        'a.txt': round === 1 ? own : 'both',
+        ...(round === 1 && { [`tmp/${own}`]: 'tracked', [`tmp/${1 - Number(own)}`]: own }),
+      });
       swarm.repository.in(cwd, 'add', '--force', `tmp/${own}`);
       return '';
     };
@@ -77,7 +80,7 @@ test.each([
   const bump = runs(`echo bump >a.txt; git -C lib checkout -q ${newer}; ${clones}; touch lib/a.log`);
   // The first attempt of `b` sets up its worktree before the update; the second conflicts with it.
   const other: Script = ({ cwd }, round) =>
-    round === 1 ? { outcome: 'failed', reason: 'later', next: 'park' } : sh(cwd, `echo b >a.txt; ${stage}`);
+    round === 1 ? { outcome: 'failed', reason: 'later', next: 'park' } : sh(cwd, `echo ${round} >a.txt; ${stage}`);
   await swarm.work({ b: other }, { b: { worktree } });
   await swarm.work({ a: bump }, { a: { worktree } });
   await swarm.execute({ kind: 'retry', taskId: 'b' });
