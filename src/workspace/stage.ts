@@ -145,16 +145,8 @@ function linesOf(files: readonly Named[]): string {
   return files.map(({ quoted }) => `${quoted.replace(/\/("?)$/, '$1')}\n`).join('');
 }
 
-export interface StagedChange {
-  readonly path: string;
-  readonly isNewRepository: boolean;
-}
-
-/** Differences between a commit and the index. */
-export async function changesSince(worktree: Worktree, commit: string): Promise<readonly StagedChange[]> {
-  const { stdout } = await gitIn(worktree, ['diff-index', '--cached', '--raw', '--no-renames', '-z', commit]);
-  const fields = stdout.split('\0');
-  return fields.flatMap((path, at) =>
-    at % 2 === 0 ? [] : [{ path, isNewRepository: /^:000000 160000/.test(fields[at - 1] ?? '') }],
-  );
+/** The paths that differ between a commit and the index. */
+export async function changesSince(worktree: Worktree, commit: string): Promise<readonly string[]> {
+  const args = ['diff-index', '--cached', '--name-only', '--no-renames', '--ignore-submodules=none', '-z', commit];
+  return (await gitIn(worktree, args)).stdout.split('\0').filter((path) => path !== '');
 }
