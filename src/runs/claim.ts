@@ -163,6 +163,7 @@ async function tryToComplete(
   }
   const feedback = await feedbackOf(delivery, verdict);
   await attempt.save();
+  if (verdict.kind === 'retry') await verdict.onTold?.();
   const text = `${claim.taskId} is not completed and stays claimed.\n${feedback}\nWorktree: ${path}`;
   return new SwarmError(verdict.kind === 'commented' ? 'NEW_COMMENTS' : verdict.code, lines(text), { path });
 }

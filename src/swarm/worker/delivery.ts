@@ -107,6 +107,8 @@ export interface Retry extends CheckFailure {
   readonly message: string;
   /** Present if the merge queue has returned it. */
   readonly rejection?: Rejection;
+  /** Must be called when the agent has received `message`. Until then, a later attempt sends it again. */
+  onTold?(): Promise<void>;
 }
 
 type RoundResult = Pick<ExecutionResult, 'output'> & Partial<Pick<ExecutionResult, 'exitCode' | 'usage'>>;

@@ -25,7 +25,7 @@ interface Screening {
   /** The commit to deliver. Its history may have been squashed. */
   readonly commit: string;
   /** Set if the agent must be told first. */
-  readonly warning?: { readonly reason: string; readonly message: string };
+  readonly warning?: { readonly reason: string; readonly message: string; onTold(): Promise<void> };
   /** Set if the commit needs approval. */
   readonly reason?: string;
 }
@@ -54,8 +54,8 @@ export async function holdBack(options: Options, work: Record<'commit' | 'start'
   const reason = `${HELD_BACK}${summary(findings)}`;
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
   if (task.prompt !== undefined && (await isFirstWarning(options, subjects))) {
-    const message = agentText(findings);
-    return { commit, warning: { reason, message } };
+    const onTold = () => recordWarning(options, subjects);
+    return { commit, warning: { reason, message: agentText(findings), onTold } };
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...listed(findings)];
@@ -71,18 +71,23 @@ export async function missingApproval(options: Options): Promise<string | undefi
   const { spec, task, worktree } = options;
   const { approvedCommit: commit } = task;
   if (commit === undefined || spec.remote === undefined || (await commitOf(worktree.place, commit))) return undefined;
-  if (!(await isFirstWarning(options, [`missing ${commit}`]))) return undefined;
+  const subjects = [`missing ${commit}`];
+  if (!(await isFirstWarning(options, subjects))) return undefined;
+  await recordWarning(options, subjects);
   const push = `git push --force ${spec.remote} ${worktree.branch}`;
   return `the approved commit ${commit.slice(0, 12)} was not pushed and is not on ${hostname()}. Run "${push}" on the machine that has it, then retry; otherwise a retry starts the task again`;
 }
 
-/** Records a warning about `subjects`. False if one of them was the subject of an earlier warning. */
+/** False if one of `subjects` was the subject of an earlier warning. */
 async function isFirstWarning({ worktree }: Options, subjects: readonly string[]): Promise<boolean> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   const earlier = new Set(warnings.flat());
-  if (warnings.length >= MAX_WARNINGS || subjects.some((subject) => earlier.has(subject))) return false;
+  return warnings.length < MAX_WARNINGS && !subjects.some((subject) => earlier.has(subject));
+}
+
+async function recordWarning({ worktree }: Options, subjects: readonly string[]): Promise<void> {
+  const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
-  return true;
 }
 
 function agentText(findings: readonly Finding[]): string {

@@ -155,7 +155,9 @@ export class WorktreeAttempt {
     const reason = clip(verdict.reason, MAX_LINE_CHARS);
     if (task.prompt !== undefined) {
       report(`${reason}; sending feedback to the agent\n`);
-      return this.#runAgent(await this.#delivery.feedback(verdict));
+      const result = await this.#runAgent(await this.#delivery.feedback(verdict));
+      if (result.outcome === 'completed') await verdict.onTold?.();
+      return result;
     }
     report(`${reason}; rerunning the command on the merged files\n`);
     await this.#delivery.beginAgain();

@@ -64,6 +64,15 @@ test('the agent is told once, also across attempts, and an approval survives a c
   expect(swarm.repository.git('show', 'raft/r1/result:config.js', 'raft/r1/result:a.txt')).toBe(`${TOKEN}both`);
 });
 
+test('a warning whose round has failed is repeated', async () => {
+  const swarm = new WorktreeSwarm();
+  const failure = { outcome: 'failed', exitCode: 1, reason: 'crashed', next: 'park' } as const;
+  await swarm.work({ a: (execution, round) => (round === 2 ? failure : leaks(execution, round)) });
+  await swarm.execute({ kind: 'retry', taskId: 'a' });
+  expect((await swarm.settled()).a).toMatchObject({ state: 'parked', reason: REASON });
+  expect(swarm.told.get('a')?.map((text = '') => text.includes('config.js:1'))).toEqual([false, true, false, true]);
+});
+
 test('a command is parked at once, and another machine says how it gets the approved commit', async () => {
   const swarm = new WorktreeSwarm({ machines: 'several', agents: 2 });
   const { repository } = swarm;
