@@ -68,7 +68,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/unit\/architecture\.test\.ts$/, 'architecture'],
   [/^test\/security\/attacks\/swarm\.test\.ts$/, 'attacks'],
   [/^test\/e2e\/browser\//, 'board'],
-  [/^test\/correctness\/chaos\//, 'chaos'],
+  [/^test\/correctness\/(chaos|repositories)\//, 'chaos'],
   [/^test\/correctness\/conformance\//, 'conformance'],
   [/^test\/e2e\/agent-clients\//, 'client'],
   [/^test\/e2e\/install\//, 'install'],

@@ -1,0 +1,238 @@
+/** Generates a repository, a plan, the behaviour of its agents, and crashes from a seed. */
+import { Chance } from '../../support/simulation/chance.ts';
+
+/** Each shape with the probability that a scenario has it. */
+const SHAPE_ODDS = {
+  'ignore-rules': 0.8,
+  'included-secret': 0.6,
+  'odd-names': 0.5,
+  'crlf-blob': 0.3,
+  submodule: 0.3,
+  package: 0.3,
+  hook: 0.3,
+  'ignored-hooks-path': 0.35,
+  'untracked-files': 0.5,
+  'uncommitted-changes': 0.2,
+  'user-commit': 0.5,
+  'setup-writes-tracked': 0.4,
+  'setup-writes-untracked': 0.6,
+  'setup-writes-ignored': 0.5,
+  'setup-writes-dependencies': 0.4,
+  'setup-installs-hook': 0.2,
+  'verify-writes-tracked': 0.4,
+  'verify-writes-untracked': 0.4,
+  'verify-writes-ignored': 0.4,
+  'verify-writes-dependencies': 0.4,
+  'merge-history': 0.5,
+  into: 0.6,
+} as const;
+
+export type Shape = keyof typeof SHAPE_ODDS;
+
+/** Actions that must not keep a task from completing. */
+const EDITS = [
+  'write',
+  'write-binary',
+  'write-link',
+  'delete',
+  'rename',
+  'chmod',
+  'write-in-setup-directory',
+  'write-ignored',
+  'add-ignore-rule',
+  'remove-ignore-rules',
+  'install-dependency',
+  'link-dependencies',
+  'git-config',
+  'install-hook',
+] as const;
+
+const GIT_COMMANDS = [
+  'add',
+  'commit',
+  'amend',
+  'reset',
+  'squash-onto-main',
+  'squash-onto-result',
+  'rebase-onto-main',
+  'rebase-onto-result',
+  'switch',
+  'detach',
+  'stash',
+] as const;
+
+/** Actions that the agent must be told about. The task completes only if the agent corrects them. */
+const MISTAKES = [
+  'copy-secret',
+  'write-private-key',
+  'write-large-file',
+  'link-outside',
+  'nest-repository',
+  'commit-in-submodule',
+  'fail-verify',
+  'fail-hook',
+  'depend-on-ignored',
+] as const;
+
+export type GitCommand = (typeof GIT_COMMANDS)[number];
+export type Mistake = (typeof MISTAKES)[number];
+export type Edit = (typeof EDITS)[number] | 'leave-placeholders';
+export type Action = Edit | GitCommand | Mistake;
+
+/** An action needs one of these shapes. */
+const NEEDS: Partial<Record<Action, readonly Shape[]>> = {
+  'write-in-setup-directory': ['setup-writes-untracked'],
+  'write-ignored': ['ignore-rules'],
+  'remove-ignore-rules': ['ignore-rules'],
+  'depend-on-ignored': ['ignore-rules'],
+  'copy-secret': ['included-secret'],
+  'commit-in-submodule': ['submodule'],
+  'fail-hook': ['hook', 'ignored-hooks-path'],
+};
+
+const CONFLICTS = ['text', 'binary', 'delete-modify', 'rename', 'mode', 'link'] as const;
+export type Conflict = (typeof CONFLICTS)[number];
+
+const CRASH_POINTS = ['setup', 'agent', 'follow-up', 'hook', 'clean-setup', 'verify', 'git'] as const;
+/** About as many git commands as follow the last agent call of a run that lands. */
+const MAX_GIT_STEP = 120;
+
+/**
+ * - `agent`: after `step` actions.
+ * - `follow-up`: the first one of any task, before (step 0) or after (step 1) the agent reacts to it.
+ * - `git`: before the product's git command number `step`, counted from the end of the task's first agent call.
+ * - the others: when that script first runs for the task, after it has written its files.
+ */
+export interface Point {
+  readonly at: (typeof CRASH_POINTS)[number];
+  readonly task?: string;
+  readonly step?: number;
+}
+
+/** `run`: every process. `worker`: the instance that has started the script. `client`: only the agent's program. */
+const VICTIMS = ['run', 'worker', 'client'] as const;
+
+export interface Crash extends Point {
+  readonly victim: (typeof VICTIMS)[number];
+}
+
+export interface TaskScript {
+  readonly id: string;
+  readonly actions: readonly Action[];
+  /** What the agent does about the mistakes and conflicts that a follow-up names. */
+  readonly feedback: 'follows' | 'ignores';
+}
+
+export interface Scenario {
+  readonly seed: number;
+  readonly shapes: readonly Shape[];
+  readonly tasks: readonly TaskScript[];
+  /** Between the first two tasks. */
+  readonly conflicts: readonly Conflict[];
+  readonly crashes: readonly Crash[];
+  /** When the user commits on `main`, with the shape `user-commit`. */
+  readonly userCommit: Point;
+}
+
+export function generate(seed: number): Scenario {
+  const chance = new Chance(seed);
+  const shapes = drawShapes(chance.stream('shapes'));
+  const tasks = drawTasks(chance.stream('tasks'), shapes);
+  const rest = chance.stream('events');
+  const conflicts = rest.shuffle(CONFLICTS).slice(0, rest.pick([0, 0, 1, 1, 1, 2]));
+  const crashes = rest
+    .shuffle(CRASH_POINTS)
+    .filter((at) => at !== 'hook' || shapes.includes('hook') || shapes.includes('ignored-hooks-path'))
+    .filter((at) => at !== 'follow-up' || conflicts.length > 0 || tasks.some(hasMistake))
+    .slice(0, rest.pick([0, 1, 1, 2, 2, 3]))
+    .map((at) => drawCrash(rest, at, tasks));
+  const { actions, id } = rest.pick(tasks);
+  const userCommit = { at: 'agent', task: id, step: rest.integer(0, actions.length >> 1) } as const;
+  return { seed, shapes, tasks, conflicts, crashes, userCommit };
+}
+
+function hasMistake({ actions }: TaskScript): boolean {
+  return MISTAKES.some((mistake) => actions.includes(mistake));
+}
+
+function drawShapes(chance: Chance): readonly Shape[] {
+  const shapes = (Object.keys(SHAPE_ODDS) as Shape[]).filter((shape) => chance.happens(SHAPE_ODDS[shape]));
+  return shapes.filter((shape) => !/^included-|-ignored$/.test(shape) || shapes.includes('ignore-rules'));
+}
+
+function drawTasks(chance: Chance, shapes: readonly Shape[]): readonly TaskScript[] {
+  const ids = ['t1', 't2', 't3', 't4'].slice(0, chance.integer(3, 4));
+  // Only a run whose tasks all complete lands, so at most one agent ignores feedback, and in most scenarios none.
+  const stubborn = chance.happens(0.4) ? chance.pick(ids) : undefined;
+  const ruleEditor = chance.pick(ids);
+  return ids.map((id) => {
+    const isPossible = (action: Action): boolean =>
+      (NEEDS[action]?.some((shape) => shapes.includes(shape)) ?? true) &&
+      (action !== 'remove-ignore-rules' || id === ruleEditor);
+    const draw = (choices: readonly Action[], count: number) =>
+      chance.shuffle(choices.filter(isPossible)).slice(0, count);
+    const actions = chance.shuffle([
+      ...draw(EDITS, chance.integer(1, 5)),
+      ...draw(GIT_COMMANDS, chance.integer(0, 2)),
+      ...draw(MISTAKES, chance.pick(id === stubborn ? [0, 1, 1] : [0, 0, 1, 1, 2])),
+    ]);
+    // A sandbox hides its placeholders from the agent's commands, so no command follows them.
+    if (chance.happens(0.15)) actions.push('leave-placeholders');
+    return { id, actions, feedback: id === stubborn ? 'ignores' : 'follows' };
+  });
+}
+
+function drawCrash(chance: Chance, at: Point['at'], tasks: readonly TaskScript[]): Crash {
+  // The work of other tasks may never reach a hook or the merge queue.
+  const { actions, id: task } = chance.pick(tasks.filter(({ feedback }) => feedback === 'follows'));
+  const victim = chance.pick(VICTIMS.filter((one) => one !== 'client' || at === 'agent' || at === 'follow-up'));
+  if (at === 'follow-up') return { at, step: chance.integer(0, 1), victim };
+  if (at === 'agent') return { at, task, step: chance.integer(1, actions.length), victim };
+  return { at, task, ...(at === 'git' && { step: chance.integer(1, MAX_GIT_STEP) }), victim };
+}
+
+/** Everything that the fixed seeds must cover. */
+export const FEATURES: readonly string[] = [
+  ...Object.keys(SHAPE_ODDS),
+  ...['linear-history', 'no-target', 'landing', 'landing-after-user-commit', 'leave-placeholders'],
+  ...[...EDITS, ...GIT_COMMANDS, ...MISTAKES],
+  ...CONFLICTS.map((kind) => `${kind}-conflict`),
+  ...['resolved-conflict', 'ignored-conflict', 'ignored-mistake'],
+  ...CRASH_POINTS.map((at) => `crash-in-${at}`),
+  ...VICTIMS.map((victim) => `crash-of-${victim}`),
+];
+
+export function featuresOf({ conflicts, crashes, shapes, tasks }: Scenario): ReadonlySet<string> {
+  const stubborn = tasks.find(({ feedback }) => feedback === 'ignores');
+  const isRival = tasks.slice(0, 2).some((task) => task === stubborn);
+  const lands = shapes.includes('into') && !shapes.includes('uncommitted-changes') && stubborn === undefined;
+  const derived = {
+    'linear-history': !shapes.includes('merge-history'),
+    'no-target': !shapes.includes('into'),
+    landing: lands,
+    'landing-after-user-commit': lands && shapes.includes('user-commit'),
+    'resolved-conflict': conflicts.length > 0 && !isRival,
+    'ignored-conflict': conflicts.length > 0 && isRival,
+    'ignored-mistake': stubborn !== undefined && hasMistake(stubborn),
+  };
+  return new Set([
+    ...shapes,
+    ...Object.entries(derived).flatMap(([feature, applies]) => (applies ? feature : [])),
+    ...tasks.flatMap((task) => (task === stubborn ? [] : task.actions)),
+    ...conflicts.map((kind) => `${kind}-conflict`),
+    ...crashes.flatMap(({ at, victim }) => [`crash-in-${at}`, `crash-of-${victim}`]),
+  ]);
+}
+
+export function describeScenario({ conflicts, crashes, seed, shapes, tasks, userCommit }: Scenario): string {
+  const point = ({ at, step, task = 'any task' }: Point): string =>
+    `${at} of ${task}${step === undefined ? '' : `, step ${step}`}`;
+  return [
+    `seed ${seed}`,
+    `shapes: ${shapes.join(' ')}`,
+    ...tasks.map(({ actions, feedback, id }) => `${id} (${feedback} feedback): ${actions.join(' ')}`),
+    ...conflicts.map((kind) => `conflict of t1 and t2: ${kind}`),
+    ...crashes.map((crash) => `kill the ${crash.victim} in ${point(crash)}`),
+    ...(shapes.includes('user-commit') ? [`the user commits in ${point(userCommit)}`] : []),
+  ].join('\n');
+}
