@@ -71,21 +71,24 @@ test('a commit in a submodule goes back to the agent, then to review, and stays'
 });
 
 test.each([
-  { why: 'leaves staging to the worker', stage: '' },
-  { why: 'stages everything', stage: 'git add --all' },
-])('an update of a submodule lands without clones, and stays when a concurrent task $why', async ({ stage }) => {
-  const { git, runs, sh, swarm, top, worktree } = submoduleSwarm();
-  const newer = sh(top, 'cd "$LIB"; git commit -q --allow-empty -m newer; git rev-parse HEAD');
-  const clones = 'git clone -q "$LIB" clone; git init -q empty';
-  const bump = runs(`echo bump >a.txt; git -C lib checkout -q ${newer}; ${clones}; touch lib/a.log`);
-  // The first attempt of `b` sets up its worktree before the update; the second conflicts with it.
-  const other: Script = ({ cwd }, round) =>
-    round === 1 ? { outcome: 'failed', reason: 'later', next: 'park' } : sh(cwd, `echo ${round} >a.txt; ${stage}`);
-  await swarm.work({ b: other }, { b: { worktree } });
-  await swarm.work({ a: bump }, { a: { worktree } });
-  await swarm.execute({ kind: 'retry', taskId: 'b' });
-  const { a, b } = await swarm.settled();
-  expect(swarm.told.get('b')?.at(-1)).toContain('conflict');
-  expect([a?.merged, b?.merged, a?.archived?.paths]).toEqual([true, true, ['lib/a.log']]);
-  expect(git('ls-tree', 'raft/r1/result', 'lib', 'clone', 'empty')).toBe(`160000 commit ${newer}\tlib`);
-});
+  { why: 'checked it out without setup', stage: 'test -e lib/.git || git submodule -q update --init', hasSetup: false },
+  { why: 'stages everything', stage: 'git add --all', hasSetup: true },
+])(
+  'an update of a submodule lands without clones, and stays when a concurrent task $why',
+  async ({ hasSetup, stage }) => {
+    const { git, runs, sh, swarm, top, worktree } = submoduleSwarm();
+    const newer = sh(top, 'cd "$LIB"; git commit -q --allow-empty -m newer; git rev-parse HEAD');
+    const clones = 'git clone -q "$LIB" clone; git init -q empty';
+    const bump = runs(`echo bump >a.txt; git -C lib checkout -q ${newer}; ${clones}; touch lib/a.log`);
+    // The first attempt of `b` sets up its worktree before the update; the second conflicts with it.
+    const other: Script = ({ cwd }, round) =>
+      round === 1 ? { outcome: 'failed', reason: 'later', next: 'park' } : sh(cwd, `echo ${round} >a.txt; ${stage}`);
+    await swarm.work({ b: other }, { b: { worktree: hasSetup ? worktree : { run: 'r1', base: worktree.base } } });
+    await swarm.work({ a: bump }, { a: { worktree } });
+    await swarm.execute({ kind: 'retry', taskId: 'b' });
+    const { a, b } = await swarm.settled();
+    expect(swarm.told.get('b')?.at(-1)).toContain('conflict');
+    expect([a?.merged, b?.merged, a?.archived?.paths]).toEqual([true, true, ['lib/a.log']]);
+    expect(git('ls-tree', 'raft/r1/result', 'lib', 'clone', 'empty')).toBe(`160000 commit ${newer}\tlib`);
+  },
+);
