@@ -69,18 +69,8 @@ export async function asSetup<T>(worktree: Folder, run: () => Promise<T>): Promi
   const known = await finishSetup(worktree, await load(worktree));
   const [{ untracked }, status] = await Promise.all([scanFiles(worktree), readStatus(worktree)]);
   // The agent may have staged files of other writers.
-  const files = await entriesOf([...new Set([...known.files.keys(), ...untracked])], (path) => {
-    const entry = known.files.get(path);
-    const file = new FileState(worktree, path);
-    if (entry !== undefined && !file.exists) return undefined;
-    const { isEdited, writer } = attribute(entry, file);
-    if (writer === 'sandbox') return undefined;
-    return entry === undefined || writer === 'agent'
-      ? { writer: 'agent' }
-      : isEdited
-        ? { writer: entry.writer }
-        : entry;
-  });
+  const paths = [...new Set([...known.files.keys(), ...untracked])];
+  const files = await entriesOf(paths, (path) => updated(known.files.get(path), new FileState(worktree, path)));
   const started = { files, beforeSetup: status.map(({ path }) => path) };
   await save(worktree, started);
   try {
@@ -88,6 +78,14 @@ export async function asSetup<T>(worktree: Folder, run: () => Promise<T>): Promi
   } finally {
     await finishSetup(worktree, started);
   }
+}
+
+/** The entry of a file after the agent's turn; undefined if it needs none. */
+function updated(entry: Entry | undefined, file: FileState): Entry | undefined {
+  const { isEdited, writer } = attribute(entry, file);
+  if (writer === 'sandbox' || (entry !== undefined && !file.exists)) return undefined;
+  if (entry === undefined || writer === 'agent') return { writer: 'agent' };
+  return isEdited ? { writer: entry.writer } : entry;
 }
 
 /** Finishes the record of a `setup` that was killed, and removes the placeholders of a killed sandbox. */

@@ -2,12 +2,13 @@ import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
 import { Pauses } from './changes.ts';
 import { isInOneOf, markedFolders, namedFolderOf } from './dependency-folders.ts';
-import { staleSubmodules, strayRepositories } from './nested-repositories.ts';
+import { strayRepositories } from './nested-repositories.ts';
 import { type Listed, listFiles, unquote } from './path-scan.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { readAttribution, type Writer } from './provenance.ts';
 import { readRecord } from './record.ts';
 import { exclude } from './setup-changes.ts';
+import { restoreSubmodules } from './stale-submodules.ts';
 import { refreshUnchanged } from './unchanged-files.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
@@ -53,21 +54,6 @@ export async function stageWork(worktree: Worktree, signal: AbortSignal | undefi
   const updated = await gitIn(worktree, ['add', '--update', ...paths], { signal, exitCodes: [1, 128] });
   const { exitCode, output } = (updated.exitCode === 0 && (await update(['--add', '--replace'], own))) || updated;
   return exitCode === 0 ? undefined : output.trim();
-}
-
-/**
- * Returns the submodules that the agent has not moved. A merge changes only their gitlinks, which `git add --all` reverts:
- * these are restored. `starts`: as in the worktree's record.
- */
-async function restoreSubmodules(worktree: Folder, starts: readonly string[]): Promise<readonly string[]> {
-  const stale = await staleSubmodules(worktree);
-  const [start, before] = starts;
-  if (stale.length === 0 || start === undefined || before === undefined) return stale;
-  const diff = ['diff-index', '--cached', '--name-only', '--ignore-submodules=none', '-z', before, '--', ...stale];
-  const changed = (await gitIn(worktree, ['--literal-pathspecs', ...diff])).stdout.split('\0');
-  const reverted = stale.filter((path) => !changed.includes(path));
-  if (reverted.length > 0) await gitIn(worktree, ['--literal-pathspecs', 'reset', '--quiet', start, '--', ...reverted]);
-  return stale;
 }
 
 /** The untracked files that `stageWork` would add, without other repositories. Changes nothing. */

@@ -127,6 +127,17 @@ test.each([
   expect(await writtenBy(task.worktree, 'include')).toEqual(['.env']);
 });
 
+test('a commit in a submodule that the agent has staged and then discarded is not committed', async () => {
+  const repository = new TestRepository();
+  repository.commit({ 'a.txt': '1' });
+  repository.git('-c', 'protocol.file.allow=always', 'submodule', 'add', repository.top, 'library');
+  repository.git('branch', 'raft/r1/result', repository.commit({}));
+  const task = await opened(repository);
+  await task.setup('git -c protocol.file.allow=always submodule update --init');
+  task.agent('git -C library commit --allow-empty -m own; touch new; git add -A; git -C library reset --hard HEAD~');
+  expect(await task.changes()).toEqual(['A new']);
+});
+
 test("a second setup takes none of the agent's files", async () => {
   const task = await opened(await startedRun({ 'a.txt': '1' }));
   await task.setup('echo 1 >made; echo 1 >edited');
