@@ -39,6 +39,8 @@ export interface Stage {
   reach(shell: RemoteShell, point: Point): Promise<void>;
 }
 
+const namesConflict = (followUp: string): boolean => followUp.includes(CONTESTED) && /conflict/i.test(followUp);
+
 export class Scripts {
   readonly #stage: Stage;
   /** Resolves the wait of the first task that has changed the contested files. */
@@ -71,7 +73,7 @@ export class Scripts {
     const prompt = readFileSync(shell.argument, 'utf8');
     const followUp = prompt.match(/^follow-up: .*$/gm)?.join('\n') ?? '';
     ledger.trace.push(`${id} is called in attempt ${shell.attempt} ${followUp.slice(0, 600)}`);
-    if (task.isSubmitted && !followUp.includes(CONTESTED)) {
+    if (task.isSubmitted && !namesConflict(followUp)) {
       ledger.violations.push(`4: the agent of ${id} was called although its commit was submitted and not rejected`);
     }
     task.inbox += followUp;
@@ -130,7 +132,7 @@ export class Scripts {
     const { task } = editor;
     const followUp = task.inbox;
     task.inbox = '';
-    if (followUp.includes(CONTESTED) && !this.#hasConflicted) {
+    if (namesConflict(followUp) && !this.#hasConflicted) {
       this.#hasConflicted = true;
       task.hasConflicted = true;
       for (const kind of scenario.conflicts) task.problems.add(conflictProblem(kind));
