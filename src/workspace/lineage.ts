@@ -26,7 +26,7 @@ export interface Lineage {
   readonly visited: readonly { readonly state: string; readonly fork: string }[];
   /** The commits that the task's commit must contain besides the checkpoint's: later results, and branches that it merges. */
   readonly merged: readonly string[];
-  /** Copies of the commits of other tasks. */
+  /** Copies of the commits of other tasks or of the user. */
   readonly picked: readonly LogEntry[];
   /** The latest commit that has only the task's work on top of `baseline`. */
   readonly lastSound: string;
@@ -82,7 +82,9 @@ export async function readLineage(worktree: TaskWorktree, position: Position): P
   const picks = reflog.moves.filter(({ message }) => /^(?:cherry-pick|commit \(cherry-pick\)):/.test(message));
   const isPicked = ({ id, tasks }: LogEntry): boolean =>
     tasks.some((task) => task.startsWith(`${place.run}/`)) && picks.some(({ to }) => to === id);
-  const picked = added.filter((entry) => isOfOther(entry) && isPicked(entry)).reverse();
+  const replayed = await replayedCommits(context);
+  const isCopy = (entry: LogEntry): boolean => (isOfOther(entry) ? isPicked(entry) : replayed.has(entry.id));
+  const picked = added.filter(isCopy).reverse();
   const kept = await Promise.all(before.bases.map((id) => now.bases.includes(id) || isAncestor(place, id, head)));
   const bases = before.bases.toSorted().join();
   return {
@@ -92,8 +94,21 @@ export async function readLineage(worktree: TaskWorktree, position: Position): P
     picked,
     lastSound: lastSoundOf(position, (id) => historyOf(commits, id).bases.toSorted().join() === bases),
     isSound: !kept.includes(false) && !hasStray && picked.length === 0,
-    own: added.filter((entry) => !isOfOther(entry)).map(({ id }) => id),
+    own: added.filter((entry) => !isOfOther(entry) && !isCopy(entry)).map(({ id }) => id),
   };
+}
+
+/** A second rebase copies the commits of the user that the first one has put under the task's. Returns the copies in HEAD. */
+async function replayedCommits(context: Context): Promise<ReadonlySet<string>> {
+  const { commits, head, reflog, worktree } = context;
+  const starts = reflog.moves.filter(({ message }) => /^(?:rebase|pull)[^:]*: checkout /.test(message));
+  const copies = new Set<string>();
+  for (const onto of new Set(starts.slice(0, -1).map(({ to }) => to))) {
+    if (commits.has(onto) || (await roleOf(context, onto)) !== 'upstream') continue;
+    const { stdout } = await gitIn(worktree, ['rev-list', '--cherry', `${onto}...${head}`, '--']);
+    for (const [, id = ''] of stdout.matchAll(/^=(\w+)$/gm)) copies.add(id);
+  }
+  return copies;
 }
 
 /** Sorts the commits of others at which the worktree has been. `hasStray`: HEAD has one that the task must not bring. */

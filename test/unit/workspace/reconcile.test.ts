@@ -60,6 +60,7 @@ test.each([
   'git reset -q --hard $start^; own',
   'own; save; git reset -q --soft $result; save',
   'own; save; git rebase -q main',
+  'own; save; git rebase -q main; git rebase -q $result',
   'own; save; git pull -q --no-rebase . main',
   'own; save; git merge -q -s ours $result',
   'own; git add -A; git commit -q --amend --no-edit',
