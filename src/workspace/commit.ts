@@ -54,6 +54,8 @@ export type CommitOutcome = { readonly commit: string | undefined } | Refusal;
 interface Refusal {
   readonly refused: string;
   readonly isFinal?: boolean;
+  /** To be called when the agent has received `refused`. */
+  readonly onTold?: () => Promise<void>;
 }
 
 type MessageState = NonNullable<WorktreeRecord['message']>;
@@ -238,13 +240,19 @@ async function runCommit(
       exitCodes: [1],
     });
     if (exitCode === 0) return undefined;
-    const reason = output.trim() || 'A git hook rejected the commit without printing a reason.';
+    const reason = withHeadline(output.trim()) || 'A git hook rejected the commit without printing a reason.';
     return { output: reason, isAboutMessage: existsSync(draft) };
   } catch (error) {
     if (!hasCode(error, 'TIMEOUT')) throw error;
     const output = `The repository's git hooks timed out after ${timeoutMs / 1000} s. Output:\n${error.details.output}`;
     return { output, isAboutMessage: false };
   }
+}
+
+/** The first line is what the user sees. Hook managers print their progress before the error. */
+function withHeadline(output: string): string {
+  const error = /^.*(?:\u2716|\[FAILED\]|\berror\b).*$/im.exec(output);
+  return error === null || error.index === 0 ? output : `${error[0].trim()}\n${output}`;
 }
 
 interface Finish {

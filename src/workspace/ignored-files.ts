@@ -25,17 +25,27 @@ async function untrackedIn(worktree: Folder): Promise<readonly string[]> {
  * only. Installed packages and caches come last.
  */
 export async function missingFrom(clean: Folder, worktree: Folder): Promise<readonly string[]> {
-  const folders = { own: worktree.path, clean: clean.path };
+  const attributionOf = await readAttribution(worktree);
+  const isCopy = (path: string): boolean => {
+    const { isEdited, writer } = attributionOf(path);
+    return writer === 'include' && !isEdited;
+  };
+  const folders = { own: worktree.path, clean: clean.path, isCopy };
   const found: string[] = [];
   for (const entry of await untrackedIn(worktree))
     found.push(...(await differences(entry.replace(/\/$/, ''), folders)));
   return [...found.filter((path) => !isDependencyPath(path)), ...found.filter(isDependencyPath)];
 }
 
-async function differences(path: string, folders: Record<'own' | 'clean', string>): Promise<readonly string[]> {
+interface Compared extends Record<'own' | 'clean', string> {
+  /** True for an unchanged copy from the user's checkout, such as a git hook, which a clean checkout does not need. */
+  isCopy(path: string): boolean;
+}
+
+async function differences(path: string, folders: Compared): Promise<readonly string[]> {
   const [here, there] = [join(folders.own, path), join(folders.clean, path)];
   const [own, other] = await Promise.all([statOf(here), statOf(there)]);
-  if (own === undefined) return [];
+  if (own === undefined || folders.isCopy(path)) return [];
   if (!own.isDirectory()) {
     // Tools rewrite their caches, so only a missing file counts there.
     const isCompared = own.isFile() && other?.isFile() === true && !isDependencyPath(path);
@@ -45,11 +55,12 @@ async function differences(path: string, folders: Record<'own' | 'clean', string
   const isMissing = other?.isDirectory() !== true;
   if (isMissing && isDependencyPath(folder)) return [folder];
   const found: string[] = [];
-  for (const name of (await readdir(here).catch(ifUnreadable))?.sort() ?? []) {
+  const names = (await readdir(here).catch(ifUnreadable))?.sort() ?? [];
+  for (const name of names) {
     found.push(...(await differences(folder + name, folders)));
     if (found.length > MAX_FILES_OF_FOLDER) return [folder];
   }
-  return isMissing && found.length === 0 ? [folder] : found;
+  return isMissing && names.length === 0 ? [folder] : found;
 }
 
 const ifUnreadable = ifCode('ENOENT', 'ENOTDIR', 'EACCES');

@@ -69,7 +69,7 @@ export async function nestedWork(worktree: Surroundings): Promise<readonly Neste
  */
 export async function refuseNestedWork(
   worktree: Surroundings,
-): Promise<{ readonly refused: string; readonly isFinal: boolean } | undefined> {
+): Promise<{ readonly refused: string; readonly isFinal: boolean; onTold(): Promise<void> } | undefined> {
   const work = await nestedWork(worktree);
   if (work.length === 0) return undefined;
   const found = work.map(({ path, summary }) => `${asPath(path)} has ${summary}`);
@@ -83,8 +83,7 @@ export async function refuseNestedWork(
   ].join('\n');
   const told = digest(refused);
   const isFinal = (await stateOf(worktree)).told === told;
-  await changeState(worktree, { told });
-  return { refused, isFinal };
+  return { refused, isFinal, onTold: () => changeState(worktree, { told }) };
 }
 
 /** Runs `setup`, or copies included files, and records what that does in nested repositories as not the agent's work. */

@@ -241,7 +241,7 @@ export class Delivery {
         ? firstLine(committed.refused)
         : this.#hookFailures.reasonForReview(committed.refused, this.#options.spec);
       if (reason !== undefined) return { kind: 'needs-review', code: 'COMMIT_REFUSED', reason };
-      return refuse(committed.refused, committed.refused);
+      return { ...refuse(committed.refused, committed.refused), ...present({ onTold: committed.onTold }) };
     }
     return committed.commit ?? this.#withoutChange(output);
   }

@@ -2,6 +2,8 @@ import { chmodSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { missingProgramIn, packageOfHooks } from '../../../src/workspace/hook-programs.ts';
+import { missingFrom } from '../../../src/workspace/ignored-files.ts';
+import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { commitWork, read, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 import { WorktreeSwarm } from '../swarm/worker/worktree-swarm.ts';
@@ -63,6 +65,26 @@ test.each<Case>([
   const outcome = await commitWork(worktree);
   worktree.release();
   expect(outcome).toMatchObject(isGuarded ? { refused: 'rejected' } : { commit: expect.any(String) });
+});
+
+test("a rejection starts with the error, and not with a hook manager's progress", async () => {
+  const repository = await startedRun({
+    '.husky/pre-commit': 'echo "[STARTED] tasks"; echo "a.txt: error: bad"; exit 1',
+  });
+  installHusky(repository);
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { 'a.txt': 'a' });
+  expect(await commitWork(worktree)).toEqual({ refused: 'a.txt: error: bad\n[STARTED] tasks\na.txt: error: bad' });
+  worktree.release();
+});
+
+test('the copied hooks are not named as a cause when verify fails', async () => {
+  const repository = await startedRun({ '.gitignore': 'notes' });
+  installHusky(repository);
+  const [worktree, clean] = [await openWorktree(repository.place, 't'), await openCheckout(repository.place)];
+  write(worktree.path, { notes: 'own' });
+  expect(await missingFrom(clean, worktree)).toEqual(['notes']);
+  for (const { release } of [worktree, clean]) release();
 });
 
 test('commits whose hook runs lint-staged do not overlap', async () => {
