@@ -51,11 +51,17 @@ async function differences(path: string, folders: Compared): Promise<readonly st
     const isCompared = own.isFile() && other?.isFile() === true && !isDependencyPath(path);
     return other === undefined || (isCompared && !(await haveSameContent(here, there))) ? [path] : [];
   }
-  const folder = `${path}/`;
-  const isMissing = other?.isDirectory() !== true;
+  return differencesIn(`${path}/`, { ...folders, isMissing: other?.isDirectory() !== true });
+}
+
+/** `isMissing`: the clean checkout has no such directory. */
+async function differencesIn(
+  folder: string,
+  { isMissing, ...folders }: Compared & { readonly isMissing: boolean },
+): Promise<readonly string[]> {
   if (isMissing && isDependencyPath(folder)) return [folder];
   const found: string[] = [];
-  const names = (await readdir(here).catch(ifUnreadable))?.sort() ?? [];
+  const names = (await readdir(join(folders.own, folder)).catch(ifUnreadable))?.sort() ?? [];
   for (const name of names) {
     found.push(...(await differences(folder + name, folders)));
     if (found.length > MAX_FILES_OF_FOLDER) return [folder];
