@@ -1,10 +1,10 @@
 /** Combines the start of a task with the user's commits, where no commit has both. */
 import { join } from 'node:path';
 import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
-import type { GitRun } from '../shell/git.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 import { isAncestor, ownStart } from './task-start.ts';
+import { isFile, modeOf, objectOf, type Sides, setEntries, unmergedPaths, type Version } from './versions.ts';
 
 /**
  * The tree or commit that the work up to `commit` is compared with. If the task itself has merged its base, this is its
@@ -22,42 +22,26 @@ export async function baselineOf(worktree: Worktree, commit: string): Promise<st
     const run = { environment: { GIT_INDEX_FILE: join(folder, 'index') } };
     const fork = (await gitIn(worktree, ['merge-base', start, base])).stdout.trim();
     await gitIn(worktree, ['read-tree', '-i', '-m', '--aggressive', fork, start, base], run);
-    const entries: string[] = [];
-    for (const [path, stages] of await unmergedIn(worktree, run)) {
-      // Mode 0 removes all stages of the path.
-      entries.push(`0 ${'0'.repeat(base.length)}\t${path}\0`);
-      const [, , theirs] = stages;
-      if (theirs === undefined) continue;
-      entries.push(`${theirs.mode} ${(await mergeBlobs(worktree, stages, folder)) ?? theirs.blob}\t${path}\0`);
+    const entries = new Map<string, Version>();
+    for (const [path, sides] of await unmergedPaths(worktree, run)) {
+      const merged = await mergeBlobs(worktree, sides, folder);
+      entries.set(path, merged === undefined ? sides.theirs : `${modeOf(sides.theirs)} ${merged}`);
     }
-    await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input: entries.join('') });
+    await setEntries(worktree, entries, run);
     return (await gitIn(worktree, ['write-tree'], run)).stdout.trim();
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-/** The ancestor's, our and their version of a path; undefined where it does not exist. */
-type Stages = ({ readonly mode: string; readonly blob: string } | undefined)[];
-
-async function unmergedIn(worktree: Worktree, run: Partial<GitRun>): Promise<ReadonlyMap<string, Stages>> {
-  const { stdout } = await gitIn(worktree, ['ls-files', '--unmerged', '-z'], run);
-  const paths = new Map<string, Stages>();
-  for (const [, mode = '', blob = '', stage, path = ''] of stdout.matchAll(/(\d+) (\w+) ([123])\t([^\0]+)\0/g)) {
-    const stages = paths.get(path) ?? [undefined, undefined, undefined];
-    stages[Number(stage) - 1] = { mode, blob };
-    paths.set(path, stages);
-  }
-  return paths;
-}
-
 /** Undefined unless all three versions are text files. */
-async function mergeBlobs(worktree: Worktree, stages: Stages, folder: string): Promise<string | undefined> {
+async function mergeBlobs(worktree: Worktree, sides: Sides, folder: string): Promise<string | undefined> {
   const files: string[] = [];
-  for (const stage of stages) {
-    if (stage === undefined || !stage.mode.startsWith('100')) return undefined;
+  for (const version of [sides.base, sides.ours, sides.theirs]) {
+    const blob = objectOf(version);
+    if (blob === undefined || !isFile(version)) return undefined;
     const file = join(folder, String(files.length));
-    await writeFile(file, (await gitIn(worktree, ['cat-file', 'blob', stage.blob])).stdout, { mode: 0o600 });
+    await writeFile(file, (await gitIn(worktree, ['cat-file', 'blob', blob])).stdout, { mode: 0o600 });
     files.push(file);
   }
   const [ancestor = '', ours = '', theirs = ''] = files;

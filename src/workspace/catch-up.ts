@@ -55,7 +55,7 @@ export async function catchUpWithHead(
     const conflicts = await openConflicts(worktree, { signal });
     if (conflicts.length > 0 || !(await isConcluded(worktree, open))) return { conflicts };
   }
-  await checkOnCourse(worktree);
+  await checkOnCourse(worktree, open);
   await writeConflicts(worktree, undefined);
   if ((await output(worktree, ['rev-list', '--max-count=1', head, base, '^HEAD', '--'], signal)) === '') {
     // The branch came from another machine, and may build on `base`.
@@ -88,9 +88,11 @@ async function isConcluded(worktree: TaskWorktree, record: ConflictRecord | unde
 }
 
 /** An interrupted round may have left the worktree anywhere, also on a branch of the user. */
-async function checkOnCourse(worktree: TaskWorktree): Promise<void> {
+async function checkOnCourse(worktree: TaskWorktree, concluded: ConflictRecord | undefined): Promise<void> {
   const reflog = await readReflog(worktree);
-  const hasMoved = reflog.isComplete && !hasOnlyCommits(reflog) && reflog.moves.at(-1)?.to !== reflog.checkpoint;
+  const moves = reflog.moves.filter(({ message }) => concluded === undefined || !message.startsWith('commit (merge)'));
+  const hasMoved =
+    reflog.isComplete && !hasOnlyCommits({ ...reflog, moves }) && reflog.moves.at(-1)?.to !== reflog.checkpoint;
   if (hasMoved || (await currentBranch(worktree)) !== worktree.branch) {
     const message = `cannot merge into ${worktree.path} before its next commit: the agent has moved HEAD`;
     throw new SwarmError('BAD_INPUT', message);

@@ -1,7 +1,7 @@
 /** Finds work of an agent that is not in its worktree: in the stash, or on a branch that it has left. */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { ifMissing } from '../protocol/errors.ts';
 import { writeFile } from '../shell/files.ts';
 import { commitOf, gitFolder, gitIn } from './place.ts';
@@ -45,7 +45,7 @@ async function isMissing(worktree: TaskWorktree, { commit, parent }: Leftover): 
 }
 
 /** All worktrees share the stash. An entry names the branch on which it was made. */
-async function stashes(worktree: TaskWorktree, { created }: Reflog): Promise<readonly Leftover[]> {
+async function stashes(worktree: TaskWorktree, { checkpoint, created }: Reflog): Promise<readonly Leftover[]> {
   const shared = gitFolder(worktree.place.repository);
   if (!['logs/refs/stash', 'reftable'].some((name) => existsSync(join(shared, name)))) return [];
   const args = ['log', '--walk-reflogs', '--no-show-signature', '--format=%H %P%x00%gs', 'refs/stash', '--'];
@@ -53,7 +53,9 @@ async function stashes(worktree: TaskWorktree, { created }: Reflog): Promise<rea
   const found: Leftover[] = [];
   for (const [, ids = '', branch] of stdout.matchAll(/^(.+)\0(?:WIP on|On) (.+?):/gm)) {
     const [commit = '', parent = '', , untracked] = ids.split(' ');
-    if (branch !== worktree.branch && !(branch === '(no branch)' && created.includes(parent))) continue;
+    // Git 2.25 names only the last component of the branch.
+    const isShortName = branch === posix.basename(worktree.branch) && parent === checkpoint;
+    if (branch !== worktree.branch && !isShortName && !created.includes(parent)) continue;
     const advice = `You left changes in the stash. Restore them with "git stash apply ${commit.slice(0, 12)}".`;
     found.push({ commit, parent, advice });
     if (untracked !== undefined) found.push({ commit: untracked, parent: await emptyTree(worktree), advice });
