@@ -24,6 +24,7 @@ import { gitIn, resultBranch, type Worktree } from './place.ts';
 import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
 import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
+import type { Refusal } from './refusal.ts';
 import { leftMarkers } from './resolution.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 import { changesSince, stageWork } from './stage.ts';
@@ -47,16 +48,8 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
 /**
  * `commit`: the tip of the task's branch; undefined if the task has changed nothing. `refused`: why there is no commit,
  * written for the agent, which can fix it: the output of a git hook, unresolved conflicts, work left behind.
- * `isFinal`: the agent has been told before, so the task needs review.
  */
 export type CommitOutcome = { readonly commit: string | undefined } | Refusal;
-
-interface Refusal {
-  readonly refused: string;
-  readonly isFinal?: boolean;
-  /** To be called when the agent has received `refused`. */
-  readonly onTold?: () => Promise<void>;
-}
 
 type MessageState = NonNullable<WorktreeRecord['message']>;
 
@@ -157,12 +150,9 @@ async function stageAll(
   worktree: TaskWorktree,
   options: CommitOptions,
 ): Promise<{ readonly needsCommit: boolean } | Refusal> {
-  const nested = await refuseNestedWork(worktree);
-  if (nested !== undefined) return nested;
-  const error =
-    (await reconcile(worktree, options)) ??
-    (await options.beforeStaging?.()) ??
-    (await stageWork(worktree, options.signal));
+  const refusal = (await refuseNestedWork(worktree)) ?? (await reconcile(worktree, options));
+  if (refusal !== undefined) return typeof refusal === 'string' ? { refused: refusal } : refusal;
+  const error = (await options.beforeStaging?.()) ?? (await stageWork(worktree, options.signal));
   if (error !== undefined) return { refused: error };
   const [other] = ['MERGE_HEAD', 'CHERRY_PICK_HEAD', 'REVERT_HEAD'].filter((name) =>
     existsSync(gitFile(worktree, name)),

@@ -6,6 +6,7 @@ import { ifMissing } from '../protocol/errors.ts';
 import { writeFile } from '../shell/files.ts';
 import { commitOf, gitFolder, gitIn } from './place.ts';
 import { hasOnlyCommits, type Reflog } from './reflog.ts';
+import type { Refusal } from './refusal.ts';
 import { isAncestor } from './task-start.ts';
 import { changesBetween, emptyTree, versionsInWorktree } from './versions.ts';
 import type { TaskWorktree } from './worktree.ts';
@@ -18,7 +19,7 @@ interface Leftover {
 }
 
 /** What to tell the agent about such work. Each commit is reported once, because it may be an abandoned attempt. */
-export async function leftBehind(worktree: TaskWorktree, reflog: Reflog): Promise<string | undefined> {
+export async function leftBehind(worktree: TaskWorktree, reflog: Reflog): Promise<Refusal | undefined> {
   const found = [
     ...(await stashes(worktree, reflog)),
     ...(hasOnlyCommits(reflog) ? [] : await branches(worktree, reflog)),
@@ -29,12 +30,13 @@ export async function leftBehind(worktree: TaskWorktree, reflog: Reflog): Promis
   const missing: Leftover[] = [];
   for (const one of found) if (!reported.includes(one.commit) && (await isMissing(worktree, one))) missing.push(one);
   if (missing.length === 0) return undefined;
-  await writeFile(file, reported + missing.map(({ commit }) => `${commit}\n`).join(''), { mode: 0o600 });
-  return [
+  const onTold = () => writeFile(file, reported + missing.map(({ commit }) => `${commit}\n`).join(''), { mode: 0o600 });
+  const refused = [
     `Some of your work is not in the worktree: ${missing.map(({ commit }) => commit.slice(0, 12)).join(', ')}.`,
     ...new Set(missing.map(({ advice }) => advice)),
     'Only what is in the worktree is merged. If you discarded that work on purpose, finish again without it.',
   ].join('\n');
+  return { refused, onTold };
 }
 
 /** True if a path that the commit changes is as it was before. */

@@ -9,6 +9,7 @@ import { DEPENDENCY_PATTERNS, isDependencyPath, isInOneOf, markedFolders } from 
 import { isOutsideWorktree, localTips, readTips, type Surroundings, submoduleNames } from './local-commits.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
+import type { Refusal } from './refusal.ts';
 import { findRepositories, gitInNested, type NestedRepository, repositoryAt } from './repository-scan.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
@@ -63,13 +64,8 @@ export async function nestedWork(worktree: Surroundings): Promise<readonly Neste
   return work;
 }
 
-/**
- * Why the worktree cannot be committed, written for the agent; undefined if no nested repository has work. `isFinal`: the
- * agent was told the same before, so the task needs review.
- */
-export async function refuseNestedWork(
-  worktree: Surroundings,
-): Promise<{ readonly refused: string; readonly isFinal: boolean; onTold(): Promise<void> } | undefined> {
+/** Undefined if no nested repository has work. */
+export async function refuseNestedWork(worktree: Surroundings): Promise<Refusal | undefined> {
   const work = await nestedWork(worktree);
   if (work.length === 0) return undefined;
   const found = work.map(({ path, summary }) => `${asPath(path)} has ${summary}`);

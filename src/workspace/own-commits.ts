@@ -114,6 +114,7 @@ export async function squashCommits(
   const kept = candidates.filter((id) => independent.includes(id));
   const squashed = await writeCommit(worktree, { ...tip, parents: kept }, { settings, signal });
   await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, squashed, tip.id], { signal });
+  await setCheckpoint(worktree);
   const { message } = (await readRecord(worktree.record)) ?? {};
   if (message?.commit === tip.id) await changeRecord(worktree.record, { message: { ...message, commit: squashed } });
   return squashed;

@@ -32,6 +32,7 @@ import {
   readReflog,
   setCheckpoint,
 } from './reflog.ts';
+import type { Refusal } from './refusal.ts';
 import { checkResolutions, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
 import { stageWork } from './stage.ts';
@@ -59,7 +60,10 @@ const MAX_LISTED = 20;
  * @returns what the agent must do first. The first line is a summary.
  * @throws SwarmError DATA_DAMAGED; as `runGit` does.
  */
-export async function reconcile(worktree: TaskWorktree, options: ReconcileOptions): Promise<string | undefined> {
+export async function reconcile(
+  worktree: TaskWorktree,
+  options: ReconcileOptions,
+): Promise<Refusal | string | undefined> {
   if (['rebase-merge', 'rebase-apply'].some((name) => existsSync(gitFile(worktree, name)))) {
     return 'A rebase is in progress. Finish it with "git rebase --continue", or abort it with "git rebase --abort".';
   }

@@ -137,7 +137,11 @@ test.each([
 ])('work that is left behind is reported once: $script', async ({ advice, script }) => {
   const { agent, commit, contribution } = await runningTask();
   agent(script);
-  expect(await commit()).toEqual({ refused: expect.stringContaining(advice) });
+  await commit();
+  // The first refusal never reached the agent.
+  const refusal = await commit();
+  expect(refusal).toMatchObject({ refused: expect.stringContaining(advice) });
+  if ('refused' in refusal) await refusal.onTold?.();
   expect(await contribution()).toBe('A own.txt');
 });
 

@@ -1,0 +1,9 @@
+/** Why the work in a worktree is not committed. */
+export interface Refusal {
+  /** For the agent, which can fix it. The first line is a summary. */
+  readonly refused: string;
+  /** The agent has been told before, so the task needs review. */
+  readonly isFinal?: boolean;
+  /** Must be called when the agent has received `refused`. Until then, the next commit is refused in the same way. */
+  readonly onTold?: () => Promise<void>;
+}
