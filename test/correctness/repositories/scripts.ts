@@ -148,12 +148,14 @@ export class Scripts {
   }
 
   async #setup(shell: RemoteShell, task: TaskLedger | undefined): Promise<void> {
-    const { reach, repository } = this.#stage;
+    const { exclusively, reach, repository } = this.#stage;
     this.#noteBatch(shell);
     this.#writeOutput(shell, 'setup');
-    const failure = repository.has('submodule')
-      ? await shell.run('git submodule --quiet update --init || echo failed')
-      : '';
+    let failure = '';
+    // No crash interrupts it, because git cannot repeat a clone of a submodule that was killed.
+    await exclusively(shell, async () => {
+      if (repository.has('submodule')) failure = await shell.run('git submodule --quiet update --init || echo failed');
+    });
     if (repository.has('setup-installs-hook')) await shell.run(installHook('pre-push'));
     if (task !== undefined) await reach(shell, { at: 'setup', task: task.script.id });
     for (const id of shell.batch) await reach(shell, { at: 'clean-setup', task: id });
