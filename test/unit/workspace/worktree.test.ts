@@ -134,9 +134,13 @@ test('git calls of an agent ask nothing, and keep the configuration of the envir
   vi.stubEnv('GIT_CONFIG_COUNT', '1');
   vi.stubEnv('GIT_CONFIG_KEY_0', 'user.name');
   vi.stubEnv('GIT_CONFIG_VALUE_0', 'Container');
-  for (const [name, value] of Object.entries(agentEnvironment(worktree))) vi.stubEnv(name, value);
+  // Git before 2.31 ignores these variables.
+  const user = repository.git('config', 'user.name');
+  const environment = agentEnvironment(worktree);
+  expect(environment).toMatchObject({ GIT_CONFIG_COUNT: '1', GIT_CONFIG_VALUE_0: 'Container' });
+  for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
   const settings = ['user.name', 'commit.gpgSign', 'gc.auto'].map((name) => repository.in(path, 'config', name));
-  expect(settings).toEqual(['Container', 'false', '0']);
+  expect(settings).toEqual([user, 'false', '0']);
   expect(process.env.RAFT_SLOT).toBe('1');
   release();
 });
