@@ -1,6 +1,7 @@
 import { invariant } from '../protocol/errors.ts';
 import { gitIn } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { setCheckpoint } from './reflog.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 import type { TaskWorktree } from './worktree.ts';
 
