@@ -5,6 +5,7 @@ import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
+import { removeDependencyLinks } from './dependency-links.ts';
 import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
@@ -116,6 +117,7 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   if (earlier === prepared) return NOT_NEEDED;
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
+  await removeDependencyLinks(worktree);
   const run = () => attributeRepositories(worktree, () => runStep(worktree, step));
   const result = resultOf(await asSetup(worktree, run), step);
   if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });

@@ -138,6 +138,18 @@ test('a commit in a submodule that the agent has staged and then discarded is no
   expect(await task.changes()).toEqual(['A new']);
 });
 
+test.each(['node_modules', 'web/node_modules', 'new/.venv'])(
+  'setup does not install through a link at %s',
+  async (path) => {
+    const repository = await startedRun({ 'web/a.txt': '1' });
+    write(repository.top, { [`${path}/dep.js`]: 'mine' });
+    const task = await opened(repository);
+    task.agent(`mkdir -p new; ln -s ${repository.top}/${path} ${path}`);
+    await task.setup(`rm -rf ${path}/*`);
+    expect(read(repository.top, path, 'dep.js')).toBe('mine');
+  },
+);
+
 test("a second setup takes none of the agent's files", async () => {
   const task = await opened(await startedRun({ 'a.txt': '1' }));
   await task.setup('echo 1 >made; echo 1 >edited');
