@@ -17,7 +17,7 @@ import {
   withTrailersOf,
 } from './commit-message.ts';
 import { writeConflicts } from './conflict-record.ts';
-import { gitWithHooks } from './git-hooks.ts';
+import { gitWithHooks, hasPreCommitHook } from './git-hooks.ts';
 import { refuseNestedWork } from './nested-repositories.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
 import { gitIn, resultBranch, type Worktree } from './place.ts';
@@ -104,16 +104,36 @@ async function commitStaged(
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
   const message = finalMessage(chooseMessage({ state, earlier, own, task }), trailer);
-  const isAmended = !staged.needsCommit && own.length > 0;
+  const isUndone = await undoUnchecked(worktree, { own, trailer, message });
+  const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
   const rejection = await runCommit(worktree, { ...options, settings, message, isAmended });
   if (rejection !== undefined) {
-    await changeRecord(worktree.record, { message: { ...state, isRejected: rejection.isAboutMessage } });
+    const stored = (await readRecord(worktree.record))?.message;
+    await changeRecord(worktree.record, { message: { ...stored, isRejected: rejection.isAboutMessage } });
     return { refused: rejection.isAboutMessage ? messageRejection(rejection.output, message) : rejection.output };
   }
   const replaced = isAmended ? own.at(-1) : undefined;
   const commit = await finishCommits(worktree, { known, replaced, settings, trailer, signal });
   await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
   return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
+}
+
+/**
+ * Stages the agent's latest commits again if the user has a pre-commit hook: the agent may have bypassed it, and it sees
+ * only staged changes. `message` is stored in their place. Returns whether there were any.
+ */
+async function undoUnchecked(
+  worktree: Worktree,
+  { message, own, trailer }: { readonly own: readonly Commit[]; readonly trailer: string; readonly message: string },
+): Promise<boolean> {
+  const checked = own.findLastIndex((one) => one.parents.length > 1 || isFinal(one.message, trailer));
+  const parent = own[checked + 1]?.parents[0];
+  if (parent === undefined || existsSync(gitFile(worktree, 'MERGE_HEAD'))) return false;
+  if (!(await hasPreCommitHook(worktree.place.repository))) return false;
+  const state = (await readRecord(worktree.record))?.message;
+  await changeRecord(worktree.record, { message: { ...state, accepted: state?.accepted ?? cleanMessage(message) } });
+  await gitIn(worktree, ['reset', '--quiet', '--soft', parent], { environment: CHECKPOINT });
+  return true;
 }
 
 /**

@@ -28,6 +28,11 @@ export async function hooksDirectory(repository: string, signal?: AbortSignal): 
   return { path: resolve(repository, configured === '' ? '/' : configured), isRelative };
 }
 
+/** Whether the user has installed a hook that checks the staged changes. */
+export async function hasPreCommitHook(repository: string, signal?: AbortSignal): Promise<boolean> {
+  return existsSync(join((await hooksDirectory(repository, signal)).path, 'pre-commit'));
+}
+
 /** The hooks directory relative to the top, if each worktree should have its own. */
 function ownPath(repository: string, { isRelative, path }: HooksDirectory): string | undefined {
   const isAmongFiles = isWithin(repository, path) && !isWithin(join(repository, '.git'), path) && path !== repository;

@@ -56,7 +56,7 @@ test.each(REFUSED)('the agent can fix it when $why', async ({ fix, prepare, refu
   write(worktree.path, { 'a.txt': 'TODO' });
   prepare(repository, worktree);
   const options = { ...OPTIONS, environment: { AGENT_ID: 'builder-1' } };
-  expect(await commitTask(worktree, options)).toEqual({ refused: expect.stringMatching(refused) });
+  expect(await commitTask(worktree, options)).toMatchObject({ refused: expect.stringMatching(refused) });
   fix(repository, worktree);
   expect(await commitTask(worktree, options)).toEqual({ commit: expect.any(String) });
   expect(repository.in(worktree.path, 'status', '--porcelain')).toBe('');

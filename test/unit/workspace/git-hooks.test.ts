@@ -78,6 +78,20 @@ test("a rejection starts with the error, and not with a hook manager's progress"
   worktree.release();
 });
 
+test('the pre-commit hook sees what the agent has committed with --no-verify', async () => {
+  const repository = await startedRun({ '.husky/pre-commit': '! git diff --cached | grep FORBIDDEN' });
+  installHusky(repository);
+  const worktree = await openWorktree(repository.place, 't');
+  write(worktree.path, { 'a.txt': 'FORBIDDEN\n' });
+  repository.in(worktree.path, 'add', 'a.txt');
+  repository.in(worktree.path, 'commit', '--no-verify', '--message', 'feat: own');
+  expect(await commitWork(worktree)).toEqual({ refused: '+FORBIDDEN' });
+  write(worktree.path, { 'a.txt': 'allowed\n' });
+  expect(await commitWork(worktree)).toEqual({ commit: expect.any(String) });
+  expect(repository.in(worktree.path, 'log', '--format=%s', 'main..')).toBe('feat: own');
+  worktree.release();
+});
+
 test('the copied hooks are not named as a cause when verify fails', async () => {
   const repository = await startedRun({ '.gitignore': 'notes' });
   installHusky(repository);
