@@ -159,10 +159,16 @@ update_ref() {
 
 # An entry is the task's own if it was made on the current branch, and was not there when the command started.
 stash() {
-  case %{1-} in pop | drop | branch | clear) is_users_repository || return ;; *) return ;; esac
+  case %{1-} in apply | pop | drop | branch | clear) is_users_repository || return ;; *) return ;; esac
   raft_entry=refs/stash
   for raft_arg; do
-    case $raft_arg in *stash@*) raft_entry=$raft_arg ;; *[!0-9]* | '') ;; *) raft_entry="stash@{$raft_arg}" ;; esac
+    case $raft_arg in
+      *stash@*) raft_entry=$raft_arg ;;
+      *[!0-9a-f]* | '') ;;
+      # A commit id names the entry that was meant, unlike a position.
+      ???????*) [ "$1" != apply ] || return ;;
+      *) raft_entry="stash@{$raft_arg}" ;;
+    esac
   done
   raft_action=$1
   raft_branch=$(plain symbolic-ref --quiet --short HEAD) || raft_branch='(no branch)'
@@ -173,8 +179,12 @@ stash() {
     case %{raft_name#*[Oo]n } in
       "$raft_branch" | "%{raft_branch##*/}") grep -Fqx "$raft_word stash" "$raft_dir/refs" || continue ;;
     esac
-    refuse "remove the stash entry \"$raft_rest\""
+    refuse "use the stash entry \"$raft_rest\""
   done || exit
+}
+
+submodule() {
+  case " $* " in *' deinit '*) is_users_repository && refuse 'unregister a submodule ("git rm" removes one)' ;; esac
 }
 
 remote() {
@@ -220,6 +230,7 @@ inspect() {
     update-ref) update_ref "$@" ;;
     rev-parse) rev_parse "$@" ;;
     stash) stash "$@" ;;
+    submodule) submodule "$@" ;;
     remote) remote "$@" ;;
   esac
 }

@@ -86,12 +86,12 @@ test("a task may change its own refs, stash entries and remotes, and not the use
   const own = `
     git branch tmp; git branch -f tmp develop; git branch -m tmp tmp2; git branch -D tmp2; git tag t; git tag -f t v1; git tag -d t
     git remote add up .; git remote remove up
-    echo b >a.txt; git stash; git stash pop; grep b a.txt; git checkout -q a.txt`;
+    echo b >a.txt; git stash; git stash apply; git checkout -q a.txt; git stash pop; grep b a.txt; git checkout -q a.txt`;
   expect(await guarded(worktree, own)).toMatchObject({ status: 0 });
   for (const command of [
     ...['branch -D develop', 'branch -m develop x', 'branch --force develop', 'checkout -B develop'],
     ...['tag -d v1', 'tag -fam x v1', 'update-ref -d refs/heads/develop', '-C . stash pop', 'stash drop 0'],
-    ...['stash clear', 'remote set-url origin x', 'remote rm origin'],
+    ...['stash clear', 'stash apply', 'submodule deinit --all', 'remote set-url origin x', 'remote rm origin'],
   ]) {
     const refusal = { status: 128, stderr: expect.stringContaining('raft-manager does not let a task') };
     expect(shell(worktree, `git ${command}`), command).toMatchObject(refusal);
