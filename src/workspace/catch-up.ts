@@ -8,6 +8,7 @@ import { gitIn, isMergedInto, resultBranch } from './place.ts';
 import { isMergeIntact } from './reconcile.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { attach, currentBranch, hasOnlyCommits, mergeHeads, readReflog, setCheckpoint } from './reflog.ts';
+import { removeReplacedFiles } from './replaced-files.ts';
 import { describeOpen, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
 import type { Step } from './step.ts';
@@ -156,6 +157,7 @@ async function merge(
   worktree: TaskWorktree,
   { commit, message, signal }: OpenOptions & { readonly commit: string; readonly message: string },
 ): Promise<boolean> {
+  await removeReplacedFiles(worktree, commit);
   const { identity, isSigned } = await commitSettings(worktree);
   const args = ['merge', '--quiet', '--ff', '--no-edit', '--no-log', signing(isSigned), '-m', message, commit];
   const { exitCode, output: said } = await gitIn(worktree, args, {
