@@ -53,7 +53,13 @@ export async function landEndedRun(context: RunContext, name: string, options: L
   try {
     const landing = await landWithAgent(context, entry, options);
     if (landing.into !== null || landing.pullRequest !== undefined) return landing;
-    throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${landing.lines.join('\n')}`);
+    // The cause comes first, and then the notices that precede it in a report.
+    const cause = Math.max(
+      0,
+      landing.lines.findIndex((line) => line.startsWith('merged ')),
+    );
+    const lines = [...landing.lines.slice(cause), ...landing.lines.slice(0, cause)];
+    throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${lines.join('\n')}`);
   } finally {
     unlock();
     removeIfOnlyLock(runFolderOf(context.project, key));

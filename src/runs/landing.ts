@@ -190,7 +190,11 @@ export class Lander {
     }
     const land =
       delivery === 'all' ? [`to land it on the current branch and clean up: raft-manager runs land ${run}`] : [];
-    return notLanded(`${merged} into ${result}`, ...land, `to merge the result: git merge ${result}`);
+    return notLanded(
+      `${merged} into ${result}`,
+      ...land,
+      `to merge the result: git merge ${result} --no-overwrite-ignore`,
+    );
   }
 
   /** Lets the branches follow the log, without waiting for a lock or a remote. Returns notices for the user. */

@@ -142,7 +142,7 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
 }
 
 function nextStep(branch: string, run: RunJson | undefined): string | null {
-  if (run?.branch !== branch) return `to merge the result: git merge ${branch}`;
+  if (run?.branch !== branch) return `to merge the result: git merge ${branch} --no-overwrite-ignore`;
   if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
   return hasEnded(run.state) ? `to land the result with the revert: raft-manager runs land ${run.id}` : null;
 }

@@ -57,7 +57,7 @@ export async function advanceBranch(
 export async function mergeCommand(place: Repository, name: string, source: string): Promise<string> {
   const branch = shortName(name);
   const checkout = (await checkoutOf(place, branch)) ?? place.repository;
-  return `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${source}`;
+  return `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${source} --no-overwrite-ignore`;
 }
 
 /** Whether two commits have the same tree. */

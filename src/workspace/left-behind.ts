@@ -32,7 +32,7 @@ export async function leftBehind(worktree: TaskWorktree, reflog: Reflog): Promis
   if (missing.length === 0) return undefined;
   const onTold = () => writeFile(file, reported + missing.map(({ commit }) => `${commit}\n`).join(''), { mode: 0o600 });
   const refused = [
-    `Some of your work is not in the worktree: ${missing.map(({ commit }) => commit.slice(0, 12)).join(', ')}.`,
+    `Some of your work is only in the stash or on another branch (commit ${missing.map(({ commit }) => commit.slice(0, 12)).join(', ')}).`,
     ...new Set(missing.map(({ advice }) => advice)),
     'Only what is in the worktree is merged. If you discarded that work on purpose, finish again without it.',
   ].join('\n');

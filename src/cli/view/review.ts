@@ -87,6 +87,10 @@ export function decidedLines(
 function keptLines(work: ShownWork | undefined, branch: string | null): readonly string[] {
   if (work === undefined || (work.folder === null && branch === null)) return [];
   const { folder, repository } = work;
+  // A worktree without changes is removed when its run ends, and its branch with it.
+  if (work.commit === null && folder !== null) {
+    return [`uncommitted changes, if any, are kept in ${plain(folder)}; see "raft-manager worktrees list"`];
+  }
   const git = `git -C ${shellWord(repository)}`;
   const commands = [
     ...(folder === null ? [] : [`${git} worktree remove --force ${shellWord(folder)}`]),

@@ -152,7 +152,7 @@ export class WorktreeAttempt {
   /** Sends feedback to an agent, or reruns a command task on the merged files. */
   async #retry(verdict: Retry): Promise<ExecutionResult> {
     const { report, task } = this.#options;
-    const reason = clip(verdict.reason, MAX_LINE_CHARS);
+    const reason = clip(verdict.reason.replace(/\.$/, ''), MAX_LINE_CHARS);
     if (task.prompt !== undefined) {
       report(`${reason}; sending feedback to the agent\n`);
       const result = await this.#runAgent(await this.#delivery.feedback(verdict));
