@@ -9,7 +9,9 @@ import { DEPENDENCY_PATTERNS, isDependencyPath, isInOneOf, markedFolders } from 
 import { isOutsideWorktree, localTips, readTips, type Surroundings, submoduleNames } from './local-commits.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
+import { gitFile } from './reflog.ts';
 import type { Refusal } from './refusal.ts';
+import { removeAll } from './remove-all.ts';
 import { findRepositories, gitInNested, type NestedRepository, repositoryAt } from './repository-scan.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
@@ -87,9 +89,10 @@ export async function attributeRepositories<T>(worktree: Worktree, run: () => Pr
   // A merge checkout has no work. No id ends with `+`.
   if (worktree.record.endsWith('+')) return run();
   const { isReady, repositories: state = {} } = (await readRecord(worktree.record)) ?? {};
-  const repositories = await findRepositories(worktree.path);
   // What a killed first `setup` has left is not the agent's.
   const isRepeated = state.firstSetup === 'running';
+  if (isRepeated) await emptySubmodules(worktree);
+  const repositories = await findRepositories(worktree.path);
   const before = isRepeated ? [] : await itemsIn(worktree, repositories);
   const heads = isRepeated ? {} : await headsOf(repositories);
   if (state.firstSetup === undefined && before.length === 0) await changeState(worktree, { firstSetup: 'running' });
@@ -109,6 +112,19 @@ export async function attributeRepositories<T>(worktree: Worktree, run: () => Pr
     const preparedAt = state.firstSetup === 'ended' ? state.preparedAt : Date.now();
     await changeState(worktree, { generated, settled, preparedAt, firstSetup: isReady ? 'ended' : undefined });
   }
+}
+
+/** `git submodule update` cannot resume a clone that was killed. */
+async function emptySubmodules(worktree: Folder): Promise<void> {
+  const modules = gitFile(worktree, 'modules');
+  if (!existsSync(modules)) return;
+  const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--stage']);
+  for (const [, path = ''] of stdout.matchAll(/(?:^|\0)160000 \w+ 0\t([^\0]+)/g)) {
+    const folder = join(worktree.path, path);
+    if ((await lstat(folder).catch(ifUnreadable))?.isDirectory() !== true) continue;
+    await removeAll((await readdir(folder)).map((name) => join(folder, name)));
+  }
+  await removeAll([modules]);
 }
 
 /** `git submodule update` abandons commits on a detached HEAD. */

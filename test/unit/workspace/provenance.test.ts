@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { catchUpWithHead } from '../../../src/workspace/catch-up.ts';
 import { excludeFile } from '../../../src/workspace/place.ts';
 import { markGenerated, provenanceFile, uncommittedWork, writtenBy } from '../../../src/workspace/provenance.ts';
+import { changeRecord } from '../../../src/workspace/record.ts';
 import { runSetup } from '../../../src/workspace/step.ts';
 import { readPatch } from '../../../src/workspace/task-work.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
@@ -149,6 +150,19 @@ test.each(['node_modules', 'web/node_modules', 'new/.venv'])(
     expect(read(repository.top, path, 'dep.js')).toBe('mine');
   },
 );
+
+test('a first setup that was killed while it cloned a submodule can be repeated', async () => {
+  const repository = new TestRepository();
+  repository.commit({ 'a.txt': '1' });
+  repository.git('-c', 'protocol.file.allow=always', 'submodule', 'add', repository.top, 'library');
+  repository.git('branch', 'raft/r1/result', repository.commit({}));
+  const task = await opened(repository);
+  const update = 'git -c protocol.file.allow=always submodule update --init';
+  task.agent(`${update}; rm library/a.txt; rm -r "$(git rev-parse --git-dir)/modules/library/objects"`);
+  await changeRecord(task.worktree.record, { repositories: { firstSetup: 'running' } });
+  await task.setup(update);
+  expect(read(task.worktree.path, 'library/a.txt')).toBe('1');
+});
 
 test("a second setup takes none of the agent's files", async () => {
   const task = await opened(await startedRun({ 'a.txt': '1' }));
