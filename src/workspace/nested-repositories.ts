@@ -4,12 +4,12 @@ import { existsSync } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode, ifMissing, ifSwarmError } from '../protocol/errors.ts';
+import { gitFolderOf } from '../shell/git.ts';
 import { asPath } from '../tasks/text.ts';
 import { DEPENDENCY_PATTERNS, isDependencyPath, isInOneOf, markedFolders } from './dependency-folders.ts';
 import { isOutsideWorktree, localTips, readTips, type Surroundings, submoduleNames } from './local-commits.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from './record.ts';
-import { gitFile } from './reflog.ts';
 import type { Refusal } from './refusal.ts';
 import { removeAll } from './remove-all.ts';
 import { findRepositories, gitInNested, type NestedRepository, repositoryAt } from './repository-scan.ts';
@@ -116,7 +116,7 @@ export async function attributeRepositories<T>(worktree: Worktree, run: () => Pr
 
 /** `git submodule update` cannot resume a clone that was killed. */
 async function emptySubmodules(worktree: Folder): Promise<void> {
-  const modules = gitFile(worktree, 'modules');
+  const modules = join(gitFolderOf(worktree.path) ?? join(worktree.path, '.git'), 'modules');
   if (!existsSync(modules)) return;
   const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--stage']);
   for (const [, path = ''] of stdout.matchAll(/(?:^|\0)160000 \w+ 0\t([^\0]+)/g)) {
