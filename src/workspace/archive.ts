@@ -12,6 +12,7 @@ import { cp, linkSync, mkdir, rename, rm, rmdir, syncFolder, utimesSync, withFil
 import { retentionDays } from '../tasks/archived-files.ts';
 import type { ArchivedFiles } from '../tasks/command.ts';
 import { clip } from '../tasks/text.ts';
+import { parentsOf } from './dependency-folders.ts';
 import { ignoredInNested } from './nested-repositories.ts';
 import { gitIn, idOf, refName, type Worktree } from './place.ts';
 import { uncommittedWork } from './provenance.ts';
@@ -180,8 +181,4 @@ function archivesOf(repository: string): string {
 /** From `worktrees/RUN/TASK` to `archive/RUN`. */
 function runFolderOf(record: string): string {
   return join(record, '..', '..', '..', 'archive', basename(dirname(record)));
-}
-
-function parentsOf(path: string): readonly string[] {
-  return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));
 }

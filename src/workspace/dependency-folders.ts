@@ -71,6 +71,7 @@ export function isInOneOf(folders: ReadonlySet<string>, path: string): boolean {
   return folders.size > 0 && parentsOf(path).some((parent) => folders.has(parent));
 }
 
-function parentsOf(path: string): readonly string[] {
+/** The directories above a relative path, outermost first. */
+export function parentsOf(path: string): readonly string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index));
 }

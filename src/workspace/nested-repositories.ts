@@ -118,10 +118,8 @@ export async function attributeRepositories<T>(worktree: Worktree, run: () => Pr
 async function emptySubmodules(worktree: Folder): Promise<void> {
   const modules = join(gitFolderOf(worktree.path) ?? join(worktree.path, '.git'), 'modules');
   if (!existsSync(modules)) return;
-  const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--stage']);
-  for (const [, path = ''] of stdout.matchAll(/(?:^|\0)160000 \w+ 0\t([^\0]+)/g)) {
+  for (const path of await submoduleFolders(worktree)) {
     const folder = join(worktree.path, path);
-    if ((await lstat(folder).catch(ifUnreadable))?.isDirectory() !== true) continue;
     await removeAll((await readdir(folder)).map((name) => join(folder, name)));
   }
   await removeAll([modules]);
@@ -251,17 +249,25 @@ async function withoutOwnFilters(repository: NestedRepository): Promise<readonly
 /** Git reports no file in the directory of a submodule that is not checked out. */
 async function hiddenFiles(worktree: Folder): Promise<readonly Item[]> {
   if (!existsSync(join(worktree.path, '.gitmodules'))) return [];
-  const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--stage']);
   const items: Item[] = [];
-  for (const [, path = ''] of stdout.matchAll(/(?:^|\0)160000 \w+ 0\t([^\0]+)/g)) {
+  for (const path of await submoduleFolders(worktree)) {
     const folder = join(worktree.path, path);
-    const isFolder = (await lstat(folder).catch(ifUnreadable))?.isDirectory() === true;
-    if (!isFolder || isDependencyPath(`${path}/`) || repositoryAt(worktree.path, path) !== undefined) continue;
+    if (isDependencyPath(`${path}/`) || repositoryAt(worktree.path, path) !== undefined) continue;
     for (const name of await filesIn(folder, '')) {
       items.push({ path, kind: 'hidden', name, version: await versionOf(join(folder, name)) });
     }
   }
   return items;
+}
+
+/** The gitlinks of the index that are directories in the worktree. */
+async function submoduleFolders(worktree: Folder): Promise<readonly string[]> {
+  const { stdout } = await gitIn(worktree, ['ls-files', '-z', '--stage']);
+  const paths: string[] = [];
+  for (const [, path = ''] of stdout.matchAll(/(?:^|\0)160000 \w+ 0\t([^\0]+)/g)) {
+    if ((await lstat(join(worktree.path, path)).catch(ifUnreadable))?.isDirectory()) paths.push(path);
+  }
+  return paths;
 }
 
 async function filesIn(top: string, prefix: string): Promise<readonly string[]> {
