@@ -130,7 +130,7 @@ export async function readAttribution(worktree: Folder): Promise<(path: string) 
 }
 
 /**
- * A text file that the agent has changed is its work, whoever created it, unless it is a copy of the user's. A binary file
+ * A text file that the agent has changed is its work, even if `setup` created it, unless it is a copy of the user's. A binary file
  * of `setup`, such as a database, changes as a side effect.
  */
 function attribute(entry: Entry | undefined, file: FileState): Attribution {

@@ -72,7 +72,7 @@ type Document<N extends Name> = z.infer<(typeof documents)[N]>;
 /** How long a copy is kept after it was last part of the baseline. */
 const KEEP_COPIES_MS = 30 * 24 * 60 * 60_000;
 
-/** Whoever writes must hold the lock of `folder`. */
+/** A writer must hold the lock of `folder`. */
 export class SharedStore {
   readonly folder: string;
 
