@@ -1,6 +1,7 @@
 import type { AgentDefinition } from '../agents/definition.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
+import type { AgentResult } from '../tasks/evidence.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
 import type { Usage, UsageLimits } from '../tasks/usage.ts';
 import type { TaskHistory } from './history.ts';
@@ -152,6 +153,10 @@ export interface ExecutionResult {
   readonly next?: 'retry' | 'final' | 'park';
   /** Set when the executor's account is temporarily unusable. The task did not fail, although `outcome` is `failed`. */
   readonly hold?: AccountHold;
+  /** Absent if the agent reported none. */
+  readonly result?: AgentResult;
+  /** The commands that the agent was not permitted to run in this call. */
+  readonly denied?: readonly string[];
 }
 
 /** Environment variable that tags a coding agent's processes with their task. */

@@ -56,6 +56,7 @@ export const RETRY_SAFETY = {
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',
   BASE_FAILING: 'useless',
+  TESTS_LOST: 'useless',
   MERGE_CONFLICT: 'useless',
   MERGE_FAILED: 'useless',
   NEW_COMMENTS: 'useless',

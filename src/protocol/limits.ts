@@ -110,6 +110,9 @@ export const MAX_HOOK_RECORDS = 8;
 export const MAX_NOTES = 50;
 export const MAX_NOTE_CHARS = 4 * KIB;
 
+/** Entries in each list of a task's evidence, such as findings, failing tests and approvals. */
+export const MAX_EVIDENCE_ITEMS = 20;
+
 /** Attempts of one task before its latest; the oldest are dropped first. */
 export const MAX_EARLIER_ATTEMPTS = 50;
 

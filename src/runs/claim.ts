@@ -11,11 +11,12 @@ import { followUpOf } from '../swarm/worker/comments.ts';
 import { Delivery, type Verdict } from '../swarm/worker/delivery.ts';
 import { WorktreeAttempt } from '../swarm/worker/worktree-attempt.ts';
 import { conflictText, setupText } from '../swarm/worker/worktree-feedback.ts';
-import type { AttemptResult, FailCommand, ResultValues, TaskFence, WorktreeResult } from '../tasks/command.ts';
-import { workAt } from '../tasks/level.ts';
+import type { AttemptResult, FailCommand, ResultValues, TaskFence } from '../tasks/command.ts';
+import { resultAt } from '../tasks/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
+import type { WorktreeResult } from '../tasks/worktree.ts';
 import { closeWorktree } from '../workspace/clean-up.ts';
 import { enterDirectory, whyNoDirectory } from '../workspace/directory.ts';
 import { commitOf } from '../workspace/place.ts';
@@ -286,7 +287,7 @@ async function fail(
 
 /** Without the fields that a member of an earlier release does not know. */
 async function knownWork(swarm: ClaimSwarm, { work }: Recorded): Promise<Pick<Recorded, 'work'>> {
-  return work === undefined ? {} : { work: workAt((await swarm.query({ kind: 'overview' })).level, work) };
+  return work === undefined ? {} : resultAt((await swarm.query({ kind: 'overview' })).level, { work });
 }
 
 /** Without the colours and control characters of a test runner. */

@@ -2,10 +2,11 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_WORK_CHARS } from '../protocol/limits.ts';
 import { plain } from '../shell/plain-text.ts';
-import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
+import type { TaskSpec } from '../tasks/command.ts';
 import { isFinished, isPrompt, type TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip, withoutMiddle } from '../tasks/text.ts';
+import type { WorktreeSpec } from '../tasks/worktree.ts';
 
 /** Of the earlier prompt and result, each. It also bounds the prompt in a chain of follow-ups. */
 const MAX_QUOTED_CHARS = 16 * 1024;

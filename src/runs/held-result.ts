@@ -6,9 +6,10 @@ import { hasCode, ifSwarmError, invariant, SwarmError } from '../protocol/errors
 import type { Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
-import type { TaskSpec, WorktreeSpec } from '../tasks/command.ts';
+import type { TaskSpec } from '../tasks/command.ts';
 import type { QueueRecord } from '../tasks/queue-record.ts';
 import { bareId } from '../tasks/task-id.ts';
+import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { tipOf } from '../workspace/branches.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
 import { headRef, type RunPlace, resultBranch } from '../workspace/place.ts';

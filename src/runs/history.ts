@@ -1,9 +1,9 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
 import { plainLines } from '../shell/plain-text.ts';
-import type { Diffstat } from '../tasks/command.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { clip } from '../tasks/text.ts';
+import type { Diffstat } from '../tasks/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 
 /** A task with its results. */

@@ -2,10 +2,10 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
 import type { QueueView } from '../tasks/queue-view.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { isFinished } from '../tasks/task.ts';
+import type { WorktreeSpec } from '../tasks/worktree.ts';
 import {
   commonAncestor,
   hasLandedIn,

@@ -1,7 +1,7 @@
 /** The retention and description of the archive of an agent's ignored files. */
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits.ts';
-import type { ArchivedFiles } from './command.ts';
 import { asPath } from './text.ts';
+import type { ArchivedFiles } from './worktree.ts';
 
 const MAX_NAMED = 5;
 

@@ -170,13 +170,15 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
 
 /** Hashed with their names, since each may be absent. */
 function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: TaskRecord): void {
-  const { approvedCommit, earlier, usage, usageBefore, progress, saved } = after;
+  const { approvals, approvedCommit, earlier, reviews, usage, usageBefore, progress, saved } = after;
   if (before?.usage !== usage) hash.value({ usage });
   if (before?.usageBefore !== usageBefore) hash.value({ usageBefore });
   if (before?.progress !== progress) hash.value({ progress });
   if (before?.saved !== saved) hash.value({ saved });
   if (before?.earlier !== earlier) hash.value({ earlier: earlier?.at(-1) });
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
+  if (before?.approvals !== approvals) hash.value({ approval: approvals?.at(-1) });
+  if (before?.reviews !== reviews) hash.value({ review: reviews?.at(-1) });
   if (before?.chain !== after.chain) hash.value({ chain: after.chain });
   if (before?.stage !== after.stage) hash.value({ stage: after.stage });
   if (before?.merge === after.merge) return;

@@ -1,80 +1,26 @@
 import { Packr } from 'msgpackr/pack';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
+import { agentResult, checks, reviewSpec, testCounts } from './evidence-codec.ts';
 import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite } from './queue-command.ts';
+import {
+  binary,
+  type FieldShapes,
+  integer,
+  isObject,
+  list,
+  natural,
+  oneOf,
+  orNull,
+  positive,
+  record,
+  type Shape,
+  text,
+  textMap,
+  truth,
+} from './shape.ts';
 import type { Usage } from './usage.ts';
-
-/**
- * Cheap type checks for data from the log. It was validated before it was proposed, so limits are not checked again,
- * only that each field has a type that the machine can handle.
- */
-type Shape<T> = (value: unknown) => value is T;
-
-const text: Shape<string> = (value) => typeof value === 'string';
-
-/** An integer that a double represents exactly. */
-const integer: Shape<number> = (value): value is number => Number.isSafeInteger(value);
-
-const truth: Shape<boolean> = (value) => typeof value === 'boolean';
-
-const natural: Shape<number> = (value): value is number => integer(value) && value >= 0;
-
-/** At least 1: log indexes, and counts that cannot be zero. */
-const positive: Shape<number> = (value): value is number => integer(value) && value >= 1;
-
-const binary: Shape<Uint8Array> = (value): value is Uint8Array => value instanceof Uint8Array;
-
-function orNull<T>(shape: Shape<T>): Shape<T | null> {
-  return (value): value is T | null => value === null || shape(value);
-}
-
-function oneOf<const T extends string>(...words: readonly T[]): Shape<T> {
-  const known: ReadonlySet<unknown> = new Set(words);
-  return (value): value is T => known.has(value);
-}
-
-function list<T>(item: Shape<T>): Shape<readonly T[]> {
-  return (value): value is readonly T[] => Array.isArray(value) && value.every(item);
-}
-
-function textMap(value: unknown): value is Readonly<Record<string, string>> {
-  return isObject(value) && Object.values(value).every(text);
-}
-
-type RequiredKeys<T> = { [K in keyof T]-?: object extends Pick<T, K> ? never : K }[keyof T];
-type OptionalKeys<T> = Exclude<keyof T, RequiredKeys<T>>;
-type Shapes<T> = { readonly [K in keyof T]-?: Shape<T[K]> };
-
-/** The required fields, and the optional ones if there are any. */
-type FieldShapes<T> = readonly [
-  required: Pick<Shapes<T>, RequiredKeys<T>>,
-  ...([OptionalKeys<T>] extends [never] ? [] : [optional: Pick<Shapes<T>, OptionalKeys<T>>]),
-];
-
-/** An object with all `required` fields, any of the `optional` ones, and no others. */
-function record<T extends object>(...[required, optional]: FieldShapes<T>): Shape<T> {
-  const needed = Object.entries(required) as [string, Shape<unknown>][];
-  const extra = new Map(Object.entries(optional ?? {})) as Map<string, Shape<unknown>>;
-  return (value): value is T => {
-    if (!isObject(value)) return false;
-    let known = 0;
-    for (const [name, shape] of needed) {
-      if (!shape(value[name])) return false;
-      known++;
-    }
-    for (const name of Object.keys(value)) {
-      const shape = extra.get(name);
-      if (shape === undefined) continue;
-      if (!shape(value[name])) return false;
-      known++;
-    }
-    return known === Object.keys(value).length;
-  };
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
+import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from './worktree.ts';
 
 /** Commands are stored as MessagePack with plain maps, readable from other languages. */
 const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: 'number' });
@@ -117,7 +63,7 @@ const taskSpec = record<command.TaskSpec>(
     maxTurns: positive,
     maxTokens: positive,
     maxCostMicros: positive,
-    worktree: record<command.WorktreeSpec>(
+    worktree: record<WorktreeSpec>(
       { run: text, base: text },
       {
         setup: text,
@@ -128,6 +74,10 @@ const taskSpec = record<command.TaskSpec>(
         reverts: text,
         directory: text,
         maxFileBytes: positive,
+        testChanges: oneOf('allow'),
+        checkChanges: oneOf('allow'),
+        testReport: text,
+        review: reviewSpec,
       },
     ),
   },
@@ -156,13 +106,14 @@ const usage = record<Usage>(
   },
   { unpricedTokens: positive, model: text },
 );
-const diffstat = record<command.Diffstat>({ files: natural, insertions: natural, deletions: natural });
-const archived = record<command.ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
-const work = record<command.WorktreeResult>(
+const diffstat = record<Diffstat>({ files: natural, insertions: natural, deletions: natural });
+const archived = record<ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
+const work = record<WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
-  { commit: text, diffstat, archived },
+  { commit: text, diffstat, archived, checks },
 );
-const measured = { exitCode: integer, usage, work };
+const reported = { exitCode: integer, usage, result: agentResult, denied: texts };
+const measured = { ...reported, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 
 const limits = { maxTokens: orNull(positive), maxCostMicros: orNull(positive) };
@@ -176,7 +127,10 @@ const runResult = record<command.RunResult>({}, { into: text, pullRequest: text,
 const queueFence = { queue: text, fence: positive };
 const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
-const requested = record<RequestedWork>({ commit: text, start: text }, { onto: text });
+const requested = record<RequestedWork>(
+  { commit: text, start: text },
+  { onto: text, tests: oneOf('may-rename', 'may-lose') },
+);
 const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
   { ignored: texts, isBaseRed: (value) => value === true },
@@ -253,10 +207,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'land-run': [{ runId: text, result: runResult }],
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working') }, { waitsFor: text }],
-  enqueue: [
-    { ...fenced, ...attempt, work, requested, commentsUpTo: natural },
-    { exitCode: integer, usage },
-  ],
+  enqueue: [{ ...fenced, ...attempt, work, requested, commentsUpTo: natural }, reported],
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
   'take-queue': [{ queue: text, holder: text }],
@@ -271,7 +222,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
       rewritten: list(record<Rewrite>(rewrite)),
       verified: truth,
     },
-    { output: text, flaky: text },
+    { output: text, flaky: text, tree: text, tests: testCounts, parentTests: testCounts },
   ],
   'record-merge': [{ ...queueFence, head: text }, { notice: text }],
   'reject-merge': [{ ...queueFence, ...requestId, rejection }],

@@ -1,5 +1,5 @@
 /** The directory of a repository in which a task works. */
-import type { WorktreeSpec } from './command.ts';
+import type { WorktreeSpec } from './worktree.ts';
 
 /** Names the top of the repository in a task file. A `WorktreeSpec` has no `directory` then. */
 export const TOP_DIRECTORY = '/';

@@ -1,4 +1,5 @@
 import { MAX_LOSSES, MAX_OUTPUT_CHARS, RETRY_BASE_MS, RETRY_CAP_MS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
 import { accept, type Change, dropQueue, findHeld, type Held, putTask, refuse } from './change.ts';
 import type { AccountHold, AttemptResult, CommandOf, TaskResult } from './command.ts';
 import { countUsage, taskExhaustion } from './controls.ts';
@@ -109,8 +110,14 @@ function outlivesAttempt(change: Change, ended: TaskRecord): boolean {
 export function completeMerged(change: Change, record: TaskRecord): void {
   if (record.last === undefined || record.merge === undefined) return;
   const { agent, fence, hooks: ran, startedAt } = record.last;
-  const { exitCode, hooks, output, work } = record.merge.result;
-  const result = { exitCode, output, hooks: ran.length > 0 ? ran : hooks, work };
+  const { denied, exitCode, hooks, output, result: reported, work } = record.merge.result;
+  const result = {
+    exitCode,
+    output,
+    hooks: ran.length > 0 ? ran : hooks,
+    work,
+    ...present({ result: reported, denied }),
+  };
   const last: Attempt = { fence, agent, outcome: 'completed', startedAt, endedAt: change.at, ...result };
   finishTask(change, { ...record, last }, { state: 'completed', reason: '' });
 }
@@ -231,8 +238,7 @@ export function endLease(
     exitCode: result?.exitCode,
     output: clip(result?.output ?? '', MAX_OUTPUT_CHARS),
     hooks: result?.hooks ?? [],
-    ...(code === undefined ? {} : { code }),
-    ...(result?.work === undefined ? {} : { work: result.work }),
+    ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
   };
   const { stage: _ended, ...counted } = usage === undefined ? record : countUsage(change, record, { fence, usage });
   if (counted.merge?.status !== 'revising') return { ...counted, last };

@@ -1,6 +1,6 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { accept, type Change } from './change.ts';
-import type { CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec, WorktreeResult } from './command.ts';
+import type { AttemptResult, CommandOf, Envelope, TaskCommand, TaskResult, TaskSpec } from './command.ts';
 import { RETRY_PAUSED_LEVEL } from './lifecycle.ts';
 import { QUEUE_LEVEL } from './queue-record.ts';
 import { RECORD_LEVEL } from './records.ts';
@@ -94,18 +94,23 @@ function usesRunFields(command: TaskCommand): boolean {
 function usesHistoryFields(command: TaskCommand): boolean {
   if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
   if (command.kind === 'revise') return hasLaterFields(command.task);
-  return 'work' in command && (command.work?.diffstat ?? command.work?.archived) !== undefined;
+  if (command.kind !== 'complete' && command.kind !== 'fail') return false;
+  const { denied, result, work } = command;
+  return (denied ?? result ?? work?.diffstat ?? work?.archived ?? work?.checks) !== undefined;
 }
 
 function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
-  const { batch, directory, history, maxFileBytes, reverts } = worktree ?? {};
-  return (continues ?? history ?? batch ?? reverts ?? directory ?? maxFileBytes) !== undefined;
+  const { base: _base, remote: _remote, run: _run, setup: _setup, verify: _verify, ...later } = worktree ?? {};
+  return continues !== undefined || Object.keys(later).length > 0;
 }
 
 /** The result as all members at `level` understand it. */
-export function workAt(level: number, work: WorktreeResult): WorktreeResult {
-  const { archived: _archived, diffstat: _diffstat, ...known } = work;
-  return level >= RUN_LEVEL ? work : known;
+export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'work'>>(level: number, reported: T): T {
+  if (level >= RUN_LEVEL) return reported;
+  const { denied: _denied, result: _result, work, ...rest } = reported;
+  const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
+  // Only optional fields are left out.
+  return (work === undefined ? rest : { ...rest, work: known }) as T;
 }
 
 function levelBeforeRuns(command: TaskCommand): number {

@@ -1,7 +1,12 @@
-import { MAX_KEPT_STATE_BYTES, MAX_NAMED_BLOB_BYTES, MAX_PROGRESS_CHARS } from '../protocol/limits.ts';
+import {
+  MAX_EVIDENCE_ITEMS,
+  MAX_KEPT_STATE_BYTES,
+  MAX_NAMED_BLOB_BYTES,
+  MAX_PROGRESS_CHARS,
+} from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { accept, addNote, type Change, findHeld, putTask, refuse, unknownTask } from './change.ts';
-import type { CommandOf, Refusal, TaskFence, TaskResult, WorktreeResult } from './command.ts';
+import type { CommandOf, Refusal, TaskFence, TaskResult } from './command.ts';
 import { countUsage, holdAccount, taskExhaustion } from './controls.ts';
 import { blocksDependents, queueTask, updateDependents } from './dependencies.ts';
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
@@ -12,6 +17,7 @@ import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
 import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
+import type { WorktreeResult } from './worktree.ts';
 
 // Reports of workers on their tasks, and commands of people on any task.
 
@@ -228,9 +234,18 @@ export function approve(change: Change, { taskId, by }: CommandOf<'approve'>): T
   const record = change.state.tasks.get(taskId);
   if (record === undefined) return unknownTask(taskId);
   const { phase } = record;
-  const commit = record.last?.work?.commit;
+  const { checks, commit } = record.last?.work ?? {};
   if (phase.state === 'parked' && phase.cause === 'asked' && commit !== undefined) {
-    const fresh = { ...withoutRequest(record), failures: 0, losses: 0, approvedCommit: commit };
+    // Only work of level 6 has `checks`.
+    const approval = checks && { by, at: change.at, commit, holds: checks.holds ?? [] };
+    const approvals = approval && [...(record.approvals ?? []), approval].slice(-MAX_EVIDENCE_ITEMS);
+    const fresh = {
+      ...withoutRequest(record),
+      failures: 0,
+      losses: 0,
+      approvedCommit: commit,
+      ...present({ approvals }),
+    };
     queueTask(change, fresh, { notBefore: 0, reason: `approved by ${by}` });
     return accept({ taskId });
   }

@@ -3,6 +3,7 @@ import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { accept, addNote, type Change, putQueue, putTask, refuse } from './change.ts';
 import type { CommandOf, Refusal, TaskResult } from './command.ts';
+import type { Verification } from './evidence.ts';
 import { completeMerged } from './lease.ts';
 import { returnWork } from './merge-request.ts';
 import type { RequestId, Rewrite } from './queue-command.ts';
@@ -71,10 +72,12 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
   if (record?.merge === undefined) return [];
   const { flaky, output, verified } = command;
   const { result, work } = record.merge;
+  const verification = verificationOf(record, command);
+  const checks = verification === undefined ? result.work.checks : { ...result.work.checks, verification };
   const merge = {
     ...record.merge,
     status: 'decided',
-    result: { ...result, work: { ...result.work, commit, merged: true, verified } },
+    result: { ...result, work: { ...result.work, commit, merged: true, verified, ...present({ checks }) } },
     ...present({ output: output === undefined ? undefined : clip(output, MAX_NOTE_CHARS) }),
   } as const;
   const phase = record.phase.state === 'parked' ? ({ state: 'queued', notBefore: 0 } as const) : record.phase;
@@ -82,6 +85,15 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
   if (flaky === undefined) putTask(change, decided);
   else addNote(change, decided, { agent: 'merge queue', text: `flaky: ${flaky}, then passed on the same files` });
   return [{ taskId, from: work.commit, to: commit }];
+}
+
+function verificationOf(
+  { spec }: TaskRecord,
+  { flaky, parentTests, tasks, tests, tree }: Decide,
+): Verification | undefined {
+  const command = spec.worktree?.verify;
+  if (command === undefined || tree === undefined) return undefined;
+  return { command, tree, batchSize: tasks.length, ...present({ tests, parentTests, flaky }) };
 }
 
 /** Gives merged tasks the ids of their restacked commits. */

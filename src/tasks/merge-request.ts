@@ -17,14 +17,19 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
   const { index, state } = change;
   const held = findHeld(state, command);
   if (!held.ok) return held;
-  const { commentsUpTo, exitCode, fence, hooks, output, requested, taskId, usage, work } = command;
+  const { commentsUpTo, denied, exitCode, fence, hooks, output, requested, taskId, usage, work } = command;
   const { merge: earlier, notes, phase, spec } = held.record;
   if (spec.worktree === undefined) return refuse('WRONG_STATE', `${taskId} does not run in a worktree`);
   const queue = state.queues.get(spec.worktree.run);
   if (queue === undefined) return unknownQueue(spec.worktree.run);
   const isRepeated = isDecided(earlier) || (isInQueue(earlier) && earlier?.work.commit === requested.commit);
   if (earlier !== undefined && isRepeated) return accept({ taskId, index: earlier.index });
-  const result = { output: clip(output, MAX_OUTPUT_CHARS), hooks, work, ...present({ exitCode }) };
+  const result = {
+    output: clip(output, MAX_OUTPUT_CHARS),
+    hooks,
+    work,
+    ...present({ exitCode, result: command.result, denied }),
+  };
   const merge: MergeRequest = { index, status: 'waiting', work: requested, result };
   const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
   const record = {

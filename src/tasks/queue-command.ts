@@ -1,4 +1,5 @@
 /** The commands of the merge queue, and the machine's responses. All belong to log level 6. */
+import type { TestCounts } from './evidence.ts';
 
 /** Identifies the holder of a queue. The fence is the log index of its `take-queue`. */
 export interface QueueFence {
@@ -21,6 +22,11 @@ export interface RequestedWork {
   readonly start: string;
   /** A commit of the user that the result lacks and `commit` contains. The result moves onto it. */
   readonly onto?: string;
+  /**
+   * - `may-rename`: it edits tests whose earlier versions pass, so names may change if no fewer tests pass.
+   * - `may-lose`: its changes to tests are accepted, so fewer may pass.
+   */
+  readonly tests?: 'may-rename' | 'may-lose';
 }
 
 export const REJECTION_CODES = [
@@ -30,6 +36,7 @@ export const REJECTION_CODES = [
   'MERGE_CONFLICT',
   'MERGE_FAILED',
   'NEW_COMMENTS',
+  'TESTS_LOST',
 ] as const;
 
 /** Why the queue returned work to its task. */
@@ -89,6 +96,11 @@ export interface QueueCommandFields {
       readonly output?: string;
       /** How the same files failed before they passed. */
       readonly flaky?: string;
+      /** The tree of `to`, if it is verified. */
+      readonly tree?: string;
+      /** The tests of `to` and of `from`, if `verify` is a recognized test runner. */
+      readonly tests?: TestCounts;
+      readonly parentTests?: TestCounts;
     };
   /** The branches have followed the decision for `head`. `notice`: why the result branch could not simply follow. */
   readonly 'record-merge': QueueFence & { readonly head: string; readonly notice?: string };

@@ -1,6 +1,7 @@
 /** A merge queue, and the request of a task to be merged, as the log stores them. */
-import type { AttemptResult, WorktreeResult } from './command.ts';
+import type { AttemptResult } from './command.ts';
 import type { Rejection, RequestedWork, Rewrite } from './queue-command.ts';
+import type { WorktreeResult } from './worktree.ts';
 
 /** First level with merge queues. */
 export const QUEUE_LEVEL = 6;

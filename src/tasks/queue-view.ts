@@ -1,12 +1,13 @@
 /** What readers of the log see of a merge queue. */
 import { present } from '../protocol/present.ts';
-import type { TaskSpec, WorktreeResult, WorktreeSpec } from './command.ts';
+import type { TaskSpec } from './command.ts';
 import { MERGE } from './glob.ts';
 import type { RequestId } from './queue-command.ts';
 import { requestersOf } from './queue-lease.ts';
 import type { MergeRequest, QueueRecord, RequestStatus } from './queue-record.ts';
 import type { MachineState } from './state.ts';
 import { leaseOf, type TaskRecord } from './task.ts';
+import type { WorktreeResult, WorktreeSpec } from './worktree.ts';
 
 /** What is needed to run the `setup` and `verify` of a task. */
 export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'> {

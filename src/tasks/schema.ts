@@ -4,6 +4,14 @@ import { ID_PATTERN } from '../protocol/ids.ts';
 import * as limits from '../protocol/limits.ts';
 import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
 import { isDirectoryPath } from './directory.ts';
+import {
+  agentResult,
+  checks,
+  objectId as commitId,
+  deniedCommands,
+  reviewSpec,
+  testCounts,
+} from './evidence-schema.ts';
 import { normalisePattern } from './glob.ts';
 import { LATEST_LEVEL } from './level.ts';
 import { REJECTION_CODES } from './queue-command.ts';
@@ -54,7 +62,6 @@ const work = z.string().min(1).max(limits.MAX_WORK_CHARS);
 const remoteName = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$/, 'expected the name of a git remote, such as origin');
-const commitId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
 const output = z.string().transform((text) => clip(text, limits.MAX_OUTPUT_CHARS));
 
 const pattern = z
@@ -109,6 +116,10 @@ const taskSpec = z
         maxFileBytes: z.int().positive().exactOptional(),
         batch: z.int().positive().max(limits.MAX_MERGE_BATCH).exactOptional(),
         reverts: commitId.exactOptional(),
+        testChanges: z.literal('allow').exactOptional(),
+        checkChanges: z.literal('allow').exactOptional(),
+        testReport: line.min(1).exactOptional(),
+        review: reviewSpec.exactOptional(),
       })
       .exactOptional(),
   })
@@ -134,6 +145,7 @@ const worktreeResult = z.strictObject({
   archived: z
     .strictObject({ location: line, files: count, bytes: count, paths: z.array(line).max(limits.MAX_ARCHIVED_PATHS) })
     .exactOptional(),
+  checks: checks.exactOptional(),
 });
 const attemptResult = {
   exitCode: z.int().exactOptional(),
@@ -141,6 +153,8 @@ const attemptResult = {
   hooks: z.array(hookRecord).max(limits.MAX_HOOK_RECORDS).default([]).transform(shareRoom),
   usage: usage.exactOptional(),
   work: worktreeResult.exactOptional(),
+  result: agentResult.exactOptional(),
+  denied: deniedCommands.exactOptional(),
 };
 
 const accountHold = z.strictObject({
@@ -192,7 +206,12 @@ const queueCommands = [
     ...fenced,
     ...attemptResult,
     work: worktreeResult,
-    requested: z.strictObject({ commit: commitId, start: commitId, onto: commitId.exactOptional() }),
+    requested: z.strictObject({
+      commit: commitId,
+      start: commitId,
+      onto: commitId.exactOptional(),
+      tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
+    }),
     commentsUpTo: count,
   }),
   z.strictObject({ kind: z.literal('withdraw'), ...fenced }),
@@ -222,6 +241,9 @@ const queueCommands = [
     verified: z.boolean(),
     output: output.exactOptional(),
     flaky: line.exactOptional(),
+    tree: commitId.exactOptional(),
+    tests: testCounts.exactOptional(),
+    parentTests: testCounts.exactOptional(),
   }),
   z.strictObject({ kind: z.literal('record-merge'), ...fencedQueue, head: commitId, notice: output.exactOptional() }),
   z.strictObject({

@@ -1,16 +1,10 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type {
-  ArchivedFiles,
-  BlobName,
-  Diffstat,
-  HookRecord,
-  TaskSpec,
-  WorktreeResult,
-  WorktreeSpec,
-} from './command.ts';
+import type { BlobName, HookRecord, TaskSpec } from './command.ts';
+import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
 import { type Usage, usdOf } from './usage.ts';
+import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from './worktree.ts';
 
 /** The exclusive right to work on a task. A worker with another fence is told to stop. */
 export interface Lease {
@@ -69,6 +63,9 @@ export interface Attempt {
   /** Machine-readable outcome. */
   readonly code?: string;
   readonly work?: WorktreeResult;
+  readonly result?: AgentResult;
+  /** The commands that its agent was not permitted to run. */
+  readonly denied?: readonly string[];
 }
 
 /** What the log keeps of an attempt after the next one has begun. */
@@ -138,6 +135,9 @@ export interface TaskRecord {
   readonly saved?: SavedState;
   /** The commit that a person has approved for merging. */
   readonly approvedCommit?: string;
+  /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
+  readonly approvals?: readonly Approval[];
+  readonly reviews?: readonly Review[];
   /** Absent: it belongs to no run. */
   readonly runId?: string;
   /** For a task of a run: the log index at which it entered its state. */
@@ -216,6 +216,12 @@ export interface TaskJson {
   readonly diffstat?: Diffstat | null;
   /** The ignored files that its agent wrote. Absent if there are none, and until the task is completed. */
   readonly archived?: ArchivedFiles;
+  /** What the agent of the latest attempt reported. Absent if it reported no result. */
+  readonly result?: AgentResult;
+  /** The commands that the agent of the latest attempt was not permitted to run. Absent if there are none. */
+  readonly deniedCommands?: readonly string[];
+  /** How its work was checked. Absent for a task without a worktree, and until there is something to report. */
+  readonly evidence?: Evidence;
 }
 
 /** A conversation of a coding agent, which exists on one machine. */
@@ -358,6 +364,7 @@ export function toJson(record: TaskRecord): TaskJson {
     ...meterOf(record),
     code: last?.code ?? null,
     ...workOf(record, last),
+    ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
 }
 
@@ -418,6 +425,16 @@ function workOf(
   const work = merge?.result.work ?? (isUnchanged ? undefined : last?.work);
   const { branch = null, commit = null, merged = false, verified = false, diffstat } = work ?? {};
   return { branch, commit, merged, verified, ...present({ diffstat, archived: last?.work?.archived }) };
+}
+
+function evidenceOf(
+  { approvals = [], merge, reviews = [] }: TaskRecord,
+  last: Attempt | undefined,
+): Evidence | undefined {
+  const checks = (isInQueue(merge) || isDecided(merge) ? merge?.result : (last ?? merge?.result))?.work?.checks;
+  return checks === undefined && approvals.length + reviews.length === 0
+    ? undefined
+    : { ...checks, reviews, approvals };
 }
 
 function meterOf({ usage, progress }: TaskRecord): Pick<TaskJson, 'usage' | 'turn'> {

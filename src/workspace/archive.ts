@@ -10,8 +10,8 @@ import { ifCode, ifMissing, isCode, orElse, SwarmError } from '../protocol/error
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_DAYS, MAX_ARCHIVED_PATHS, MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { cp, linkSync, mkdir, rename, rm, rmdir, syncFolder, utimesSync, withFile } from '../shell/files.ts';
 import { retentionDays } from '../tasks/archived-files.ts';
-import type { ArchivedFiles } from '../tasks/command.ts';
 import { clip } from '../tasks/text.ts';
+import type { ArchivedFiles } from '../tasks/worktree.ts';
 import { parentsOf } from './dependency-folders.ts';
 import { ignoredInNested } from './nested-repositories.ts';
 import { gitIn, idOf, refName, type Worktree } from './place.ts';

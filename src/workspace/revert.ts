@@ -1,6 +1,6 @@
 /** Finds the commit that added a task to a result, and reverts it in a worktree. */
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
-import type { WorktreeSpec } from '../tasks/command.ts';
+import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { asSubject } from './commit-message.ts';
 import { commitOf, gitAt, gitIn, privatePrefix, type RunPlace } from './place.ts';
 import { fetchCommits } from './result-branch.ts';

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '../../protocol/present.ts';
-import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/command.ts';
 import { waitsForSubmission } from '../../tasks/submission-gate.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { hashOf, type Item, idFrom, keyIn, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';
 
 /** The fields of an existing task that an import needs. */

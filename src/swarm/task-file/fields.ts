@@ -4,9 +4,10 @@ import { parseDuration } from '../../protocol/duration.ts';
 import { isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { PRIORITIES, type TaskSpec, type WorktreeSpec } from '../../tasks/command.ts';
+import { PRIORITIES, type TaskSpec } from '../../tasks/command.ts';
 import { parseDirectory } from '../../tasks/directory.ts';
 import { microsOf } from '../../tasks/usage.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { parseFileSize } from './file-size.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 

@@ -6,8 +6,9 @@ import type { Executor } from '../../executors/port.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
-import type { TaskSpec, WorktreeSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/command.ts';
 import { worktreeSpec } from '../../tasks/directory.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import {
   type Besides,
   type MergeOptions,

@@ -3,12 +3,13 @@ import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariabl
 import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
 import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { AccountHold, AttemptResult, FailCommand, HookRecord, WorktreeSpec } from '../../tasks/command.ts';
+import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
 import { budgetOver } from '../../tasks/run.ts';
 import type { RunRecord } from '../../tasks/run-record.ts';
 import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import { recentSubjects } from '../../workspace/commit.ts';
 import { enterDirectory } from '../../workspace/directory.ts';
@@ -401,8 +402,8 @@ class AttemptRun {
     return { kind: 'failed', result: this.#result(output, end), reason, next, ...(code === undefined ? {} : { code }) };
   }
 
-  #result(output: string, { exitCode, usage, work }: Partial<AttemptOutcome>): AttemptResult {
-    return { output, hooks: this.#hooks, ...present({ exitCode, usage, work }) };
+  #result(output: string, { denied, exitCode, result, usage, work }: Partial<AttemptOutcome>): AttemptResult {
+    return { output, hooks: this.#hooks, ...present({ exitCode, usage, work, result, denied }) };
   }
 }
 

@@ -3,11 +3,12 @@ import { type ErrorCode, ifCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { HookRecord, WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
+import type { HookRecord } from '../../tasks/command.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
+import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
 import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../workspace/catch-up.ts';
 import { readChanges } from '../../workspace/changes.ts';
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
@@ -111,7 +112,8 @@ export interface Retry extends CheckFailure {
   onTold?(): Promise<void>;
 }
 
-type RoundResult = Pick<ExecutionResult, 'output'> & Partial<Pick<ExecutionResult, 'exitCode' | 'usage'>>;
+type RoundResult = Pick<ExecutionResult, 'output'> &
+  Partial<Pick<ExecutionResult, 'denied' | 'exitCode' | 'result' | 'usage'>>;
 
 /** Conflicts in a row that are resolved without the agent, such as those in lock files. */
 const MAX_AUTOMATIC_MERGES = 20;
@@ -295,10 +297,10 @@ export class Delivery {
 
   async #merge(
     requested: Parameters<Merger['merge']>[1]['requested'],
-    { exitCode, output, usage, work }: RoundResult & { readonly work: WorktreeResult },
+    { denied, exitCode, output, result: reported, usage, work }: RoundResult & { readonly work: WorktreeResult },
   ): Promise<Verdict> {
     const { commentsUpTo, hooks, measure, merger, worktree } = this.#options;
-    const result = { output, hooks: [...hooks], work, ...present({ exitCode, usage }) };
+    const result = { output, hooks: [...hooks], work, ...present({ exitCode, usage, result: reported, denied }) };
     const merge = () => merger.merge(worktree.place, { ...result, requested, commentsUpTo: commentsUpTo() });
     const errorOf = (verdict: MergeVerdict) => ({
       error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,

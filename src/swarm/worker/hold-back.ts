@@ -1,9 +1,9 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 import { hostname } from 'node:os';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
-import type { WorktreeSpec } from '../../tasks/command.ts';
 import { HELD_BACK } from '../../tasks/decision.ts';
 import { clip } from '../../tasks/text.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
 import { commitOf } from '../../workspace/place.ts';

@@ -12,7 +12,7 @@ import type {
   ResultValues,
   TaskFence,
 } from '../../tasks/command.ts';
-import { levelOf, NEXT_TASK_LEVEL, USAGE_LEVEL, usageAt, WORKTREE_LEVEL, workAt } from '../../tasks/level.ts';
+import { levelOf, NEXT_TASK_LEVEL, resultAt, USAGE_LEVEL, usageAt, WORKTREE_LEVEL } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import type { Reservation } from '../../tasks/state.ts';
 import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task.ts';
@@ -342,9 +342,9 @@ export class Worker {
   /** Leaves out fields that some member does not understand, because the end of an attempt must be reported anyway. */
   #compatible<T extends Partial<AttemptResult> & { readonly code?: string }>(said: T): Omit<T, 'usage' | 'code'> | T {
     const { level } = this.#options.machine;
-    const { usage, code: _code, ...rest } = said;
+    const known = resultAt(level, said);
+    const { usage, code: _code, ...rest } = known;
     if (level < USAGE_LEVEL) return rest;
-    const known = said.work === undefined ? said : { ...said, work: workAt(level, said.work) };
     return usage === undefined ? known : { ...known, usage: usageAt(level, withUnpriced(usage)) };
   }
 

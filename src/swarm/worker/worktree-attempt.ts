@@ -1,9 +1,9 @@
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
-import type { WorktreeResult, WorktreeSpec } from '../../tasks/command.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
+import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
 import { watchCheckout } from '../../workspace/changes.ts';
 import { checkWorktrees, findRepository } from '../../workspace/check.ts';
 import { whyNoDirectory } from '../../workspace/directory.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { workAt } from '../../../src/tasks/level.ts';
+import { resultAt } from '../../../src/tasks/level.ts';
 import { PROMPT_WORK, toJson, WORKTREE_WORK } from '../../../src/tasks/task.ts';
 import { Log } from '../../support/tasks/log.ts';
 
@@ -54,7 +54,7 @@ describe('a task in a worktree', () => {
     const complete = { kind: 'complete', taskId: 'a', fence: assign(), work: counted } as const;
     const followUp = { kind: 'submit', key: 'k', tasks: [{ id: 'b', prompt: 'more', continues: 'a' }] } as const;
     expect([log.code(complete), log.code(followUp)]).not.toContain('ok');
-    expect(workAt(5, counted)).toEqual({ ...work, merged: true });
+    expect(resultAt(5, { work: counted }).work).toEqual({ ...work, merged: true });
     log.ok({ kind: 'raise-level', level: 6 });
     expect([log.code(complete), log.code(followUp)]).toEqual(['ok', 'ok']);
     expect(toJson(log.task('a')).diffstat).toEqual(counted.diffstat);

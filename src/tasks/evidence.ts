@@ -1,0 +1,121 @@
+/** What the log records about how the work of a task was checked. All of it belongs to log level 6. */
+
+/** Chooses the agent that reviews a task before it is merged. An empty object selects the defaults. */
+export interface ReviewSpec {
+  /** The name of an agent file. Default: `reviewer`. */
+  readonly agent?: string;
+  /** A value of `--executor`. Default: the executor of the task's worker. */
+  readonly executor?: string;
+  readonly model?: string;
+}
+
+export const RESULT_STATUSES = ['done', 'no-change', 'blocked', 'question'] as const;
+
+/** The result that an agent reports with its final message. */
+export interface AgentResult {
+  readonly status: (typeof RESULT_STATUSES)[number];
+  /** In the agent's words: what it did, why nothing had to change, what blocks it, or its question. */
+  readonly summary: string;
+  /** Why it changed or removed existing tests. */
+  readonly testChanges?: string;
+}
+
+export interface TestCounts {
+  readonly passed: number;
+  readonly failed: number;
+  readonly skipped: number;
+}
+
+/** The run of `verify` that allowed a task to be merged. */
+export interface Verification {
+  readonly command: string;
+  /** The id of the git tree that passed. It contains the work of the whole batch. */
+  readonly tree: string;
+  /** How many tasks were verified together, including this one. */
+  readonly batchSize: number;
+  /** Absent if the command is not a recognized test runner, so that only its exit code counted. */
+  readonly tests?: TestCounts;
+  /** The counts of the commit on which the batch was stacked. */
+  readonly parentTests?: TestCounts;
+  /** How the same tree failed before it passed. */
+  readonly flaky?: string;
+}
+
+export const EARLIER_OUTCOMES = ['passed', 'failed', 'waived'] as const;
+
+/** The run of the earlier versions of the tests that a task has changed or removed, against its source. */
+export interface EarlierTests {
+  /** `waived`: they did not run, because of `testChanges: allow`. */
+  readonly outcome: (typeof EARLIER_OUTCOMES)[number];
+  /** The test files that the task has changed or removed; at most `MAX_EVIDENCE_ITEMS`, as is `failing`. */
+  readonly files: readonly string[];
+  /** Names of tests, as far as the runner reports them. */
+  readonly failing: readonly string[];
+}
+
+export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 'review'] as const;
+
+/** A finding that keeps a commit from being merged until a user or the reviewer accepts it. */
+export interface Hold {
+  /**
+   * - `content`: a secret or other content that must not land. Only a user can accept it.
+   * - `weakened`: a check was loosened.
+   * - `earlier-tests`: the earlier versions of changed tests fail.
+   * - `test-loss`: no test passes, or tests that passed before no longer do.
+   * - `review`: the reviewer has not approved.
+   */
+  readonly kind: (typeof HOLD_KINDS)[number];
+  /** One line. */
+  readonly text: string;
+}
+
+/** The checks of one commit. */
+export interface Checks {
+  /** Includes those that were accepted. */
+  readonly holds?: readonly Hold[];
+  /** Absent if no existing test was changed. */
+  readonly earlierTests?: EarlierTests;
+  /** Present once the commit has passed `verify` in the merge queue. */
+  readonly verification?: Verification;
+}
+
+/** A user's approval of a commit. */
+export interface Approval {
+  readonly by: string;
+  /** Wall clock in ms. */
+  readonly at: number;
+  readonly commit: string;
+  /** What was known about the commit. The approval waives only holds of these kinds. */
+  readonly holds: readonly Hold[];
+}
+
+export const REVIEW_VERDICTS = ['approve', 'request-changes', 'escalate'] as const;
+
+export interface ReviewComment {
+  /** Relative to the top of the repository. */
+  readonly file: string;
+  /** Counted from 1, in the task's version of the file. */
+  readonly line?: number;
+  readonly text: string;
+}
+
+/** The verdict of a reviewer agent. */
+export interface Review {
+  /** Identifies the change that was reviewed, independently of the commit on which it is stacked. */
+  readonly diff: string;
+  readonly commit: string;
+  readonly verdict: (typeof REVIEW_VERDICTS)[number];
+  readonly summary: string;
+  readonly comments: readonly ReviewComment[];
+  readonly agent: string;
+  readonly executor: string;
+  readonly model?: string;
+  /** The findings that the reviewer was given. */
+  readonly holds: readonly Hold[];
+}
+
+/** The checks of a task's latest commit, and the decisions on all of its commits, oldest first. */
+export interface Evidence extends Checks {
+  readonly reviews: readonly Review[];
+  readonly approvals: readonly Approval[];
+}
