@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { stripVTControlCharacters } from 'node:util';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { runBash } from '../shell/bash.ts';
@@ -10,6 +9,8 @@ import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { TestOutputReader } from './test-results/output.ts';
+import type { TestResults } from './test-results/results.ts';
 import { takeVerifySeat } from './verify-seats.ts';
 
 /** A command of the plan that this program runs in a worktree. */
@@ -18,6 +19,8 @@ export interface Step {
   readonly command: string;
   /** Where it runs, relative to the top of the worktree. Default: the top. */
   readonly directory?: string | undefined;
+  /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
+  readonly report?: string | undefined;
   /** The whole environment; `RAFT_SLOT` is added. */
   readonly environment: Readonly<Record<string, string>>;
   readonly timeoutMs: Millis;
@@ -27,7 +30,8 @@ export interface Step {
 }
 
 /**
- * `could-not-start`: nothing is proven, neither good nor bad: a program is missing, or no test ran.
+ * `could-not-start`: nothing is proven, neither good nor bad: a program is missing, or the command failed
+ * without finding a test. With exit code 0 the kind is `passed` even if no test passed: see `tests`.
  * `reason`: for people; undefined when it passed.
  */
 export interface StepResult {
@@ -37,6 +41,8 @@ export interface StepResult {
   /** The end of both streams. */
   readonly output: string;
   readonly durationMs: Millis;
+  /** Of `verify`. Absent if the command is not a known test runner. */
+  readonly tests?: TestResults;
 }
 
 /** Longer, and others could not verify their work for too long. */
@@ -139,13 +145,29 @@ export async function runVerify(worktree: Worktree, step: Step & { readonly jobs
     onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
   });
   try {
-    const result = resultOf(await runStep(worktree, step), step);
-    const isSilent = result.kind === 'passed' || result.kind === 'failed';
-    const reason = isSilent ? whyNothingRan(result.output) : undefined;
-    return reason === undefined ? result : { ...result, kind: 'could-not-start', reason };
+    return await runTests(worktree, step);
   } finally {
     release();
   }
+}
+
+async function runTests(worktree: Worktree, step: Step): Promise<StepResult> {
+  const reader = new TestOutputReader(worktree.path);
+  const onOutput = (text: string): void => {
+    reader.write(text);
+    step.onOutput?.(text);
+  };
+  // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
+  const command = `exec 2>&1; ${step.command}`;
+  return withTests(resultOf(await runStep(worktree, { ...step, command, onOutput }), step), reader.end());
+}
+
+function withTests(result: StepResult, tests: TestResults | undefined): StepResult {
+  if (tests === undefined) return result;
+  const { passed, failed, skipped } = tests.counts;
+  if (result.kind !== 'failed' || passed + failed + skipped > 0) return { ...result, tests };
+  const reason = `no tests ran (${result.reason}), so nothing was verified`;
+  return { ...result, tests, kind: 'could-not-start', reason };
 }
 
 function runStep(worktree: Worktree, step: Step): Promise<ProgramResult> {
@@ -170,38 +192,4 @@ function resultOf({ durationMs, end, output }: ProgramResult, { timeoutMs }: Ste
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
   return { kind: outcome, reason, ...common };
-}
-
-/** What test runners print when they find no test. Several exit with 0 then. */
-const NO_TESTS: readonly RegExp[] = [
-  // vitest, mocha · jest, playwright, gradle · pytest · unittest · node:test
-  /No test files found/,
-  /No tests found/i,
-  /no tests ran/i,
-  /^Ran 0 tests in/m,
-  /^(?:#|\u2139) tests 0$/m,
-  // go · cargo · phpunit · rspec · minitest · mocha · maven · dotnet
-  /no tests to run|\[no test files\]/i,
-  /^running 0 tests$/m,
-  /No tests executed!/,
-  /\b0 examples, 0 failures/,
-  /\b0 runs, 0 assertions/,
-  /^\s*0 passing/m,
-  /No tests were (?:found|executed)/i,
-  /No test is available/,
-  // The script that `npm init` writes, and none at all.
-  /no test specified/,
-  /Missing script: "/,
-];
-
-/** Printed by the same runners when a test ran. */
-const SOME_TESTS =
-  /\b[1-9]\d* (?:passed|passing|failed|failing|tests?\b|examples?\b|runs?\b)|^(?:not )?ok \d|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))(?!.*\[no tests)|^--- (?:FAIL|PASS)|^(?:#|\u2139) tests [1-9]|Tests(?: run)?: +[1-9]/m;
-
-/** Undefined if a test ran, or if the command runs something else than tests. */
-export function whyNothingRan(output: string): string | undefined {
-  const text = stripVTControlCharacters(output);
-  if (SOME_TESTS.test(text)) return undefined;
-  const said = NO_TESTS.map((pattern) => pattern.exec(text)?.[0]).find((match) => match !== undefined);
-  return said === undefined ? undefined : `no tests ran ("${said.trim()}"), so nothing was verified`;
 }

@@ -12,6 +12,8 @@ import type { CheckOutcome } from './port.ts';
 export interface CheckOptions {
   /** Relative to the top of the worktree. Default: the top. */
   readonly directory?: string;
+  /** `testReport`: a path or glob from `directory`. */
+  readonly report?: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
@@ -46,7 +48,9 @@ export async function checkVerify(
   );
   options.signal.throwIfAborted();
   const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
-  return failure === undefined ? { kind: 'passed', output: outputTail(result.output) } : { kind: 'failed', failure };
+  const tests = present({ tests: result.tests });
+  if (failure !== undefined) return { kind: 'failed', failure, ...tests };
+  return { kind: 'passed', output: outputTail(result.output), ...tests };
 }
 
 function missingDirectory(

@@ -1,8 +1,10 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
+
 import type { ResultValues, TaskCommand } from '../../tasks/command.ts';
 import type { Batch, Failure } from '../../tasks/merge-policy.ts';
 import type { Rewrite } from '../../tasks/queue-command.ts';
 import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
+import type { TestResults } from '../../workspace/test-results/results.ts';
 import type { ExecuteOptions } from '../port.ts';
 
 export interface QueueReading {
@@ -20,10 +22,10 @@ export interface QueueLog {
   execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]>;
 }
 
-/** `output`: the end of the output of `verify`. */
+/** `output`: the end of the output of `verify`. `tests`: absent if it is not a known test runner. */
 export type CheckOutcome =
-  | { readonly kind: 'passed'; readonly output: string }
-  | { readonly kind: 'failed'; readonly failure: Failure };
+  | { readonly kind: 'passed'; readonly output: string; readonly tests?: TestResults }
+  | { readonly kind: 'failed'; readonly failure: Failure; readonly tests?: TestResults };
 
 /** Work that is stacked on a parent. Task ids are those of the log. */
 export interface Candidate {

@@ -1,0 +1,38 @@
+import { stripVTControlCharacters } from 'node:util';
+
+/** The rest of a longer line is discarded. */
+const MAX_LINE_CHARS = 4096;
+
+/** Splits a stream into lines as a terminal would show them, without colours and trailing space. */
+export class LineSplitter {
+  readonly #onLine: (line: string) => void;
+  #pending = '';
+
+  constructor(onLine: (line: string) => void) {
+    this.#onLine = onLine;
+  }
+
+  write(text: string): void {
+    let start = 0;
+    for (let end = text.indexOf('\n'); end !== -1; end = text.indexOf('\n', start)) {
+      this.#append(text, start, end);
+      this.#flush();
+      start = end + 1;
+    }
+    this.#append(text, start, text.length);
+  }
+
+  end(): void {
+    if (this.#pending !== '') this.#flush();
+  }
+
+  #append(text: string, start: number, end: number): void {
+    this.#pending += text.slice(start, Math.min(end, start + MAX_LINE_CHARS - this.#pending.length));
+  }
+
+  #flush(): void {
+    const line = (this.#pending.includes('\u001B') ? stripVTControlCharacters(this.#pending) : this.#pending).trimEnd();
+    this.#pending = '';
+    this.#onLine(line.slice(line.lastIndexOf('\r') + 1));
+  }
+}

@@ -1,0 +1,69 @@
+/** The `spec` reporter of node:test. Its default before Node 23, without a terminal, is TAP. */
+
+import { type Format, type FormatContext, Outline } from './format.ts';
+import { summarised, Tally, type TestStatus } from './results.ts';
+
+const SCRIPT = /^\S+\.[cm]?[jt]sx?$/;
+/** The default patterns of `node --test`, and the usual `spec`. */
+const TEST_PATH = /(?:^|[/._-])(?:test|spec)s?[/._-]/;
+
+/** node:test reports a file that defines no test, or none that matches a filter, as one passed test. */
+export function isFileWithoutTests(title: string, context: Pick<FormatContext, 'isTestScript'>): boolean {
+  return SCRIPT.test(title) && TEST_PATH.test(title) && !context.isTestScript(title);
+}
+
+const RESULT = /^( *)([✔✖﹣⚠▶]) (.*?)(?: \([\d.]+ms\)( # .*)?)?$/;
+const SUMMARY = ['tests', 'suites', 'pass', 'fail', 'cancelled', 'skipped', 'todo', 'duration_ms'];
+
+export class NodeSpecFormat implements Format {
+  readonly #context: FormatContext;
+  readonly #outline = new Outline();
+  #leaves = new Tally();
+  /** Suites, and tests with subtests: they look the same. */
+  #parents = new Tally();
+  #emptyFiles = 0;
+  /** The values of the summary lines so far. */
+  #summary: number[] = [];
+  /** Failures are listed again after the summary. */
+  #isRepeating = false;
+
+  constructor(context: FormatContext) {
+    this.#context = context;
+  }
+
+  read(line: string, previous: string): boolean {
+    const [, key, value] = /^ℹ (\w+) ([\d.]+)$/.exec(line) ?? [];
+    if (key === 'tests') this.#summary = [];
+    if (key === SUMMARY[this.#summary.length]) this.#summary.push(Number(value));
+    if (this.#summary.length === SUMMARY.length) this.#finish();
+    this.#isRepeating = line === '✖ failing tests:' || previous.startsWith('test at ');
+    const result = this.#isRepeating ? null : RESULT.exec(line);
+    if (result !== null) this.#readResult(result);
+    return false;
+  }
+
+  #readResult([line, { length: indent } = '', mark, title = '', directive]: RegExpExecArray): void {
+    const isTimed = directive !== undefined || line.endsWith('ms)');
+    if (mark === '▶' && !isTimed) return this.#outline.open(indent, title);
+    // Mocha and many other programs print the same marks.
+    if (!isTimed || !/\(\d+\.\d+ms\)|^ *﹣/.test(line)) return;
+    const outcome = mark === '✖' ? 'failed' : 'passed';
+    const status: TestStatus = directive === undefined ? outcome : 'skipped';
+    const name = this.#outline.nameOf(indent, title);
+    if (this.#outline.close(indent) === title) this.#parents.add(status, name);
+    else if (indent === 0 && status === 'passed' && isFileWithoutTests(title, this.#context)) this.#emptyFiles += 1;
+    else this.#leaves.add(status, name);
+  }
+
+  #finish(): void {
+    const [, suites = 0, pass = 0, fail = 0, cancelled = 0, skipped = 0, todo = 0] = this.#summary;
+    if (suites === 0) this.#leaves.addAll(this.#parents);
+    const counts = { passed: Math.max(0, pass - this.#emptyFiles), failed: fail + cancelled, skipped: skipped + todo };
+    this.#context.emit('node:test', summarised(counts, this.#leaves));
+    this.#leaves = new Tally();
+    this.#parents = new Tally();
+    this.#emptyFiles = 0;
+    this.#summary = [];
+    this.#outline.close(0);
+  }
+}
