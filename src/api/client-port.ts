@@ -9,7 +9,8 @@ import type { PlanTask } from './task-plan.ts';
 
 /** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */
 export type NewTask = Partial<TaskSpec> &
-  Pick<PlanTask, 'directory' | 'maxCostUsd' | 'maxFileSize' | 'setup' | 'timeout' | 'verify' | 'workspace'>;
+  Pick<PlanTask, 'directory' | 'maxCostUsd' | 'maxFileSize' | 'setup' | 'timeout' | 'verify' | 'workspace'> &
+  Pick<PlanTask, 'checkChanges' | 'review' | 'testChanges' | 'testReport'>;
 
 /** A lease on one task. It expires after `leaseMs` unless it is renewed. */
 export interface Claim extends TaskFence, OpenedClaim {

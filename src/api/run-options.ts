@@ -8,6 +8,8 @@ import * as limits from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { PlanOptions, PlanSource } from '../runs/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
+import { CHANGE_POLICIES, type CheckKeys, checkKeysOf } from '../swarm/task-file/checks.ts';
+import { areValidChecks } from '../swarm/task-file/inline-tasks.ts';
 import { microsOf, type UsageLimits, usdOf } from '../tasks/usage.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
@@ -15,6 +17,7 @@ import type { TaskPlan } from './task-plan.ts';
 const text = z.string().min(1);
 const isFunction = (value: unknown): boolean => typeof value === 'function';
 const isExecutor = (value: unknown): boolean => typeof value === 'string' && isExecutorName(value);
+const isValid = (key: keyof CheckKeys) => (value: unknown) => areValidChecks({ [key]: value });
 const EXECUTORS = `${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`;
 const signal = z.instanceof(AbortSignal);
 const budget = z
@@ -50,6 +53,13 @@ const SCHEMAS = {
     workspace: z.enum(['shared', 'worktree']),
     setup: text.max(limits.MAX_WORK_CHARS),
     verify: text.max(limits.MAX_WORK_CHARS),
+    testReport: z.custom(isValid('testReport'), 'expected false, or a relative path or glob without ".." or ".git"'),
+    testChanges: z.enum(CHANGE_POLICIES),
+    checkChanges: z.enum(CHANGE_POLICIES),
+    review: z.custom(
+      isValid('review'),
+      'expected true, false or { agent, executor, model } with the executor of a model',
+    ),
     history: z.enum(['linear', 'merge']),
     batch: z.int().min(1).max(limits.MAX_MERGE_BATCH),
     into: text,
@@ -98,6 +108,7 @@ export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions
     ...present({ agents, into, maxTurns, model, remote, retries, setup, verify, verifyJobs, workspace }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
     ...present({ batch, history, lease: leaseMs, pr: pr === true ? pr : undefined }),
+    ...checkKeysOf(options),
   };
 }
 

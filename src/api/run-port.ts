@@ -32,7 +32,10 @@ export interface OpenRunOptions extends ProjectOptions {
   readonly detach?: boolean;
 }
 
-/** `retries`, `workspace`, `setup`, `verify`, `into`, `history` and `batch` replace those at the top of the plan. */
+/**
+ * `retries`, `workspace`, `setup`, `verify`, `testReport`, `testChanges`, `checkChanges`, `review`, `into`, `history` and
+ * `batch` replace those at the top of the plan. `review: false` also applies to tasks that have their own.
+ */
 export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */
   readonly name?: string;

@@ -3,6 +3,7 @@ import { present } from '../protocol/present.ts';
 import { buildTask } from '../swarm/client/task-requests.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
+import { CHECK_KEYS } from '../swarm/task-file/checks.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { bareId } from '../tasks/task-id.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';
@@ -34,5 +35,5 @@ export async function submitThrough(
 }
 
 function hasFileKey(task: NewTask): boolean {
-  return FILE_KEYS.some((key) => key in task);
+  return [...FILE_KEYS, ...CHECK_KEYS].some((key) => key in task);
 }

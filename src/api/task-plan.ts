@@ -1,5 +1,6 @@
 /** The task file, as an object. */
 import type { Priority } from '../tasks/command.ts';
+import type { ReviewSpec } from '../tasks/evidence.ts';
 
 /** Where a task works, and how its changes are checked. */
 interface WorkspaceKeys {
@@ -16,6 +17,14 @@ interface WorkspaceKeys {
   readonly setup?: string;
   /** A shell command that must succeed before the changes are merged, such as `npm test`. */
   readonly verify?: string;
+  /** The JUnit XML or TAP files that `verify` writes: a path or glob from `directory`. Default: `false`, read its output. */
+  readonly testReport?: string | false;
+  /** `allow`: merge work that fails the earlier versions of its tests, or skips or removes tests. Default: `hold`. */
+  readonly testChanges?: 'allow' | 'hold';
+  /** `allow`: merge work that loosens the settings or scripts that `verify` uses, or suppresses checks. Default: `hold`. */
+  readonly checkChanges?: 'allow' | 'hold';
+  /** Whether a reviewer agent must approve the changes before they are merged, and which one. Default: `false`. */
+  readonly review?: boolean | ReviewSpec;
 }
 
 /** A task with the keys of the task file. It requires `prompt` or `run`. */
@@ -48,7 +57,7 @@ export interface PlanTask extends WorkspaceKeys {
   readonly maxCostUsd?: number;
 }
 
-/** The content of a task file. `retries`, `workspace`, `directory`, `setup` and `verify` apply to tasks without their own. */
+/** The content of a task file. The keys that a task can also have apply to tasks without their own. */
 export interface TaskPlan extends WorkspaceKeys {
   readonly tasks: readonly PlanTask[];
   readonly retries?: number;

@@ -79,7 +79,8 @@ export async function addTask({ context }: Actor, run: ShownRun, body: unknown):
   const latest = await latestWorktree(run);
   const task = { ...present({ id: given.title && idFor(given.title) }), ...placed(given, latest) };
   const remote = given.workspace === 'worktree' ? latest?.remote : undefined;
-  return submitTasks(context, { tasks: [task], renewsBase: true, ...present({ remote, run: runId ?? undefined }) });
+  const request = { tasks: [task], renewsBase: true, renewsChecks: true };
+  return submitTasks(context, { ...request, ...present({ remote, run: runId ?? undefined }) });
 }
 
 function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask {

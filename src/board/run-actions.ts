@@ -42,6 +42,7 @@ const newRun = z.strictObject({
   workspace: z.enum(['shared', 'worktree']).exactOptional(),
   setup: text.exactOptional(),
   verify: text.exactOptional(),
+  review: z.boolean().exactOptional(),
   into: text.exactOptional(),
   pr: z.boolean().exactOptional(),
 });

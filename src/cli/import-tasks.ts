@@ -5,6 +5,7 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { importTasks } from '../runs/submit-import.ts';
+import { checkKeysOf } from '../swarm/task-file/checks.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
 import { printJson, printLine, printResult, tableOptions } from './reach.ts';
@@ -67,7 +68,7 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
     cwd: process.cwd(),
     path,
     mode,
-    defaults: present({ batch, history, setup, verify, workspace }),
+    defaults: { ...present({ batch, history, setup, verify, workspace }), ...checkKeysOf(options) },
   });
   warnAll(result.warnings);
   if (print && !dryRun) {
@@ -100,7 +101,8 @@ async function submit(source: Source, options: ImportOptions): Promise<void> {
     }
   };
   const follow = willFollow ? { signal: stop.signal, onWritten: json ? () => undefined : printLine } : undefined;
-  const request = { onImported, ...present({ batch, dryRun, follow, history, prune, run, setup, verify, workspace }) };
+  const given = present({ batch, dryRun, follow, history, prune, run, setup, verify, workspace });
+  const request = { onImported, ...given, ...checkKeysOf(options) };
   const { followed, ...imported } = await importTasks(await submitContext(options), source, request).finally(() =>
     interrupts?.close(),
   );

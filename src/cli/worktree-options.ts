@@ -1,6 +1,7 @@
 /** The flags of `WorktreeOptions`. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { MAX_MERGE_BATCH, MAX_VERIFY_JOBS } from '../protocol/limits.ts';
+import { CHANGE_POLICIES, testReportError } from '../swarm/task-file/checks.ts';
 import { HISTORIES, WORKSPACES } from '../swarm/task-file/fields.ts';
 import { parseInteger } from './options.ts';
 
@@ -14,6 +15,19 @@ export function withSteps(command: Command): Command {
     )
     .option('--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"')
     .option('--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"')
+    .option('--test-report <glob>', 'JUnit XML or TAP files that --verify writes, to count tests from', parseReport)
+    .addOption(
+      new Option('--test-changes <policy>', 'allow or hold (the default) work that weakens or removes tests').choices(
+        CHANGE_POLICIES,
+      ),
+    )
+    .addOption(
+      new Option('--check-changes <policy>', 'allow or hold (the default) work that loosens other checks').choices(
+        CHANGE_POLICIES,
+      ),
+    )
+    .option('--review', 'have a reviewer agent approve the work of each task before it is merged')
+    .option('--no-review', 'use no reviewer agent, even if the task file asks for one')
     .addOption(
       new Option('--history <style>', 'one commit per task (linear, the default), or merge commits').choices(HISTORIES),
     )
@@ -22,6 +36,12 @@ export function withSteps(command: Command): Command {
       'maximum number of tasks to verify together; 1 verifies every commit',
       parseInteger(1, MAX_MERGE_BATCH),
     );
+}
+
+function parseReport(path: string): string {
+  const error = testReportError(path);
+  if (error === undefined) return path;
+  throw new InvalidArgumentError(error);
 }
 
 /** Adds the flags of `withSteps`, and those that apply to a whole run. */

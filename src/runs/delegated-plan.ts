@@ -19,7 +19,7 @@ import { taskDefaults } from './worktree-plan.ts';
 
 /** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */
 export interface DelegatedPlan
-  extends Pick<PlanOptions, 'agents' | 'batch' | 'history' | 'into' | 'setup' | 'verify' | 'workspace'> {
+  extends Pick<PlanOptions, 'agents' | 'batch' | 'history' | 'into' | 'review' | 'setup' | 'verify' | 'workspace'> {
   readonly tasks?: readonly InlineTask[];
   /** A task file in the project, relative to the working directory. */
   readonly file?: string;
@@ -39,7 +39,8 @@ export function sourceOf({ file, name = 'run', tasks, ...plan }: DelegatedPlan, 
   // A command that follows a coding task must see its changes, so all tasks get worktrees.
   const isCoding =
     tasks.some(({ run }) => run === undefined) ||
-    (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined;
+    (plan.verify ?? plan.setup ?? plan.into ?? plan.history ?? plan.batch) !== undefined ||
+    Boolean(plan.review);
   const defaults = isCoding ? ({ workspace: 'worktree' } as const) : {};
   const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
   // Its errors name the task, where those of the parser would name a line of text that the model has not seen.
@@ -59,8 +60,8 @@ function planFile(file: string, cwd: string): string {
 
 /** The options of the run. Its workers are `choice`, else like those of the project's swarm. */
 export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
-  const { agents, batch, history, into, setup, verify, workspace } = plan;
-  const work = present({ agents, batch, history, into, setup, verify, workspace });
+  const { agents, batch, history, into, review, setup, verify, workspace } = plan;
+  const work = present({ agents, batch, history, into, review, setup, verify, workspace });
   return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
 }
 

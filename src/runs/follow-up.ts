@@ -2,6 +2,7 @@
 
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import type { CheckKeys } from '../swarm/task-file/checks.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { TOP_DIRECTORY } from '../tasks/directory.ts';
@@ -87,7 +88,9 @@ async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefi
   const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
   if (result !== undefined && worktree.run !== SINGLE_TASKS) return spec;
   const { directory = TOP_DIRECTORY, maxFileBytes: maxFileSize, setup, verify } = worktree;
-  return { ...task, workspace: 'worktree', ...present({ directory, maxFileSize, setup, verify }) };
+  const { checkChanges = 'hold', review = false, testChanges = 'hold', testReport = false } = worktree;
+  const checks: CheckKeys = { checkChanges, review, testChanges, testReport };
+  return { ...task, workspace: 'worktree', ...present({ directory, maxFileSize, setup, verify }), ...checks };
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

@@ -3,6 +3,7 @@ import { createWorkforce } from '../executors/registry.ts';
 import { present } from '../protocol/present.ts';
 import { plain, plainLines } from '../shell/plain-text.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
+import { withRunChecks } from '../swarm/task-file/checks.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
@@ -61,7 +62,7 @@ export async function planLandingTask(
     priority: 'high',
     dependsOn: [],
     env,
-    worktree: { ...place, base: mismatch.target },
+    worktree: withRunChecks({ ...place, base: mismatch.target }, settingsOf(context.project, run).defaults ?? {}),
     ...present({ envFrom, maxCostMicros, maxTokens, maxTurns, model: model?.model, retries, timeoutMs }),
   };
   return (await whyRefused(spec, { context, run })) ?? spec;

@@ -24,9 +24,9 @@ export function isInsideTask(environment: Environment): boolean {
  */
 export async function ancestorTaskVariables(state: string): Promise<Environment> {
   for await (const environment of ancestorEnvironments()) {
-    const { RAFT_MANAGER_DIR = '', RAFT_MANAGER_RUN, [WORK_VARIABLE]: work } = environment;
+    const { RAFT_MANAGER_DIR = '', RAFT_MANAGER_RUN, TASK_ID, [WORK_VARIABLE]: work } = environment;
     if (work === undefined || !`${RAFT_MANAGER_DIR}${sep}`.startsWith(`${state}${sep}`)) continue;
-    return present({ RAFT_MANAGER_DIR, RAFT_MANAGER_RUN, [WORK_VARIABLE]: work });
+    return present({ RAFT_MANAGER_DIR, RAFT_MANAGER_RUN, TASK_ID, [WORK_VARIABLE]: work });
   }
   return {};
 }

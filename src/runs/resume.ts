@@ -11,7 +11,8 @@ import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import { readRunOrder, runFolderOf } from '../swarm/data-dir/run-folder.ts';
-import { mergeOptionsOf } from '../swarm/task-file/fields.ts';
+import { overlay, withChecks } from '../swarm/task-file/checks.ts';
+import { flagNeedsWorktrees, mergeOptionsOf } from '../swarm/task-file/fields.ts';
 import { checkVariables, checkWork, inWorktrees, readTaskFile, type TaskFile } from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
@@ -29,7 +30,7 @@ export interface ResumeChoice {
 }
 
 /** The options of a run that can change when it is resumed. */
-export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr'>;
+export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr' | 'review'>;
 
 /**
  * Plans the continuation of a stopped run, with the edits made to its task file since then.
@@ -65,7 +66,25 @@ export async function planResume(
       `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
     );
   }
-  return withEdits(planned, workforce, context);
+  const { review } = options;
+  if (review === undefined) return withEdits(planned, workforce, context);
+  if (review && settings.worktrees === undefined) throw flagNeedsWorktrees('review');
+  // The file is read with the new option. Tasks that it no longer has get the option directly.
+  const reviewed = await withEdits(withReview(planned, review), workforce, context);
+  return { ...reviewed, changed: compareTasks(planned.tasks, reviewed.tasks).changed };
+}
+
+/** Turns the reviewer on or off for the saved tasks, and for those that are read or added later. */
+function withReview(run: PlannedRun, review: NonNullable<ResumeOptions['review']>): PlannedRun {
+  const { besides, defaults = {} } = run.settings;
+  const keys = overlay(defaults, { review });
+  const tasks = run.tasks.map((task) => {
+    const { worktree } = task;
+    if (worktree === undefined || (review && worktree.review !== undefined)) return task;
+    return { ...task, worktree: withChecks(worktree, { review: keys.review ?? review }) };
+  });
+  const given = overlay(besides.given, { review });
+  return { ...run, tasks, settings: { ...run.settings, besides: { ...besides, given }, defaults: keys } };
 }
 
 /** Undefined if a function executes the tasks. @throws SwarmError BAD_INPUT if the executor is not available here. */

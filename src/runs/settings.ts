@@ -10,11 +10,18 @@ import { fromStored, parseRoster, type Roster, toStored } from '../swarm/data-di
 import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { RunJson } from '../tasks/run.ts';
 
+const changePolicy = z.exactOptional(z.enum(['allow', 'hold']));
+const name = z.exactOptional(z.string());
+
 const defaults = z.object({
+  checkChanges: changePolicy,
   directory: z.exactOptional(z.string()),
   maxFileBytes: z.exactOptional(z.int()),
   retries: z.exactOptional(z.int()),
+  review: z.exactOptional(z.union([z.boolean(), z.object({ agent: name, executor: name, model: name })])),
   setup: z.exactOptional(z.string()),
+  testChanges: changePolicy,
+  testReport: z.exactOptional(z.union([z.string(), z.literal(false)])),
   verify: z.exactOptional(z.string()),
   workspace: z.exactOptional(z.enum(['shared', 'worktree'])),
 });

@@ -11,15 +11,17 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
+import { checkKeysOf, checkSpecOf, overlay, withChecks } from '../swarm/task-file/checks.ts';
 import { mergeOptionsOf, type TaskDefaults } from '../swarm/task-file/fields.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { resultBranch } from '../workspace/place.ts';
+import { checkLevelForChecks, checkNotLoosened, defaultsFor, isFromTask } from './submit-checks.ts';
 import { type SubmitContext, type Target, withTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
-import { checkPlacement, defaultsOf, planBranches } from './submit-worktrees.ts';
+import { checkPlacement, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees } from './worktree-plan.ts';
 
 /** The keys of `WorkspaceChoice` apply to new tasks, and to those of earlier imports that are not completed. */
@@ -98,6 +100,10 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
   // Only new tasks are checked: the directory of completed ones may be gone.
   const checked = placement.ofNew === undefined ? [] : (await planForSwarm(client, parsed, placement)).added;
   const placed = await checkPlacement(target, context, checked);
+  if (isFromTask(context)) {
+    const { added, changed } = await planForSwarm(client, parsed, placement);
+    checkNotLoosened([...added, ...changed], await defaultsFor(target, context), context);
+  }
   const plan = await (request.dryRun ? planForSwarm : applyImport)(client, parsed, placement);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
@@ -139,20 +145,23 @@ async function placementOf(
   const inherited = latest && (await target.client.query({ kind: 'task', id: latest.id }))?.worktree;
   const usual: TaskDefaults = inherited
     ? { directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' }
-    : defaultsOf(target, context);
+    : await defaultsFor(target, context);
   const { directory, maxFileBytes, setup, verify, workspace } = { ...usual, ...present(request) };
   const isChosen = workspace !== undefined;
   const merging = mergeOptionsOf(request);
   const given = present({ setup: request.setup, verify: request.verify, ...merging });
-  if (workspace !== 'worktree') checkNoWorktrees(given);
+  const checks = checkKeysOf(request);
+  if (workspace !== 'worktree') checkNoWorktrees({ ...given, ...checks });
+  await checkLevelForChecks(target, [checkSpecOf(checks)]);
+  const steps = { ...present({ directory, maxFileBytes, setup, verify }), ...checkSpecOf(overlay(usual, checks)) };
   const branches =
     workspace === 'worktree'
       ? await planBranches(target, { ...context, merging, tasks: [], ...present({ dryRun: request.dryRun }) })
       : undefined;
-  const ofNew = branches && worktreeSpec(branches.place, present({ directory, maxFileBytes, setup, verify }));
+  const ofNew = branches && worktreeSpec(branches.place, steps);
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
     if (request.workspace === 'shared') return undefined;
-    if (own !== undefined) return { ...own, ...given };
+    if (own !== undefined) return withChecks({ ...own, ...given }, checks);
     return request.workspace === 'worktree' ? ofNew : undefined;
   };
   return { placement: { ofNew, ofKnown }, isChosen, notes: branches?.notes ?? [] };

@@ -5,7 +5,8 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { isLarge, keyOf } from '../swarm/client/large-submission.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
-import { type Besides, type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
+import { type CheckKeys, checkSpecOf, overlay, withRunChecks } from '../swarm/task-file/checks.ts';
+import { type Besides, type MergeOptions, mergeOptionsOf, withoutUnwantedReviewer } from '../swarm/task-file/fields.ts';
 import { type InlineTask, readInlineTasks, type UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
 import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
@@ -14,9 +15,10 @@ import { secretWarning } from '../tasks/secrets.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
+import { checkLevelForChecks, checkNotLoosened, defaultsFor } from './submit-checks.ts';
 import { type SubmitContext, type Target, type TargetChoice, withTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
-import { checkPlacement, defaultsOf, planBranches } from './submit-worktrees.ts';
+import { checkPlacement, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
 
 /** A task file: its path (`-` is standard input), or its YAML or JSON text with a name for messages. */
@@ -24,14 +26,17 @@ type TaskSource = { readonly path: string } | { readonly name: string; readonly 
 
 export interface SubmitRequest
   extends TargetChoice,
+    CheckKeys,
     Pick<WorktreeOptions, 'batch' | 'history' | 'remote' | 'setup' | 'verify' | 'workspace'> {
-  /** `workspace`, `setup`, `verify` and `retries` of the request apply to tasks without their own. */
+  /** `workspace`, `setup`, `verify`, `retries` and the `CheckKeys` of the request apply to tasks without their own. */
   readonly tasks: readonly InlineTask[] | TaskSource;
   readonly retries?: number;
   /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
   readonly key?: string;
   /** An inline task with a `worktree` joins that result as a new task would, so its base and `history` are chosen again. */
   readonly renewsBase?: boolean;
+  /** An inline task with a `worktree` has copied it from unrelated work; see `withRunChecks`. */
+  readonly renewsChecks?: boolean;
   /** Also return the `records` of the tasks, at the cost of a query each. */
   readonly withRecords?: boolean;
 }
@@ -53,7 +58,8 @@ export interface Submission {
  * Adds all tasks or none. They may depend on each other and on tasks in the log.
  *
  * @throws SwarmError BAD_INPUT for invalid tasks, or if several runs could be meant; NOT_RUNNING; UNKNOWN_RUN;
- *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED.
+ *   WRONG_STATE if the run has ended; DUPLICATE_TASK, UNKNOWN_DEPENDENCY, CYCLIC_DEPENDENCY, LIMIT_EXCEEDED;
+ *   LEVEL_TOO_LOW; OWN_WORK if the caller is a task and loosens the checks.
  */
 export async function submitTasks(context: SubmitContext, given: SubmitRequest): Promise<Submission> {
   const request = withRunOfIds(given);
@@ -96,8 +102,11 @@ interface ReadTasks extends MergeOptions {
 type Reader = (besides: Besides) => ReadTasks;
 
 async function openTasks(source: SubmitRequest['tasks']): Promise<Reader> {
-  if (isInline(source))
-    return ({ given, otherwise }) => ({ tasks: readInlineTasks(source, { ...otherwise, ...given }) });
+  if (isInline(source)) {
+    return ({ given = {}, otherwise = {} }) => ({
+      tasks: withoutUnwantedReviewer(readInlineTasks(source, overlay(otherwise, given)), given),
+    });
+  }
   // Inline tasks do not need the YAML parser.
   const { parseTaskFile, readTaskText } = await import('../swarm/task-file/task-file.ts');
   const { name, text } = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
@@ -127,7 +136,12 @@ async function submitTo(
 ): Promise<Submission> {
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
-  const { file, into, tasks, ...keys } = readFor(read, request, { otherwise: defaultsOf(target, context), known });
+  const defaults = await defaultsFor(target, context);
+  const { file, into, tasks, ...keys } = readFor(read, request, { otherwise: defaults, known });
+  await checkLevelForChecks(
+    target,
+    tasks.map(({ spec, steps }) => steps ?? spec.worktree),
+  );
   const merging = { ...keys, ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
   const branches =
@@ -136,10 +150,11 @@ async function submitTo(
       : undefined;
   const specs = tasks.map(({ spec, steps }) => {
     const own = steps ?? (joined && spec.worktree && stepsOf(spec.worktree));
-    return branches === undefined || own === undefined
-      ? spec
-      : { ...spec, worktree: worktreeSpec(branches.place, own) };
+    if (branches === undefined || own === undefined) return spec;
+    const worktree = worktreeSpec(branches.place, own);
+    return { ...spec, worktree: request.renewsChecks && !steps ? withRunChecks(worktree, defaults) : worktree };
   });
+  checkNotLoosened(specs, defaults, context);
   const command = commandOf(specs, request.key);
   const notes = await checkPlacement(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
@@ -161,14 +176,9 @@ async function submitTo(
   return { taskIds: taskIds.map(inLog), runId, repeated, warnings, ...present({ records }) };
 }
 
-function stepsOf({
-  directory = TOP_DIRECTORY,
-  maxFileBytes,
-  reverts,
-  setup,
-  verify,
-}: WorktreeSpec): Partial<WorktreeSpec> {
-  return present({ directory, maxFileBytes, setup, verify, reverts });
+function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
+  const { directory = TOP_DIRECTORY, maxFileBytes, reverts, setup, verify } = worktree;
+  return { ...present({ directory, maxFileBytes, setup, verify, reverts }), ...checkSpecOf(worktree) };
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

@@ -2,11 +2,17 @@
 
 import { basename, extname } from 'node:path';
 import { toolNamed } from '../integrations/import/tool.ts';
-import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import { type MergeOptions, mergeOptionsOf, type TaskDefaults, type Workspace } from '../swarm/task-file/fields.ts';
+import { CHECK_KEYS, type CheckKeys, checkKeysOf } from '../swarm/task-file/checks.ts';
+import {
+  flagNeedsWorktrees,
+  type MergeOptions,
+  mergeOptionsOf,
+  type TaskDefaults,
+  type Workspace,
+} from '../swarm/task-file/fields.ts';
 import type { TaskFile } from '../swarm/task-file/task-file.ts';
 import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
@@ -16,8 +22,8 @@ import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
 
 /** Each option has the name of its command-line flag. */
-export interface WorktreeOptions extends MergeOptions {
-  /** `workspace`, `setup` and `verify` are defaults for tasks that do not set them. */
+export interface WorktreeOptions extends MergeOptions, CheckKeys {
+  /** `workspace`, `setup`, `verify` and the `CheckKeys` are defaults for tasks that do not set them. */
   readonly workspace?: Workspace;
   readonly setup?: string;
   readonly verify?: string;
@@ -47,16 +53,15 @@ interface WorktreeRequest {
 /** The options that correspond to keys of the task file. */
 export function taskDefaults(options: WorktreeOptions & { readonly retries?: number }): TaskDefaults {
   const { retries, setup, verify, workspace } = options;
-  return present({ retries, setup, verify, workspace });
+  return { ...present({ retries, setup, verify, workspace }), ...checkKeysOf(options) };
 }
 
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const unused = (['pr', 'verify', 'setup', 'into', 'remote', 'history', 'batch'] as const).find(
-    (name) => options[name] !== undefined,
-  );
-  if (unused === undefined) return;
-  throw new SwarmError('BAD_INPUT', `--${unused} requires tasks that run in worktrees; add --workspace worktree`);
+  const keys = ['pr', 'verify', 'setup', 'into', 'remote', 'history', 'batch', ...CHECK_KEYS] as const;
+  // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
+  const unused = keys.find((name) => options[name] !== undefined && options[name] !== false);
+  if (unused !== undefined) throw flagNeedsWorktrees(unused);
 }
 
 /**

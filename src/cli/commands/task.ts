@@ -5,6 +5,7 @@ import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
+import { checkKeysOf } from '../../swarm/task-file/checks.ts';
 import type { InlineTask } from '../../swarm/task-file/inline-tasks.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { warn } from '../exit.ts';
@@ -116,6 +117,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     tasks,
     ...present({ run: options.in, withRecords: options.json, key, remote, retries, setup, verify, workspace }),
     ...present({ history, batch }),
+    ...checkKeysOf(options),
   };
   const { submitTasks } = await import('../../runs/submit.ts');
   const submission = await submitTasks(await submitContext(options), request);

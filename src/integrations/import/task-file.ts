@@ -1,7 +1,8 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
-import { invariant, SwarmError } from '../../protocol/errors.ts';
+import { invariant } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { MergeOptions, TaskDefaults } from '../../swarm/task-file/fields.ts';
+import { type CheckKeys, checkKeysOf } from '../../swarm/task-file/checks.ts';
+import { flagNeedsWorktrees, type MergeOptions, type TaskDefaults } from '../../swarm/task-file/fields.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
@@ -18,7 +19,7 @@ interface TaskFileOptions {
 }
 
 /** The workspace that the user has asked for. */
-export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'> & MergeOptions;
+export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'> & MergeOptions & CheckKeys;
 
 /**
  * Writes the items of a source into a task file for `raft-manager run`. `before` is the text of the existing file,
@@ -60,17 +61,23 @@ export function intoTaskFile(
 }
 
 /** New keys go before the task list, where a reader sees them. */
-function setDefaults(document: Document, { batch, history, setup, verify, workspace }: WorkspaceChoice): void {
+function setDefaults(document: Document, choice: WorkspaceChoice): void {
+  const { batch, history, setup, verify, workspace } = choice;
   const { contents: root } = document;
   invariant(isMap(root), 'a valid task file is a map');
-  for (const [key, value] of Object.entries(present({ workspace, setup, verify, history, batch }))) {
+  const { review, ...checks } = checkKeysOf(choice);
+  // `--review` keeps the reviewer that the file names, and `--no-review` needs no key.
+  if (review === false) root.delete('review');
+  const reviewer = review && !isMap(root.get('review')) ? review : undefined;
+  const keys = present({ verify, setup, history, batch, ...checks, review: reviewer });
+  for (const [key, value] of Object.entries({ ...present({ workspace, setup }), ...keys })) {
     const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');
     if (root.has(key)) root.set(key, value);
     else root.items.splice(list, 0, document.createPair(key, value));
   }
-  const [flag] = Object.keys(present({ verify, setup, history, batch }));
+  const [flag] = Object.keys(keys);
   if (root.get('workspace') === 'worktree' || flag === undefined) return;
-  throw new SwarmError('BAD_INPUT', `--${flag} requires tasks that run in worktrees; add --workspace worktree`);
+  throw flagNeedsWorktrees(flag);
 }
 
 function newDocument(inWorktrees: boolean): Document {

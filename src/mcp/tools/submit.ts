@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { present } from '../../protocol/present.ts';
+import { CHANGE_POLICIES } from '../../swarm/task-file/checks.ts';
 import { WORKSPACES } from '../../swarm/task-file/fields.ts';
 import { withWarnings } from '../run-view.ts';
 import { defineTool, type Tool, taskIdSchema } from '../tool.ts';
@@ -9,6 +10,7 @@ export const stepsShape = {
   workspace: z.enum(WORKSPACES).optional(),
   setup: z.string().optional().describe('command that prepares a worktree'),
   verify: z.string().optional().describe('command that must pass to merge'),
+  review: z.boolean().optional().describe('reviewer agent'),
 };
 
 /** The keys of the task file. Its reader checks their bounds, with better messages than a schema. */
@@ -19,6 +21,9 @@ export const taskInput = z.strictObject({
   run: z.string().optional().describe('shell command'),
   ...stepsShape,
   directory: z.string().optional().describe('from repository top'),
+  testChanges: z.enum(CHANGE_POLICIES).optional(),
+  checkChanges: z.enum(CHANGE_POLICIES).optional(),
+  testReport: z.string().optional(),
   requires: z.array(z.string()).optional().describe('worker capabilities'),
   dependsOn: z.array(z.string()).optional().describe('task ids'),
   priority: z.enum(['critical', 'high', 'normal', 'low']).optional(),

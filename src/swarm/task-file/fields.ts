@@ -1,6 +1,7 @@
 import type { YamlEntries, YamlEntry, YamlValue } from '../../agents/yaml.ts';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { parseDuration } from '../../protocol/duration.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import { isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
@@ -8,13 +9,21 @@ import { PRIORITIES, type TaskSpec } from '../../tasks/command.ts';
 import { parseDirectory } from '../../tasks/directory.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { CHECK_KEYS, type CheckKeys, type CheckSpec, checkSpecOf, overlay, readChecks } from './checks.ts';
 import { parseFileSize } from './file-size.ts';
-import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
-
-export interface Placed {
-  readonly text: string;
-  readonly at: number;
-}
+import { type Problem, quoted, whileFew } from './problems.ts';
+import {
+  checkText,
+  entriesOf,
+  kindName,
+  listOf,
+  MAX_NAME_CHARS,
+  numberName,
+  type Placed,
+  readChoice,
+  readInteger,
+  readText,
+} from './values.ts';
 
 /** A task with the places in the file for later checks. */
 export interface PlacedTask {
@@ -24,14 +33,14 @@ export interface PlacedTask {
   readonly dependsOn: readonly Placed[];
   readonly requires: readonly Placed[];
   /** Of a task that works in a worktree of its own. */
-  readonly steps?: WorktreeSteps;
+  readonly steps?: WorktreeSteps & CheckSpec;
 }
 
 /** `directory` may also be `TOP_DIRECTORY`. */
 type WorktreeSteps = Pick<WorktreeSpec, 'directory' | 'maxFileBytes' | 'setup' | 'verify'>;
 
 /** For tasks that say nothing else. */
-export interface TaskDefaults extends WorktreeSteps {
+export interface TaskDefaults extends WorktreeSteps, CheckKeys {
   readonly retries?: number;
   readonly workspace?: Workspace;
 }
@@ -73,10 +82,11 @@ const TASK_KEYS = [
   'setup',
   'verify',
   'maxFileSize',
+  ...CHECK_KEYS,
 ];
 
 /** Keys of a task or a file that apply only in a worktree. */
-const STEP_KEYS = ['verify', 'setup', 'directory', 'maxFileSize'];
+const STEP_KEYS = ['verify', 'setup', 'directory', 'maxFileSize', ...CHECK_KEYS];
 
 const FILE_KEYS = [
   'tasks',
@@ -89,35 +99,8 @@ const FILE_KEYS = [
   'into',
   'history',
   'batch',
+  ...CHECK_KEYS,
 ];
-
-/** Names of these keys in other tools. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
-  name: 'id',
-  command: 'run',
-  cmd: 'run',
-  script: 'run',
-  needs: 'dependsOn',
-  after: 'dependsOn',
-  capabilities: 'requires',
-  environment: 'env',
-  env_from: 'envFrom',
-  attempts: 'retries',
-  max_turns: 'maxTurns',
-  max_tokens: 'maxTokens',
-  maxCost: 'maxCostUsd',
-  budget: 'maxCostUsd',
-  worktree: 'workspace',
-  cwd: 'directory',
-  dir: 'directory',
-  'working-directory': 'directory',
-  test: 'verify',
-  tests: 'verify',
-  check: 'verify',
-  prepare: 'setup',
-  install: 'setup',
-  branch: 'into',
-};
 
 interface FileContent extends MergeOptions {
   readonly tasks: readonly PlacedTask[];
@@ -127,7 +110,10 @@ interface FileContent extends MergeOptions {
   readonly defaults?: TaskDefaults;
 }
 
-/** What the user has said besides the file: `given` wins over the defaults in the file, and those over `otherwise`. */
+/**
+ * What the user has said besides the file: `given` wins over the defaults in the file, and those over `otherwise`. A given
+ * `review: false` also wins over the tasks' own values.
+ */
 export interface Besides {
   readonly given?: TaskDefaults;
   readonly otherwise?: TaskDefaults;
@@ -135,18 +121,32 @@ export interface Besides {
   readonly known?: readonly string[] | 'any';
 }
 
-export function readContent(root: YamlValue, problems: Problem[], { given, otherwise }: Besides = {}): FileContent {
+/** Removes the reviewer of every task if the options turn it off. */
+export function withoutUnwantedReviewer<Task extends Pick<PlacedTask, 'steps'>>(
+  tasks: readonly Task[],
+  given: TaskDefaults,
+): readonly Task[] {
+  if (given.review !== false) return tasks;
+  return tasks.map((task) => {
+    if (task.steps === undefined) return task;
+    const { review: _review, ...steps } = task.steps;
+    return { ...task, steps };
+  });
+}
+
+export function readContent(root: YamlValue, problems: Problem[], besides: Besides = {}): FileContent {
+  const { given = {}, otherwise = {} } = besides;
   if (root.kind === 'empty') {
     problems.push({ at: root.at, message: 'the file is empty; start with `tasks:` followed by a list of tasks' });
     return { tasks: [] };
   }
   const entries = entriesOf(root, { what: 'a task file', keys: FILE_KEYS }, problems);
   if (entries === undefined) return { tasks: [] };
-  const defaults = { ...otherwise, ...readDefaults(entries, problems), ...given };
+  const defaults = overlay(overlay(otherwise, readDefaults(entries, problems)), given);
   const into = readText(entries, { key: 'into', max: limits.MAX_LINE_CHARS }, problems);
   const history = readChoice(entries, { key: 'history', choices: HISTORIES }, problems);
   const batch = readInteger(entries, { key: 'batch', min: 1, max: limits.MAX_MERGE_BATCH }, problems);
-  const tasks = readTasks(root, { entries, defaults }, problems);
+  const tasks = withoutUnwantedReviewer(readTasks(root, { entries, defaults }, problems), given);
   const idle = [...STEP_KEYS, 'into', 'history', 'batch'].map((key) => entries.get(key)).find(Boolean);
   if (idle !== undefined && tasks.length > 0 && tasks.every(({ steps }) => steps === undefined)) {
     problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
@@ -189,8 +189,8 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
   const requires = readNames(entries, { key: 'requires', max: limits.MAX_CAPABILITIES }, problems);
   const dependsOn = readNames(entries, { key: 'dependsOn', max: limits.MAX_DEPENDENCIES }, problems);
   const timeoutMs = readTimeout(entries, problems);
-  const own = readDefaults(entries, problems);
-  const { retries, workspace, directory, maxFileBytes, setup, verify } = { ...defaults, ...own };
+  const keys = overlay(defaults, readDefaults(entries, problems));
+  const { retries, workspace, directory, maxFileBytes, setup, verify } = keys;
   const spec: TaskSpec = present({
     id: id.text,
     title: title ?? id.text,
@@ -209,10 +209,16 @@ export function readTask(value: YamlValue, problems: Problem[], defaults: TaskDe
     maxTokens: readInteger(entries, { key: 'maxTokens', min: 1, max: limits.MAX_USAGE }, problems),
     maxCostMicros: readCost(entries, problems),
   });
-  const steps = workspace === 'worktree' ? { steps: present({ directory, maxFileBytes, setup, verify }) } : {};
+  const steps = { ...present({ directory, maxFileBytes, setup, verify }), ...checkSpecOf(keys) };
   const idle = workspace === 'worktree' ? undefined : STEP_KEYS.map((key) => entries.get(key)).find(Boolean);
   if (idle !== undefined) problems.push({ at: idle.keyAt, message: needsWorktree(idle.key) });
-  return { spec, at: id.at, dependsOn, requires, ...steps };
+  return { spec, at: id.at, dependsOn, requires, ...(workspace === 'worktree' && { steps }) };
+}
+
+/** The error for the flag of `key` if no task runs in a worktree. */
+export function flagNeedsWorktrees(key: string): SwarmError {
+  const flag = key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  return new SwarmError('BAD_INPUT', `--${flag} requires tasks that run in worktrees; add --workspace worktree`);
 }
 
 function needsWorktree(key: string): string {
@@ -228,6 +234,7 @@ function readDefaults(entries: YamlEntries, problems: Problem[]): TaskDefaults {
     maxFileBytes: readFileSize(entries, problems),
     setup: readText(entries, { key: 'setup', max: limits.MAX_WORK_CHARS }, problems),
     verify: readText(entries, { key: 'verify', max: limits.MAX_WORK_CHARS }, problems),
+    ...readChecks(entries, problems),
   });
 }
 
@@ -252,21 +259,6 @@ function readDirectory(entries: YamlEntries, problems: Problem[]): string | unde
   return undefined;
 }
 
-function readChoice<T extends string>(
-  entries: YamlEntries,
-  { key, choices }: { readonly key: string; readonly choices: readonly T[] },
-  problems: Problem[],
-): T | undefined {
-  const entry = entries.get(key);
-  if (entry === undefined) return undefined;
-  const text = entry.value.kind === 'scalar' ? entry.value.text : '';
-  const choice = choices.find((name) => name === text);
-  if (choice === undefined) {
-    problems.push({ at: entry.value.at, message: `unknown ${key} ${quoted(text)}; ${suggestion(text, choices)}` });
-  }
-  return choice;
-}
-
 function nameOf(id: Placed): string {
   return id.text === '' ? 'this task' : `task ${quoted(id.text)}`;
 }
@@ -282,40 +274,6 @@ function readId(entries: YamlEntries, taskAt: number, problems: Problem[]): Plac
     problems.push({ at, message: `invalid id ${quoted(text)}; use 1 to 64 characters from A-Z a-z 0-9 . _ -` });
   }
   return { text, at };
-}
-
-function readText(
-  entries: YamlEntries,
-  { key, max }: { readonly key: string; readonly max: number },
-  problems: Problem[],
-): string | undefined {
-  const entry = entries.get(key);
-  if (entry === undefined) return undefined;
-  const { value, keyAt } = entry;
-  if (value.kind !== 'scalar' || value.text.trim() === '') {
-    const came = value.kind === 'scalar' ? 'only whitespace' : kindName(value);
-    problems.push({
-      at: keyAt,
-      message: `\`${key}\` must be a string, got ${came}; write it after the colon, or use \`${key}: |\` for multiple lines`,
-      ...(value.kind === 'scalar' ? { onlyInFiles: true } : {}),
-    });
-    return value.kind === 'scalar' ? value.text : undefined;
-  }
-  checkText(value, { key, max }, problems);
-  return value.text;
-}
-
-function checkText(
-  { at, text }: Placed,
-  { key, max }: { readonly key: string; readonly max: number },
-  problems: Problem[],
-): void {
-  if (text.includes('\0')) {
-    problems.push({ at, message: `\`${key}\` contains a NUL character, which commands do not support; remove it` });
-  } else if (text.length > max) {
-    const message = `\`${key}\` has ${text.length} characters, the maximum is ${max}; move the text to a file and reference it`;
-    problems.push({ at, message });
-  }
 }
 
 function readNames(
@@ -338,8 +296,6 @@ function readNames(
   return [...names.values()];
 }
 
-const MAX_NAME_CHARS = 128;
-
 function readTimeout(entries: YamlEntries, problems: Problem[]): number | undefined {
   const entry = entries.get('timeout');
   if (entry === undefined) return undefined;
@@ -348,21 +304,6 @@ function readTimeout(entries: YamlEntries, problems: Problem[]): number | undefi
   if (timeoutMs !== undefined && timeoutMs >= 1 && timeoutMs <= limits.MAX_TIMEOUT_MS) return timeoutMs;
   const came = value.kind === 'scalar' ? quoted(value.text) : kindName(value);
   const message = `\`timeout\` must be seconds (\`90\`) or a number with ms, s, m or h (\`5m\`), above 0 and at most 7 days, got ${came}`;
-  problems.push({ at: value.at, message });
-  return undefined;
-}
-
-function readInteger(
-  entries: YamlEntries,
-  { key, min, max }: { readonly key: string; readonly min: number; readonly max: number },
-  problems: Problem[],
-): number | undefined {
-  const entry = entries.get(key);
-  if (entry === undefined) return undefined;
-  const { value } = entry;
-  const count = value.kind === 'scalar' ? value.value : undefined;
-  if (typeof count === 'number' && Number.isInteger(count) && count >= min && count <= max) return count;
-  const message = `\`${key}\` must be an integer from ${min} to ${max}, got ${numberName(value)}`;
   problems.push({ at: value.at, message });
   return undefined;
 }
@@ -430,46 +371,4 @@ function checkVariableName({ text, at }: Placed, problems: Problem[]): void {
   } else if (!mayBeSet(text)) {
     problems.push({ at, message: `${quoted(text)} would run code before the task; move that code to \`run\`` });
   }
-}
-
-function entriesOf(
-  value: YamlValue,
-  { what, keys }: { readonly what: string; readonly keys: readonly string[] },
-  problems: Problem[],
-): YamlEntries | undefined {
-  if (value.kind !== 'map') {
-    const message = `${what} must be a map of \`key: value\` pairs, got ${kindName(value)}`;
-    problems.push({ at: value.at, message });
-    return undefined;
-  }
-  for (const { key, keyAt } of whileFew(problems, value.entries.values())) {
-    if (keys.includes(key)) continue;
-    if (keys === TASK_KEYS && (key === 'history' || key === 'batch')) {
-      const message = `\`${key}\` applies to the whole result, not to one task; set it at the top level, beside \`tasks\``;
-      problems.push({ at: keyAt, message });
-      continue;
-    }
-    const meant = OTHER_NAMES[key];
-    const hint = meant !== undefined && keys.includes(meant) ? `did you mean ${quoted(meant)}?` : suggestion(key, keys);
-    problems.push({ at: keyAt, message: `unknown key ${quoted(key)} in ${what}; ${hint}` });
-  }
-  return value.entries;
-}
-
-function listOf(value: YamlValue, what: string, problems: Problem[]): readonly YamlValue[] | undefined {
-  if (value.kind === 'list') return value.items;
-  const message = `${what} must be a list, got ${kindName(value)}; start each item with \`- \``;
-  problems.push({ at: value.at, message });
-  return undefined;
-}
-
-/** Names the quotes around a number, which messages would otherwise omit. */
-function numberName(value: YamlValue): string {
-  const isQuoted = value.kind === 'scalar' && typeof value.value === 'string' && Number.isFinite(Number(value.text));
-  return isQuoted ? `the quoted string ${quoted(`"${value.text}"`)}` : kindName(value);
-}
-
-function kindName(value: YamlValue): string {
-  if (value.kind === 'scalar') return quoted(value.text);
-  return { empty: 'an empty value', list: 'a list', map: 'a map' }[value.kind];
 }

@@ -5,6 +5,7 @@ import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { newId } from '../client/task-requests.ts';
+import { CHECK_KEYS, readChecks } from './checks.ts';
 import { type PlacedTask, readTask, type TaskDefaults } from './fields.ts';
 import type { Problem } from './problems.ts';
 
@@ -63,13 +64,22 @@ function readInlineTask(
   return worktree === undefined ? { ...read, spec } : { spec };
 }
 
+/** Whether a task file would accept these values of `CheckKeys`. */
+export function areValidChecks(keys: Readonly<Record<string, unknown>>): boolean {
+  const problems: Problem[] = [];
+  const value = yamlOf(keys, 0);
+  if (value.kind === 'map') readChecks(value.entries, problems);
+  return problems.length === 0;
+}
+
 const SYNONYMS = [
   ['timeout', 'timeoutMs'],
   ['maxCostUsd', 'maxCostMicros'],
   ['workspace', 'worktree'],
+  ...CHECK_KEYS.map((key) => [key, 'worktree'] as const),
 ] as const;
 
-/** A task, its `env`, and a value in that. Anything deeper is invalid, and may refer to itself. */
+/** A task, its `env` or `review`, and a value in that. Anything deeper is invalid, and may refer to itself. */
 const MAX_DEPTH = 3;
 
 /** `value` as the YAML reader would return it, with every part placed `at`. */

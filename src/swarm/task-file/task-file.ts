@@ -9,15 +9,9 @@ import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from
 import type { TaskSpec } from '../../tasks/command.ts';
 import { worktreeSpec } from '../../tasks/directory.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
-import {
-  type Besides,
-  type MergeOptions,
-  type Placed,
-  type PlacedTask,
-  readContent,
-  type TaskDefaults,
-} from './fields.ts';
+import { type Besides, type MergeOptions, type PlacedTask, readContent, type TaskDefaults } from './fields.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
+import type { Placed } from './values.ts';
 
 export interface TaskFile extends MergeOptions {
   readonly tasks: readonly TaskSpec[];

@@ -4,11 +4,13 @@ import type { HeldAround, SwarmTools } from '../../executors/port.ts';
 import type { ReplicatedLog } from '../../node/replicated-log.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
 import type { SubmitCommand, TaskFence } from '../../tasks/command.ts';
 import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import { toJson } from '../../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../../tasks/task-id.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { isLarge, submitLarge } from '../client/large-submission.ts';
 import { settled } from '../client/retry.ts';
 import { commandInRun, overviewOfRun, withBareIds } from '../client/run-view.ts';
@@ -17,6 +19,7 @@ import { type OtherProject, pathFrom, surroundingsOf } from '../data-dir/discove
 import { locateProject, type SwarmFolder } from '../data-dir/layout.ts';
 import type { Answers } from '../port.ts';
 import { answerOf } from '../server/queries.ts';
+import { withRunChecks } from '../task-file/checks.ts';
 import { reservationsIn } from './reservations.ts';
 
 export interface SwarmToolsOptions {
@@ -61,7 +64,8 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       return Promise.all([here(), ...others.map(elsewhere)]);
     },
     async submit(tasks, key = randomUUID()) {
-      const given = parseCommand({ kind: 'submit', key, tasks });
+      const worktree = reviewedWorktree(machine, task.taskId);
+      const given = parseCommand({ kind: 'submit', key, tasks: tasks.map((one) => present({ ...one, worktree })) });
       const command = (runId === undefined ? given : commandInRun(runId, given)) as SubmitCommand;
       const swarm = {
         execute: session.execute.bind(session),
@@ -99,6 +103,19 @@ export function createSwarmTools(options: SwarmToolsOptions, task: TaskFence): S
       return seen((await queryNode(options, { kind: 'task', id })) as Answers['task']) ?? undefined;
     },
   };
+}
+
+/**
+ * The worktree for the tasks that task `id` submits, if it or another task of its run has a reviewer. They would otherwise
+ * work in the shared checkout, where no reviewer sees their changes. Waivers are not passed on.
+ */
+function reviewedWorktree({ tasks }: TaskMachine, id: string): WorktreeSpec | undefined {
+  const { run } = splitTaskId(id);
+  const others = run === undefined ? [] : [...tasks.values()].filter(({ spec }) => splitTaskId(spec.id).run === run);
+  const reviewed = [tasks.get(id), ...others].find((record) => record?.spec.worktree?.review !== undefined);
+  if (reviewed?.spec.worktree === undefined) return undefined;
+  const { reverts: _reverts, ...worktree } = reviewed.spec.worktree;
+  return withRunChecks(worktree, {});
 }
 
 /** A linearizable query to the local node. */
