@@ -131,6 +131,7 @@ async function openAttempt(
         title: task.title,
         prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
         approvedCommit: task.approvedCommit,
+        approvals: task.evidence?.approvals ?? [],
         answer: followUpOf(task).followUp,
       },
       environment: {

@@ -48,6 +48,10 @@ const recordSchema = z.object({
     .optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */
   warnings: z.array(z.array(z.string())).optional(),
+  /** The files that the merge queue last rejected with TESTS_LOST. See `recordLostTests`. */
+  lostTests: z.object({ tree: commitId, reason: z.string(), output: z.string() }).optional(),
+  /** True once the agent has been told about such a rejection. */
+  wasAskedAboutLoss: z.boolean().optional(),
   /** The state of the task's commit message between rounds. See `commitTask`. */
   message: z
     .object({

@@ -250,6 +250,7 @@ class AttemptRun {
           title: record.spec.title,
           prompt: isPrompt(record.spec) ? record.spec.prompt : undefined,
           approvedCommit: record.approvedCommit,
+          approvals: record.approvals ?? [],
           answer: followUpOf(record).followUp,
         },
         lastOutput: (record.merge?.result ?? record.last)?.output ?? '',

@@ -4,13 +4,13 @@ import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { HookRecord } from '../../tasks/command.ts';
+import type { Approval } from '../../tasks/evidence.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
 import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../workspace/catch-up.ts';
-import { readChanges } from '../../workspace/changes.ts';
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
@@ -23,19 +23,22 @@ import { applyDecisions } from '../../workspace/resolution.ts';
 import { guardCommit, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
-import { weakenedTests } from '../../workspace/weakened-tests.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { checkSetup } from '../merge-queue/check.ts';
 import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
+import type { Reviewer } from '../reviewer/port.ts';
 import type { Measure } from '../telemetry/task-tracer.ts';
+import { type GateVerdict, type Pass, passGate } from './gate.ts';
 import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
+import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import type { MergeLock } from './merge-lock.ts';
 import { prepareForUpdate, withArchive } from './worktree-archive.ts';
 import {
   conflictText,
   firstLine,
   ignoredNote,
+  lostTestsText,
   noChanges,
   outputTail,
   rejectionReason,
@@ -51,12 +54,15 @@ export interface DeliveryOptions {
     readonly prompt: string | undefined;
     /** The commit that a user has approved for merging. */
     readonly approvedCommit: string | undefined;
+    readonly approvals: readonly Approval[];
     /** The comments of users since the last attempt, whose `KEEP` lines decide conflicts. */
     readonly answer?: string | undefined;
   };
   readonly spec: WorktreeSpec;
   readonly worktree: TaskWorktree;
   readonly merger: Merger;
+  /** Present if `spec.review` is. */
+  readonly reviewer?: Reviewer | undefined;
   readonly mergeLock: Pick<MergeLock, 'waitForFiles'>;
   /** How long to wait for files that another agent has reserved. */
   readonly reservedTimeoutMs: Millis;
@@ -101,7 +107,7 @@ export interface Retry extends CheckFailure {
   readonly kind: 'retry';
   /**
    * `combination`: it fails together with work that was merged after it started. `base`: the base fails alike.
-   * `held`: it has content that must not land.
+   * `held`: it has content that must not land, or the reviewer has requested changes.
    */
   readonly about: 'check' | 'combination' | 'conflict' | 'base' | 'held';
   /** For the agent. */
@@ -126,6 +132,8 @@ export class Delivery {
   readonly #hookFailures = new HookFailures();
   /** The last note about ignored files. */
   #noted = '';
+  /** The latest decision of the gate that let work pass. */
+  #passed: Pass | undefined;
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
@@ -165,17 +173,25 @@ export class Delivery {
   /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. */
   async deliver(result: RoundResult): Promise<Verdict> {
     const { task } = this.#options;
-    let { approvedCommit } = task;
+    let passed: Pass | undefined;
     for (let merges = 0; ; merges += 1) {
       const commit = await this.#commit(result.output);
       await this.noteSharedState();
       if (typeof commit !== 'string') return commit;
-      // An automatic merge adds nothing that was not checked or approved before.
-      if (merges > 0) approvedCommit = commit;
-      const verdict = await this.#submit(commit, { ...result, approvedCommit });
+      let verdict = await this.#submit(commit, result, passed);
+      if (await this.#isExplainedLoss(verdict, result)) verdict = await this.#submit(commit, result);
       const isConflict = verdict.kind === 'retry' && verdict.about === 'conflict' && task.prompt !== undefined;
       if (!isConflict || merges === MAX_AUTOMATIC_MERGES || (await this.#catchUp())?.length !== 0) return verdict;
+      // An automatic merge adds nothing that was not checked or approved before.
+      passed = this.#passed;
     }
+  }
+
+  /** True if tests were lost and there is nothing to ask the agent, so that the gate must decide. */
+  async #isExplainedLoss(verdict: Verdict, { result }: RoundResult): Promise<boolean> {
+    const { task, worktree } = this.#options;
+    if (verdict.kind !== 'retry' || verdict.code !== 'TESTS_LOST') return false;
+    return task.prompt === undefined || result?.testChanges !== undefined || wasAskedAboutLoss(worktree);
   }
 
   /** Submits a commit that the result already contains, because an attempt of an earlier release has merged it. */
@@ -248,45 +264,36 @@ export class Delivery {
     return committed.commit ?? this.#withoutChange(output);
   }
 
-  async #submit(
-    tip: string,
-    { approvedCommit, ...result }: RoundResult & { readonly approvedCommit: string | undefined },
-  ): Promise<Verdict> {
-    const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, worktree } = this.#options;
+  /** `known`: the decision of the gate, if it still applies. */
+  async #submit(tip: string, result: RoundResult, known?: Pass): Promise<Verdict> {
+    const { mergeLock, merger, reservedTimeoutMs, signal, spec, takeComments, task, worktree } = this.#options;
     const { base, remote } = spec;
     const start = await ownStart(worktree, tip);
     const { commit, reason: held, warning } = await holdBack(this.#options, { commit: tip, start });
     if (commit !== tip) await setCheckpoint(worktree);
     if (warning !== undefined) return { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning };
-    const work = await this.#describe(start, commit);
-    const findWeakened = async () => (approvedCommit === tip ? [] : this.#weakenedTests(commit));
-    if (held !== undefined) {
-      // One approval covers both, so the reason names both.
-      const reason = [held, ...(await findWeakened())].join('; ');
-      return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason, work };
+    const described = await this.#describe(start, commit);
+    if (remote !== undefined && held === undefined) {
+      await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     }
-    if (remote !== undefined) await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
+    const approved = task.approvedCommit === tip ? tip : undefined;
+    const order = { start, commit, approved, held, output: result.output, result: result.result };
+    const gate = (held === undefined && known) || (await passGate(this.#options, order));
+    if (gate.kind !== 'pass') return stoppedAt(gate, described);
+    this.#passed = gate;
+    const work = { ...described, checks: gate.checks };
     const files = () => changedPaths(worktree, commit);
     const reserved = await mergeLock.waitForFiles(files, { signal, timeoutMs: reservedTimeoutMs });
     if (reserved !== undefined) {
       const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
       return { kind: 'needs-review', code: 'RESERVED', reason, work };
     }
-    const weakened = await findWeakened();
-    if (weakened.length > 0) return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: weakened.join(' '), work };
     const message = await takeComments();
     if (message !== undefined) return { kind: 'commented', message };
     const { place } = worktree;
     const bringsBase =
       !(await isMergedInto(place, base, place.head ?? base)) && (await isMergedInto(place, base, commit));
-    return this.#merge({ commit, start, ...(bringsBase && { onto: base }) }, { ...result, work });
-  }
-
-  async #weakenedTests(commit: string): Promise<readonly string[]> {
-    const { spec, worktree } = this.#options;
-    const { directory, verify } = spec;
-    if (await this.#options.isRequested?.(commit)) return [];
-    return weakenedTests({ verify, directory, changes: await readChanges(worktree, commit, directory) });
+    return this.#merge({ commit, start, ...(bringsBase && { onto: base }), ...gate.request }, { ...result, work });
   }
 
   async #describe(start: string, commit: string): Promise<WorktreeResult> {
@@ -299,9 +306,10 @@ export class Delivery {
     requested: Parameters<Merger['merge']>[1]['requested'],
     { denied, exitCode, output, result: reported, usage, work }: RoundResult & { readonly work: WorktreeResult },
   ): Promise<Verdict> {
-    const { commentsUpTo, hooks, measure, merger, worktree } = this.#options;
+    const { commentsUpTo, hooks, measure, merger, spec, worktree } = this.#options;
+    const request = { ...requested, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
     const result = { output, hooks: [...hooks], work, ...present({ exitCode, usage, result: reported, denied }) };
-    const merge = () => merger.merge(worktree.place, { ...result, requested, commentsUpTo: commentsUpTo() });
+    const merge = () => merger.merge(worktree.place, { ...result, requested: request, commentsUpTo: commentsUpTo() });
     const errorOf = (verdict: MergeVerdict) => ({
       error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,
     });
@@ -318,9 +326,19 @@ export class Delivery {
     if (verdict.kind === 'merged') return { kind: 'done', work: await withArchive(work, this.#options) };
     const { rejection } = verdict;
     if (rejection.code === 'MERGE_FAILED') return { kind: 'needs-review', ...rejection, work };
+    if (rejection.code === 'TESTS_LOST') return this.#askAboutLoss(rejection, work);
     if (rejection.code !== 'NEW_COMMENTS') return { ...(await this.#explain(rejection, work)), work };
     await merger.untilResumed(worktree.place);
     return { kind: 'commented', message: await takeComments() };
+  }
+
+  async #askAboutLoss(rejection: Rejection, work: WorktreeResult): Promise<Verdict> {
+    const { worktree } = this.#options;
+    const { code, reason } = rejection;
+    if (work.commit === undefined) return { kind: 'needs-review', code, reason, work };
+    await recordLostTests(worktree, work.commit, rejection);
+    const onTold = () => markAskedAboutLoss(worktree);
+    return { kind: 'retry', about: 'check', code, reason, message: lostTestsText(rejection), rejection, work, onTold };
   }
 
   async #explain(rejection: Rejection, { commit = rejection.head }: WorktreeResult): Promise<Retry> {
@@ -396,4 +414,15 @@ export class Delivery {
     const run = () => checkSetup(worktree, setup, { environment, onOutput, signal, ...present({ directory }) });
     return measure('setup', run, (failure) => ({ error: failure?.reason }));
   }
+}
+
+/** The verdict on work that has not passed the gate. */
+function stoppedAt(gate: Exclude<GateVerdict, Pass>, described: WorktreeResult): Verdict {
+  // With `checks`, approving this commit accepts only the holds in it.
+  const work = { ...described, checks: gate.kind === 'hold' ? gate.checks : {} };
+  if (gate.kind === 'hold') return { kind: 'needs-review', code: 'NEEDS_APPROVAL', reason: gate.reason, work };
+  if (gate.kind === 'changes') return { ...gate, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
+  const { code, reason } = gate.failure;
+  const message = rejectionText({ ...gate.failure, hasOtherWork: false, ignored: [] });
+  return { kind: 'retry', about: 'check', code, reason, message, work };
 }

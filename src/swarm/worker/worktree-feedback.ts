@@ -67,6 +67,18 @@ function whatFailed({ code, hasOtherWork, isBaseRed, reason }: Described): strin
   return `${failed}${base} ${rule} That checkout contains only committed files, files listed in .worktreeinclude and the output of setup.`;
 }
 
+/** For an agent whose commit passes `verify` with fewer tests, or with none. */
+export function lostTestsText({ output, reason }: Pick<Rejection, 'output' | 'reason'>): string {
+  return [
+    `In a clean checkout with your commit, the verify command exits with 0, but does not prove your work: ${reason}`,
+    outputTail(output),
+    'If your changes skip, exclude or remove tests that the task does not make obsolete, restore them.',
+    'Otherwise change nothing, and add the line "TESTS: " followed by your explanation to your final message. It is then reviewed.',
+  ]
+    .filter((line) => line !== '')
+    .join('\n');
+}
+
 /** For an agent whose worktree could not be prepared. */
 export function setupText({ output, reason }: Pick<Rejection, 'output' | 'reason'>): string {
   return `${reason}. Last lines of output:\n${outputTail(output)}`;

@@ -1,0 +1,42 @@
+/** What an approval accepts, and how holds are described to a user. */
+import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { type AgentResult, type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '../../tasks/evidence.ts';
+import type { RequestedWork } from '../../tasks/queue-command.ts';
+import { clip } from '../../tasks/text.ts';
+
+/**
+ * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from
+ * below log level 6 has no record of them, and accepts all.
+ */
+export function acceptedKinds(approvals: readonly Approval[], approved: string | undefined): ReadonlySet<Hold['kind']> {
+  if (approved === undefined) return new Set();
+  const own = approvals.filter(({ commit }) => commit === approved);
+  return new Set(own.length === 0 ? HOLD_KINDS : own.flatMap(({ holds }) => holds.map(({ kind }) => kind)));
+}
+
+/**
+ * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts their loss, so
+ * that removing a feature takes one approval.
+ */
+export function testsAllowance(
+  accepted: ReadonlySet<Hold['kind']>,
+  earlier: EarlierTests['outcome'] | undefined,
+): RequestedWork['tests'] {
+  if (earlier === 'waived' || accepted.has('test-loss') || accepted.has('earlier-tests')) return 'may-lose';
+  return earlier === 'passed' ? 'may-rename' : undefined;
+}
+
+const MAX_EXPLANATION_CHARS = 160;
+
+/** One line for a parked task. If tests are concerned, it ends with the agent's explanation. */
+export function holdReason(holds: readonly Hold[], { result }: { readonly result?: AgentResult | undefined }): string {
+  const findings = holds.map(({ text }) => text.replace(/\.$/, '')).join('; ');
+  const isAboutTests = holds.some(({ kind }) => kind === 'earlier-tests' || kind === 'test-loss');
+  const words = isAboutTests ? (result?.testChanges ?? result?.summary ?? '').replace(/\s+/g, ' ').trim() : '';
+  const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
+  return shortened(findings, MAX_LINE_CHARS - explanation.length) + explanation;
+}
+
+function shortened(text: string, limit: number): string {
+  return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
+}
