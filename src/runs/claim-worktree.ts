@@ -156,6 +156,7 @@ async function openAttempt(
       report,
       signal,
       spec,
+      verifyJobs,
       worktree,
     };
     const save = async (): Promise<void> => {

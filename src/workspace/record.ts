@@ -65,6 +65,17 @@ const recordSchema = z.object({
       isRejected: z.boolean().optional(),
     })
     .optional(),
+  /** The last result of `checkEarlierTests`. It has no `outcome` if there was no test to run. */
+  earlierTests: z
+    .object({
+      /** Hash of the trees and commands that the result depends on. */
+      key: z.string(),
+      outcome: z.enum(['passed', 'failed']).optional(),
+      failing: z.array(z.string()).readonly().optional(),
+      finding: z.string().optional(),
+      output: z.string().optional(),
+    })
+    .optional(),
   /** The state of a claimant's attempt, which spans several processes. */
   claim: z
     .object({

@@ -260,6 +260,7 @@ class AttemptRun {
         spec,
         worktree: this.#worktree,
         environment: execution.environment,
+        verifyJobs: this.#options.verifyJobs,
         measure: this.#measure,
         merger: this.#merger,
         hooks: this.#hooks,

@@ -68,6 +68,8 @@ export interface DeliveryOptions {
   readonly reservedTimeoutMs: Millis;
   /** Environment of `setup` and of git hooks. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
+  readonly verifyJobs?: number | undefined;
   /** The hooks that have run in this attempt so far. */
   readonly hooks: readonly HookRecord[];
   /** Reports how long `setup` and `merge` take. */
