@@ -7,6 +7,7 @@ import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip } from '../../tasks/text.ts';
 import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
 import type { DeliveryOptions } from './delivery.ts';
+import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';
 import { forgetLostTests, lostTestsOf } from './lost-tests.ts';
 
@@ -25,7 +26,7 @@ export interface GateOrder {
 export interface Pass {
   readonly kind: 'pass';
   readonly checks: Checks;
-  readonly request: Pick<RequestedWork, 'tests'> & { readonly reviewed?: string };
+  readonly request: Pick<RequestedWork, 'reviewed' | 'tests'>;
 }
 
 export type GateVerdict =
@@ -83,18 +84,25 @@ export async function passGate(options: DeliveryOptions, order: GateOrder): Prom
 const NO_FINDINGS: Findings = { holds: [], details: '' };
 
 /** Kinds with a single finding come first, so that truncating the list drops no kind. */
-async function find(options: DeliveryOptions, { commit }: GateOrder): Promise<Findings> {
+async function find(options: DeliveryOptions, { commit, start }: GateOrder): Promise<Findings> {
   const { spec, worktree } = options;
   const lost = await lostTestsOf(worktree, commit);
   const weakened = (await findWeakenedChecks(worktree, { commit, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
+  const checked = await checkEarlierTests(options, { start, commit });
+  const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
     holds: [
       ...(lost === undefined ? [] : [holdOf('test-loss', lost.reason)]),
+      ...(earlier?.finding === undefined ? [] : [holdOf('earlier-tests', earlier.finding)]),
       ...weakened.map(({ text }) => holdOf('weakened', text)),
     ],
-    details: lost?.output ?? '',
+    details: [lost?.output, earlier?.output].filter((text) => text !== undefined).join('\n\n'),
+    ...present({
+      earlierTests: earlier?.evidence,
+      failure: checked !== undefined && 'failure' in checked ? checked.failure : undefined,
+    }),
   };
 }
 
