@@ -1,0 +1,39 @@
+/** The evidence of tasks, for the HTML report. */
+import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
+import { type EvidenceLine, evidenceLines, exactly } from '../../tasks/evidence-text.ts';
+import type { TaskJson } from '../../tasks/task.ts';
+import { html, type Markup } from './html-page.ts';
+
+export const EVIDENCE_STYLE = `
+.evidence { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: .15rem 1rem; margin: .25rem .75rem .6rem; }
+.evidence dt { color: var(--muted); }
+.evidence dd { margin: 0; white-space: pre-wrap; overflow-wrap: anywhere; }
+`;
+
+/** What the completed tasks have in common, then each task. Those that did not simply pass are expanded. */
+export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined {
+  const items = tasks.flatMap((task) => {
+    const lines = evidenceLines(task);
+    if (lines.length === 0) return [];
+    const labels = [...new Set(lines.filter(({ isNotable }) => isNotable).map(({ label }) => label))];
+    const open = labels.length === 0 ? undefined : html` open`;
+    return html`<details${open}><summary><strong>${task.id}</strong> <span class="wait">${labels.join(', ')}</span></summary>${evidenceList(lines)}</details>`;
+  });
+  if (items.length === 0) return undefined;
+  const { totals, verified } = summarizeEvidence(tasks);
+  const common = [
+    ...verified.map(
+      ({ command, tasks: count, tests, tree }) =>
+        html`<li>Verified ${count} with <code>${exactly(command)}</code>. Tree <code>${tree.slice(0, 12)}</code>: ${tests}</li>`,
+    ),
+    ...totals.map((text) => html`<li>${text}</li>`),
+  ];
+  return html`<h2>Evidence</h2>${common.length === 0 ? undefined : html`<ul>${common}</ul>`}${items}`;
+}
+
+export function evidenceList(lines: readonly EvidenceLine[]): Markup | undefined {
+  const rows = lines.map(
+    ({ isCode, label, text }) => html`<dt>${label}</dt><dd>${isCode ? html`<code>${text}</code>` : text}</dd>`,
+  );
+  return rows.length === 0 ? undefined : html`<dl class="evidence">${rows}</dl>`;
+}

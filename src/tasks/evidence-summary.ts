@@ -1,0 +1,75 @@
+/** Summarizes the evidence of many tasks, so that what they have in common is said once. */
+import type { Verification } from './evidence.ts';
+import { type CheckedTask, type EvidenceLine, evidenceLines, isUnverified, testsText } from './evidence-text.ts';
+import type { TaskJson } from './task.ts';
+
+type Task = CheckedTask & Pick<TaskJson, 'branch' | 'endedAt' | 'id'>;
+
+/** The tasks that passed one `verify` command. */
+export interface VerifiedGroup {
+  readonly command: string;
+  /** The tree that passed last. */
+  readonly tree: string;
+  /** `12 tasks in batches of up to 4` */
+  readonly tasks: string;
+  /** The counts of the last tree, and those before the first; or that only the exit code counted. */
+  readonly tests: string;
+}
+
+export interface EvidenceSummary {
+  readonly verified: readonly VerifiedGroup[];
+  /** Counts of tasks: those without `verify`, with passing earlier tests, and with the reviewer's approval. */
+  readonly totals: readonly string[];
+  /** The notable lines, in the order of the tasks. Tasks with the same line share it. */
+  readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
+}
+
+/** Covers the completed ones of `all`. */
+export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
+  const tasks = all.filter(({ state }) => state === 'completed');
+  const total = (text: string, isCounted: (task: Task) => boolean): readonly string[] => {
+    const count = tasks.filter(isCounted).length;
+    return count === 0 ? [] : [text.replace('%', tasksText(count))];
+  };
+  const totals = [
+    ...total('% not verified: no verify command was set', (task) => task.branch !== null && isUnverified(task)),
+    ...total('% changed tests whose earlier versions pass', (task) => task.evidence?.earlierTests?.outcome === 'passed'),
+    ...total('% approved by the reviewer', (task) => task.evidence?.reviews.at(-1)?.verdict === 'approve'),
+  ];
+  return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
+}
+
+function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
+  const groups = new Map<string, { first: Verification; last: Verification; count: number; largest: number }>();
+  for (const { evidence } of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0))) {
+    const last = evidence?.verification;
+    if (last === undefined) continue;
+    // Counted runs must not vouch for those that were judged by exit code.
+    const key = `${last.tests === undefined} ${last.command}`;
+    const { count = 0, first = last, largest = 1 } = groups.get(key) ?? {};
+    groups.set(key, { first, last, count: count + 1, largest: Math.max(largest, last.batchSize) });
+  }
+  return [...groups.values()].map(({ count, first, largest, last }) => ({
+    command: last.command,
+    tree: last.tree,
+    tasks: tasksText(count) + (largest > 1 ? ` in batches of up to ${largest}` : ''),
+    tests: testsText(last.tests, first.parentTests),
+  }));
+}
+
+function notesOf(tasks: readonly Task[]): EvidenceSummary['notes'] {
+  const notes = new Map<string, EvidenceLine & { readonly ids: string[] }>();
+  for (const task of tasks) {
+    for (const line of evidenceLines(task).filter(({ isNotable }) => isNotable)) {
+      const key = `${line.label}\n${line.text}`;
+      const note = notes.get(key) ?? { ...line, ids: [] };
+      if (note.ids.at(-1) !== task.id) note.ids.push(task.id);
+      notes.set(key, note);
+    }
+  }
+  return [...notes.values()];
+}
+
+function tasksText(count: number): string {
+  return `${count} ${count === 1 ? 'task' : 'tasks'}`;
+}

@@ -1,0 +1,146 @@
+/**
+ * Describes how the work of one task was checked, for every surface. The texts contain the words of agents and tests, so a
+ * surface must escape them.
+ */
+import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from './evidence.ts';
+import type { TaskJson } from './task.ts';
+import { asData } from './text.ts';
+
+export interface EvidenceLine {
+  /** Fixed wording in lower case, such as `tests`. Several lines may have the same label. */
+  readonly label: string;
+  /** May have several lines if an agent wrote it. */
+  readonly text: string;
+  /** The text is a command or an id. */
+  readonly isCode?: true;
+  /** The task did not simply pass its checks, so a summary of many tasks should have this line too. */
+  readonly isNotable?: true;
+}
+
+export type CheckedTask = Pick<TaskJson, 'deniedCommands' | 'evidence' | 'merged' | 'result' | 'state' | 'verified'>;
+
+const NOTABLE = { isNotable: true } as const;
+const MAX_NAMES = 5;
+
+const BY_EXIT_CODE = 'not a recognized test runner; judged by exit code';
+
+/** Everything that is recorded: the agent's result, `verify`, the findings, and the decisions on them. */
+export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
+  const { approvals = [], earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
+  return [
+    ...endingLines(task),
+    ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
+    ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
+    ...holds.map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
+    ...explanationLines(task),
+    ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),
+    ...approvals.map(approvalLine),
+  ];
+}
+
+const RESULT_LABELS = { done: 'done', 'no-change': 'no change needed', blocked: 'blocked', question: 'question' };
+
+/** The agent's result, and the commands that it was denied. */
+export function endingLines({ deniedCommands = [], result }: CheckedTask): readonly EvidenceLine[] {
+  const denied = deniedCommands.map(
+    (command): EvidenceLine => ({ label: 'denied', text: exactly(command), isCode: true, ...NOTABLE }),
+  );
+  if (result === undefined) return denied;
+  const { status, summary } = result;
+  if (status === 'done') return summary.trim() === '' ? denied : [{ label: 'done', text: summary }, ...denied];
+  return [{ label: RESULT_LABELS[status], text: summary.trim() || 'no reason given', ...NOTABLE }, ...denied];
+}
+
+/** The command itself, or a JSON string if it has line breaks or characters that a display would hide. */
+export function exactly(command: string): string {
+  return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(command.trimEnd()) ? asData(command) : command.trimEnd();
+}
+
+/** A task that passed `verify` under an earlier release has no details, and gets no line. */
+function unverifiedLines(task: CheckedTask): readonly EvidenceLine[] {
+  return isUnverified(task) ? [{ label: 'verify', text: 'none; no verify command was set' }] : [];
+}
+
+/** Whether a task was merged, or completed as needing no change, although nothing verified that. */
+export function isUnverified({ evidence, merged, result, state, verified }: CheckedTask): boolean {
+  const isAccepted = merged || (state === 'completed' && result?.status === 'no-change');
+  return isAccepted && !verified && evidence?.verification === undefined;
+}
+
+function verificationLines(verification: Verification): readonly EvidenceLine[] {
+  const { batchSize, command, flaky, parentTests, tests, tree } = verification;
+  const isLoss = tests !== undefined && (tests.passed === 0 || tests.passed < (parentTests?.passed ?? 0));
+  return [
+    { label: 'verify', text: exactly(command), isCode: true },
+    { label: 'tree', text: tree, isCode: true },
+    { label: 'batch', text: batchSize === 1 ? 'verified alone' : `verified in a batch of ${batchSize} tasks` },
+    { label: 'tests', text: testsText(tests, parentTests), ...(isLoss && NOTABLE) },
+    ...(flaky === undefined ? [] : [{ label: 'flaky', text: `passed on a second run; first: ${flaky}`, ...NOTABLE }]),
+  ];
+}
+
+/** `12 passed, 1 skipped (before: 10 passed)` */
+export function testsText(tests: TestCounts | undefined, before: TestCounts | undefined): string {
+  if (tests === undefined) return BY_EXIT_CODE;
+  return `${countsText(tests)} (before: ${before === undefined ? 'not counted' : countsText(before)})`;
+}
+
+function countsText({ failed, passed, skipped }: TestCounts): string {
+  const others = Object.entries({ failed, skipped }).filter(([, count]) => count > 0);
+  return [`${passed} passed`, ...others.map(([name, count]) => `${count} ${name}`)].join(', ');
+}
+
+function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {
+  const label = 'earlier tests';
+  if (outcome === 'passed') return { label, text: `passed: ${namesText(files)}` };
+  if (outcome === 'waived') return { label, text: `not run (testChanges: allow): ${namesText(files)}`, ...NOTABLE };
+  const names = failing.length === 0 ? '' : `: ${namesText(failing)}`;
+  return { label, text: `failed in ${namesText(files)}${names}`, ...NOTABLE };
+}
+
+/** `a, b, c, d, e and 2 more` */
+export function namesText(names: readonly string[]): string {
+  const more = names.length - MAX_NAMES;
+  return names.slice(0, MAX_NAMES).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+function explanationLines({ evidence, result }: CheckedTask): readonly EvidenceLine[] {
+  if (result?.testChanges === undefined) return [];
+  const isHeld = (evidence?.holds ?? []).length > 0;
+  return [{ label: 'agent on tests', text: result.testChanges, ...(isHeld && NOTABLE) }];
+}
+
+const VERDICTS = { approve: 'approved', 'request-changes': 'requested changes', escalate: 'escalated' };
+
+/** An approval is notable only if it accepts findings or has comments. Earlier verdicts never are. */
+function reviewLines(review: Review, age: 'latest' | 'earlier'): readonly EvidenceLine[] {
+  const { agent, comments, commit, executor, holds, model, summary, verdict } = review;
+  const isNotable = age === 'latest' && (verdict !== 'approve' || holds.length + comments.length > 0);
+  const who = [agent, executor.startsWith('exec:') ? 'exec' : executor, model ?? []].flat().join(', ');
+  const accepted = verdict === 'approve' && holds.length > 0 ? `, accepting ${kindsText(holds)}` : '';
+  const text = `${VERDICTS[verdict]} ${commit.slice(0, 12)} (${who})${accepted}${summary === '' ? '' : `: ${summary}`}`;
+  return [
+    { label: 'reviewer', text },
+    ...comments.map(({ file, line, text: comment }) => ({
+      label: 'comment',
+      text: `${file}${line === undefined ? '' : `:${line}`}: ${comment}`,
+    })),
+  ].map((line) => ({ ...line, ...(isNotable && NOTABLE) }));
+}
+
+function approvalLine({ by, commit, holds }: Approval): EvidenceLine {
+  const waived = holds.length === 0 ? '' : `, waiving: ${holds.map(({ text }) => text).join('; ')}`;
+  return { label: 'approved', text: `${commit.slice(0, 12)} by ${by}${waived}`, ...NOTABLE };
+}
+
+const HOLD_NAMES: Readonly<Record<Hold['kind'], string>> = {
+  content: 'held-back content',
+  weakened: 'weakened checks',
+  'earlier-tests': 'failing earlier tests',
+  'test-loss': 'lost tests',
+  review: 'an earlier verdict',
+};
+
+function kindsText(holds: readonly Hold[]): string {
+  return [...new Set(holds.map(({ kind }) => HOLD_NAMES[kind]))].join(' and ');
+}
