@@ -100,6 +100,18 @@ export type {
 export { type HookOccasion, runHooks } from './swarm/worker/hook-policy.ts';
 export type { TaskEvent } from './tasks/change.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from './tasks/command.ts';
+export type {
+  AgentResult,
+  Approval,
+  EarlierTests,
+  Evidence,
+  Hold,
+  Review,
+  ReviewComment,
+  ReviewSpec,
+  TestCounts,
+  Verification,
+} from './tasks/evidence.ts';
 export type { QueueJson, QueueView } from './tasks/queue-view.ts';
 export type { RunState } from './tasks/run.ts';
 export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task.ts';

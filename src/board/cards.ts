@@ -2,6 +2,7 @@ import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
 import type { Notice, ReservationJson } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/decision.ts';
+import { evidenceLines } from '../tasks/evidence-text.ts';
 import { MERGE } from '../tasks/glob.ts';
 import { isMerging } from '../tasks/queue-text.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../tasks/task.ts';
@@ -116,6 +117,7 @@ export async function openedTask(task: TaskDetail, card: Card, repository: strin
     notes: notes.map(({ agent: by, at, isAnswer, text }) => ({ at, by, text, isAnswer: isAnswer === true })),
     history: historyOf(task),
     result: output === '' ? null : output,
+    evidence: evidenceLines(task),
     continueCommand: (isIdle && session != null && terminalCommand(session)) || null,
     folder: work?.folder ?? null,
     takesComments: isPrompt === true && state !== 'completed',

@@ -154,6 +154,8 @@ export interface OpenedTask extends Card {
   readonly result: string | null;
   /** A shell command that resumes the agent's session on this machine; null if there is none. */
   readonly continueCommand: string | null;
+  /** The agent's result, and how its work was checked. */
+  readonly evidence: readonly { readonly label: string; readonly text: string; readonly isCode?: true }[];
   /** The path of the task's worktree on this machine. */
   readonly folder: string | null;
   /** Whether the task accepts `POST …/comment`. */

@@ -1,6 +1,7 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
 import { present } from '../protocol/present.ts';
 import { choicesOf, waitsForPerson } from '../tasks/decision.ts';
+import { evidenceLines } from '../tasks/evidence-text.ts';
 import { isQueueNotable, stateAndPhase } from '../tasks/queue-text.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { countsText, type TaskJson } from '../tasks/task.ts';
@@ -13,6 +14,8 @@ import type { Answer } from './tool.ts';
 const MAX_RUNS = 20;
 const MAX_TASKS = 40;
 const MAX_OUTPUT_CHARS = 600;
+const MAX_EVIDENCE_LINES = 4;
+const MAX_EVIDENCE_CHARS = 200;
 
 export interface RunSnapshot {
   readonly run: RunJson;
@@ -81,9 +84,23 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
     state,
     ...present({ phase: task.phase ?? undefined, archived: task.archived }),
     ...details,
+    ...present({ evidence: evidenceRow(task) }),
     choices: undefined,
     ...review,
   };
+}
+
+/** Only the test counts and what is notable. `task_list` has all of it. */
+function evidenceRow(task: TaskJson): readonly string[] | undefined {
+  const lines = evidenceLines(task)
+    .filter(({ isNotable, label }) => isNotable || label === 'tests')
+    .map(
+      ({ label, text }) =>
+        `${label}: ${text.length > MAX_EVIDENCE_CHARS ? `${clip(text, MAX_EVIDENCE_CHARS)}…` : text}`,
+    );
+  const more =
+    lines.length > MAX_EVIDENCE_LINES ? [`and ${lines.length - MAX_EVIDENCE_LINES} more; see task_list`] : [];
+  return lines.length === 0 ? undefined : [...lines.slice(0, MAX_EVIDENCE_LINES), ...more];
 }
 
 function nextStep(run: RunJson, { cursor, pending }: { cursor: number; pending: string | undefined }): string {

@@ -221,7 +221,7 @@ export class Lander {
       const error = `failed to open a pull request: ${reason}`;
       return { lines: [error, ...advice], record: { error }, ...rest };
     }
-    const specs = await Promise.all(tasks.map(({ id }) => store.spec(id)));
+    const specs = await Promise.all(tasks.filter(({ merged }) => merged).map(({ id }) => store.spec(id)));
     const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
     const { repository, root, run } = worktrees;
     const place = { repository, root, run, head: (await store.queue())?.head };

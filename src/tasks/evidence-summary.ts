@@ -3,7 +3,7 @@ import type { Verification } from './evidence.ts';
 import { type CheckedTask, type EvidenceLine, evidenceLines, isUnverified, testsText } from './evidence-text.ts';
 import type { TaskJson } from './task.ts';
 
-type Task = CheckedTask & Pick<TaskJson, 'branch' | 'endedAt' | 'id'>;
+type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
 
 /** The tasks that passed one `verify` command. */
 export interface VerifiedGroup {
@@ -20,7 +20,7 @@ export interface EvidenceSummary {
   readonly verified: readonly VerifiedGroup[];
   /** Counts of tasks: those without `verify`, with passing earlier tests, and with the reviewer's approval. */
   readonly totals: readonly string[];
-  /** The notable lines, in the order of the tasks. Tasks with the same line share it. */
+  /** The notable lines in the order of the tasks, those of the reviewer last. Tasks with the same line share it. */
   readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
 }
 
@@ -32,8 +32,11 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
     return count === 0 ? [] : [text.replace('%', tasksText(count))];
   };
   const totals = [
-    ...total('% not verified: no verify command was set', (task) => task.branch !== null && isUnverified(task)),
-    ...total('% changed tests whose earlier versions pass', (task) => task.evidence?.earlierTests?.outcome === 'passed'),
+    ...total('% not verified: no verify command was set', isUnverified),
+    ...total(
+      '% changed tests whose earlier versions pass',
+      (task) => task.evidence?.earlierTests?.outcome === 'passed',
+    ),
     ...total('% approved by the reviewer', (task) => task.evidence?.reviews.at(-1)?.verdict === 'approve'),
   ];
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
@@ -67,7 +70,8 @@ function notesOf(tasks: readonly Task[]): EvidenceSummary['notes'] {
       notes.set(key, note);
     }
   }
-  return [...notes.values()];
+  const isByReviewer = ({ label }: EvidenceLine): number => Number(label === 'reviewer' || label === 'comment');
+  return [...notes.values()].sort((a, b) => isByReviewer(a) - isByReviewer(b));
 }
 
 function tasksText(count: number): string {

@@ -17,7 +17,10 @@ export interface EvidenceLine {
   readonly isNotable?: true;
 }
 
-export type CheckedTask = Pick<TaskJson, 'deniedCommands' | 'evidence' | 'merged' | 'result' | 'state' | 'verified'>;
+export type CheckedTask = Pick<
+  TaskJson,
+  'branch' | 'deniedCommands' | 'evidence' | 'merged' | 'result' | 'state' | 'verified'
+>;
 
 const NOTABLE = { isNotable: true } as const;
 const MAX_NAMES = 5;
@@ -27,11 +30,13 @@ const BY_EXIT_CODE = 'not a recognized test runner; judged by exit code';
 /** Everything that is recorded: the agent's result, `verify`, the findings, and the decisions on them. */
 export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const { approvals = [], earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
+  // An approval lists the findings that it waives.
+  const waived = new Set(approvals.flatMap((approval) => approval.holds.map(({ text }) => text)));
   return [
     ...endingLines(task),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
-    ...holds.map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
+    ...holds.filter(({ text }) => !waived.has(text)).map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
     ...explanationLines(task),
     ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),
     ...approvals.map(approvalLine),
@@ -61,9 +66,9 @@ function unverifiedLines(task: CheckedTask): readonly EvidenceLine[] {
   return isUnverified(task) ? [{ label: 'verify', text: 'none; no verify command was set' }] : [];
 }
 
-/** Whether a task was merged, or completed as needing no change, although nothing verified that. */
-export function isUnverified({ evidence, merged, result, state, verified }: CheckedTask): boolean {
-  const isAccepted = merged || (state === 'completed' && result?.status === 'no-change');
+/** Whether a task in a worktree was merged, or completed as needing no change, although nothing verified that. */
+export function isUnverified({ branch, evidence, merged, result, state, verified }: CheckedTask): boolean {
+  const isAccepted = merged || (branch !== null && state === 'completed' && result?.status === 'no-change');
   return isAccepted && !verified && evidence?.verification === undefined;
 }
 
@@ -95,7 +100,8 @@ function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {
   if (outcome === 'passed') return { label, text: `passed: ${namesText(files)}` };
   if (outcome === 'waived') return { label, text: `not run (testChanges: allow): ${namesText(files)}`, ...NOTABLE };
   const names = failing.length === 0 ? '' : `: ${namesText(failing)}`;
-  return { label, text: `failed in ${namesText(files)}${names}`, ...NOTABLE };
+  // A summary has the finding instead.
+  return { label, text: `failed in ${namesText(files)}${names}` };
 }
 
 /** `a, b, c, d, e and 2 more` */

@@ -172,6 +172,7 @@ function About({ detail, card }: { card: Card | undefined; detail: FetchState<Op
       <div class="texts">
         {error !== undefined && <p class="error">Failed to refresh: {error}</p>}
         <Section name="Result" text={task.result} />
+        {task.evidence.length > 0 && <Evidence lines={task.evidence} />}
         <Section name="Prompt" text={task.prompt} />
         <Section name="Command" text={task.run} isCode />
         {task.notes.length > 0 && (
@@ -195,6 +196,21 @@ function About({ detail, card }: { card: Card | undefined; detail: FetchState<Op
         {task.history.length > 0 && <History entries={task.history} />}
       </div>
     </div>
+  );
+}
+
+function Evidence({ lines }: { lines: OpenedTask['evidence'] }): JSX.Element {
+  return (
+    <section>
+      <h3>Evidence</h3>
+      <dl class="evidence">
+        {lines.map(({ isCode, label, text }, index) => (
+          <Row key={index} name={label}>
+            {isCode ? <code>{visible(text)}</code> : <span dir="auto">{visible(text)}</span>}
+          </Row>
+        ))}
+      </dl>
+    </section>
   );
 }
 

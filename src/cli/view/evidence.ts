@@ -23,10 +23,12 @@ export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly strin
   const { notes, totals, verified } = summarizeEvidence(tasks);
   const omitted = Math.max(0, verified.length - MAX_COMMANDS) + Math.max(0, notes.length - MAX_NOTES);
   return [
-    ...verified.slice(0, MAX_COMMANDS).flatMap(({ command, tasks: count, tests, tree }) => [
-      `verified ${count}: ${shortened(exactly(command))}`,
-      `  tree ${tree.slice(0, 12)}: ${tests}`,
-    ]),
+    ...verified
+      .slice(0, MAX_COMMANDS)
+      .flatMap(({ command, tasks: count, tests, tree }) => [
+        `verified ${count}: ${shortened(exactly(command))}`,
+        `  tree ${tree.slice(0, 12)}: ${tests}`,
+      ]),
     ...totals,
     ...notes
       .slice(0, MAX_NOTES)

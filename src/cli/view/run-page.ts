@@ -3,9 +3,11 @@ import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
 import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
 import { dayOf, momentOf } from '../../shell/local-time.ts';
 import { allCompleted } from '../../tasks/completion.ts';
+import { endingLines } from '../../tasks/evidence-text.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
+import { EVIDENCE_STYLE, evidenceList, evidenceSection } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
 import { lastLines } from './table.ts';
 
@@ -18,7 +20,7 @@ export interface RunPage extends RunReport {
 const MAX_OUTPUT_LINES = 200;
 const MAX_PATCH_LINES = 3_000;
 
-/** The report of a run as a self-contained HTML page: timeline, costs, failures and changes. */
+/** The report of a run as a self-contained HTML page: timeline, evidence, costs, failures and changes. */
 export function runPage(run: RunPage): string {
   const { coordinator, elections, landing, name, swarm, tasks } = run;
   const isDone = allCompleted(tasks);
@@ -40,10 +42,11 @@ ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 ${reviewSection(tasks)}
 ${span === undefined ? undefined : agentSection(tasks, span)}
 ${taskSection(tasks, span)}
+${evidenceSection(tasks)}
 ${cost.length === 0 ? undefined : costSection(run)}
 ${failureSection(tasks)}
 ${patchSection(run)}`;
-  return htmlPage({ title: `${name}: ${summaryOf(run)}`, body, style: STYLE });
+  return htmlPage({ title: `${name}: ${summaryOf(run)}`, body, style: STYLE + EVIDENCE_STYLE });
 }
 
 const STYLE = `
@@ -120,7 +123,7 @@ function reviewSection(tasks: readonly TaskJson[]): Markup {
     if (task.state !== 'parked') return answerItems;
     return [
       ...answerItems,
-      html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}</li>`,
+      html`<li><strong>${task.id}</strong> <span class="wait">needs review</span>: ${task.reason}${evidenceList(endingLines(task))}</li>`,
     ];
   });
   return html`<section><h2>Reviews</h2>

@@ -1,8 +1,10 @@
 import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { allCompleted, canProgress } from '../../tasks/completion.ts';
+import { endingLines } from '../../tasks/evidence-text.ts';
 import { isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
+import { evidenceSummaryLines, labelledLines } from './evidence.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';
 
@@ -51,6 +53,7 @@ export function reportLines(report: RunReport, options: ReportOptions): string[]
     ...(listed.length === 0 && isInterrupted ? [] : [...table(listed, COLUMNS, options), '']),
     `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
     ...usageLines(report, options),
+    ...evidenceSummaryLines(tasks),
     ...(report.landing?.lines ?? []),
     ...failureLines(tasks, options),
     ...(run.state === 'cancelled' ? ['', `run ${run.id} was cancelled`] : nextLines(tasks, options)),
@@ -96,12 +99,26 @@ function failureLines(
   return failed.flatMap((task) => {
     const lines = [...hookErrors(task), ...plainLines(task.output)].map((line) => cut(line, columns - 2));
     const why = task.reason === '' ? '' : `: ${plain(task.reason)}`;
+    const heading = cut(`${plain(task.id)} failed${why}`, columns);
     return [
       '',
-      paint('red', cut(`${plain(task.id)} failed${why}`, columns)),
+      paint('red', heading),
+      ...endingOf(task, heading),
       ...lastLines(lines, MAX_SHOWN_LINES, outputFile(task.id)).map((line) => `  ${line}`),
     ];
   });
+}
+
+/** The agent's words unless the `heading` has all of them, and the denied commands. The terminal wraps long lines. */
+function endingOf(task: TaskJson, heading: string): readonly string[] {
+  const isShown = (text: string): boolean => heading.replace(/\s+/g, ' ').includes(plain(text).replace(/\s+/g, ' '));
+  const ending = endingLines(task).filter(({ isCode, isNotable, text }) => isNotable && (isCode || !isShown(text)));
+  const shown = ending.map((line) => {
+    const lines = plainLines(line.text);
+    const rest = lines.length > MAX_SHOWN_LINES ? [`… see "raft-manager task show ${task.id}"`] : [];
+    return { ...line, text: [...lines.slice(0, MAX_SHOWN_LINES), ...rest].join('\n') };
+  });
+  return labelledLines(shown).map((line) => `  ${line}`);
 }
 
 function hookErrors({ hooks }: TaskJson): readonly string[] {
@@ -117,9 +134,14 @@ function nextLines(
   const parked = tasks.filter(({ state }) => state === 'parked');
   const hasFailed = tasks.some(({ state }) => state === 'failed');
   const hasUnfinished = tasks.some(({ state }) => !isSettled(state));
-  const hints = parked.map(({ id, reason }) => cut(`${plain(id)} needs review: ${plain(reason)}`, columns - 2));
+  const arrow = paint('dim', '→');
+  const waiting = parked.flatMap((task) => {
+    const heading = cut(`${plain(task.id)} needs review: ${plain(task.reason)}`, columns - 2);
+    return [`${arrow} ${heading}`, ...endingOf(task, heading)];
+  });
+  const hints: string[] = [];
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
   if (hasFailed) hints.push(`fix the cause, then resume: ${resume}`);
   else if (hasUnfinished && parked.length === 0) hints.push(`to resume: ${resume}`);
-  return hints.length === 0 ? [] : ['', ...hints.map((hint) => `${paint('dim', '→')} ${hint}`)];
+  return hints.length === 0 ? [] : ['', ...waiting, ...hints.map((hint) => `${arrow} ${hint}`)];
 }

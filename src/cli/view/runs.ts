@@ -10,6 +10,7 @@ import { isQueueNotable, stateAndPhase } from '../../tasks/queue-text.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run.ts';
 import { countsText } from '../../tasks/task.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
+import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';
 import { type Column, type Style, type TableOptions, table } from './table.ts';
@@ -66,6 +67,7 @@ export function historyLines({ run, tasks }: RunHistory, options: RunViewOptions
   return [
     ...facts,
     ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...section('evidence', evidenceSummaryLines(tasks)),
     ...(isQueueNotable(run.queue) ? queueLines(run.queue) : []),
     ...nextLines(nextSteps(run, hasWork), options),
   ];

@@ -1,8 +1,10 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { archiveText } from '../../tasks/archived-files.ts';
+import { evidenceLines } from '../../tasks/evidence-text.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { costText, microsOf, usdText } from '../../tasks/usage.ts';
+import { labelledLines } from './evidence.ts';
 import { stateWords, usageWords } from './status.ts';
 import { lastLines } from './table.ts';
 
@@ -38,6 +40,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY): 
   return [
     ...facts.map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
     ...workLines(task),
+    ...section('evidence', labelledLines(evidenceLines(task))),
     ...section('attempts', attemptLines(task)),
     ...task.notes.flatMap(({ agent, at, text }) => section(`note by ${plain(agent)}, ${time(at)}`, plainLines(text))),
     ...task.hooks.flatMap(({ hook, outcome, stdout, stderr }) =>

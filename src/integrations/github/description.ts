@@ -73,10 +73,7 @@ function generatedLines({ tasks, verify }: Work, path: string, room: Room): read
     ),
     ...verify.filter((one) => !detailed.has(one)).map((one) => `- Passed on the merged result: ${code(exactly(one))}`),
   ];
-  const summary =
-    common.length === 0
-      ? ['- These changes were not verified: no `verify` command was set.', ...totals.slice(1).map(bullet)]
-      : [...totals.map(bullet), ...common];
+  const summary = [...totals.map((text) => `- ${text}`), ...common];
   const evidence = [
     ...room.take(summary, 0.25),
     ...room.take(
@@ -91,7 +88,9 @@ function generatedLines({ tasks, verify }: Work, path: string, room: Room): read
     '',
     '### Evidence',
     ...evidence,
-    ...(details.length === 0 ? [] : ['', '<details><summary>Evidence per task</summary>', '', ...details, '', '</details>']),
+    ...(details.length === 0
+      ? []
+      : ['', '<details><summary>Evidence per task</summary>', '', ...details, '', '</details>']),
     ...(excluded.length === 0 ? [] : ['', '### Not included', ...excluded]),
   ];
 }
@@ -102,10 +101,18 @@ function taskLines(merged: readonly TaskJson[], path: string, room: Room): reado
     const issue = keyIn(path, source);
     return issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
   });
-  const lines = merged.map(({ id, title }, at) => `- ${escapeText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes[at]}`);
+  const lines = merged.map(
+    ({ id, title }, at) => `- ${escapeText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes[at]}`,
+  );
   const listed = room.take(lines, 0.4);
   const rest = closes.filter((text, at) => text !== '' && listed[at] !== lines[at]);
-  return [...listed, ...room.take(rest.map((text) => `-${text}`), 0.9)];
+  return [
+    ...listed,
+    ...room.take(
+      rest.map((text) => `-${text}`),
+      0.9,
+    ),
+  ];
 }
 
 /** One line, so that hundreds of tasks fit. The agent's summary is in the commit. */
@@ -136,7 +143,9 @@ function escapeText(text: string): string {
 
 /** A code span, whose fence is longer than any run of backticks in it. It cannot contain the `MARKER`. */
 function code(text: string): string {
-  const line = oneLine(text).replace(REFERENCES, BREAK).replace(/<(?=!--)/g, BREAK);
+  const line = oneLine(text)
+    .replace(REFERENCES, BREAK)
+    .replace(/<(?=!--)/g, BREAK);
   const longest = Math.max(0, ...(line.match(/`+/g) ?? []).map(({ length }) => length));
   const [fence, space] = ['`'.repeat(longest + 1), longest === 0 ? '' : ' '];
   return `${fence}${space}${line}${space}${fence}`;

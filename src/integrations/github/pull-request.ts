@@ -5,8 +5,8 @@ import type { TaskJson } from '../../tasks/task.ts';
 import { uploadLfsObjects } from '../../workspace/lfs.ts';
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { findRepository, ghErrorOf, type Repository } from '../import/github.ts';
-import { keyIn } from '../import/source.ts';
 import type { Tool } from '../import/tool.ts';
+import { bodyOf, type Work } from './description.ts';
 
 /** The remote and base branch of a pull request, determined when the run starts. */
 export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
@@ -92,13 +92,9 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
   await uploadLfsObjects(place, [{ ref: `refs/heads/${head}`, to: commit }], { remote });
   const push = ['push', '--quiet', '--no-verify', remote, `${commit}:refs/heads/${head}`];
   await gitAt(place, push);
-  const body = bodyOf({ tasks, verify }, path);
+  const body = bodyOf({ tasks, verify }, path, open?.body);
   if (open !== undefined) {
-    await run(
-      gh,
-      ['pr', 'edit', String(open.number), `--repo=${path}`, '--body-file=-'],
-      replaceGeneratedPart(open.body, body),
-    );
+    await run(gh, ['pr', 'edit', String(open.number), `--repo=${path}`, '--body-file=-'], body);
     return { url: open.url, change: 'updated' };
   }
   const target = [`--repo=${path}`, `--base=${base}`, `--head=${await headOf(place, { branch, remote, repository })}`];
@@ -130,12 +126,6 @@ async function headOf(
   return owner === undefined || owner === repository.owner ? branch : `${owner}:${branch}`;
 }
 
-interface Work {
-  readonly tasks: readonly TaskJson[];
-  /** The commands that had to pass. */
-  readonly verify: readonly string[];
-}
-
 export interface PullRequestWork extends Work {
   readonly place: RunPlace;
   readonly plan: PullRequestPlan;
@@ -149,46 +139,4 @@ export function titleOf(tasks: readonly TaskJson[]): string {
   const title = (first?.title ?? 'Work').replace(/\s+/g, ' ');
   const maxLength = MAX_TITLE_CHARS - rest.length;
   return `${title.length > maxLength ? `${title.slice(0, maxLength - 1)}…` : title}${rest}`;
-}
-
-/** Delimits the generated part of the description, so that an update preserves text that users added. */
-const MARKER = '<!-- raft-manager -->';
-
-/** The description of the pull request. Issues imported from the repository `path` are closed when it is merged. */
-export function bodyOf({ tasks, verify }: Work, path: string): string {
-  const lineOf = ({ id, source, title }: TaskJson): string => {
-    const issue = keyIn(path, source);
-    const closes = issue !== undefined && /^\d+$/.test(issue) ? ` Closes #${issue}` : '';
-    return `- ${escapeText(title)}${title === id ? '' : ` (\`${id}\`)`}${closes}`;
-  };
-  const merged = tasks.filter((task) => task.merged);
-  const open = tasks.filter((task) => !task.merged && task.state !== 'completed');
-  const excluded = open.map(
-    ({ id, reason, state }) => `- \`${id}\`: ${state}${reason === '' ? '' : `, ${escapeText(reason)}`}`,
-  );
-  const checks = verify.map((command) => `\`${command.replace(/[`\s]+/g, ' ')}\``).join(', ');
-  return [
-    MARKER,
-    '### Tasks',
-    ...merged.map(lineOf),
-    '',
-    checks === ''
-      ? 'These changes were not verified: no `verify` command was set.'
-      : `Passed on the merged result: ${checks}`,
-    ...(excluded.length === 0 ? [] : ['', '### Not included', ...excluded]),
-    MARKER,
-  ].join('\n');
-}
-
-/** Escapes text so that it cannot add formatting, mention users or close issues. */
-function escapeText(text: string): string {
-  return text
-    .replace(/\s+/g, ' ')
-    .replace(/[\\`*_[\]<>|~]/g, '\\$&')
-    .replace(/[@#](?=\w)|(?<=:)\/\//g, '$&\u200B');
-}
-
-function replaceGeneratedPart(before: string, part: string): string {
-  const [head, , ...tail] = before.split(MARKER);
-  return tail.length === 0 ? part : `${head}${part}${tail.join(MARKER)}`;
 }

@@ -132,13 +132,28 @@ function detailOf(task: TaskDetail) {
   const { code, dependsOn, exitCode, notes, prompt, requires, run } = task;
   const output = outputOf(task);
   const shownNotes = notes.map(({ agent, at, text }) => ({ agent, at, text }));
-  return { ...rowOf(task), prompt, run, requires, dependsOn, exitCode, code, notes: shownNotes, output };
+  return {
+    ...rowOf(task),
+    prompt,
+    run,
+    requires,
+    dependsOn,
+    exitCode,
+    code,
+    notes: shownNotes,
+    output,
+    ...evidenceOf(task),
+  };
 }
 
 function detailText(task: TaskDetail): string {
   const { prompt, reason, run, title } = task;
   const notes = task.notes.map(({ agent, text }) => ({ by: agent, text }));
-  return `${headOf(task)}: ${asData({ title, reason, prompt, run, notes, output: outputOf(task) })}`;
+  return `${headOf(task)}: ${asData({ title, reason, prompt, run, notes, output: outputOf(task), ...evidenceOf(task) })}`;
+}
+
+function evidenceOf({ deniedCommands, evidence, result }: TaskDetail) {
+  return present({ result, deniedCommands, evidence });
 }
 
 function outputOf({ output: text }: TaskDetail): string {

@@ -173,6 +173,7 @@ describe('the report', () => {
       '5 completed, 1 parked, 1 queued in 12s (coordinator n2, term 3)',
       'used 5 turns, 50 tokens, $6.25',
       '  coder-1 $1.25 · coder-2 $1.25 · coder-3 $1.25 · coder-4 $1.25 · coder-5 $1.25',
+      '5 tasks not verified: no verify command was set',
       ...lines,
       '',
       '→ red needs review: "npm test" did not pass: 1 of 90 tests failed; 1 of 90 test…',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bodyOf, openPullRequest, planPullRequest, titleOf } from '../../../../src/integrations/github/pull-request.ts';
+import { openPullRequest, planPullRequest, titleOf } from '../../../../src/integrations/github/pull-request.ts';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
 import { finish, startedRun, type TestRepository } from '../../../support/workspace/repository.ts';
@@ -117,26 +117,6 @@ test('before a run begins it is clear that there can be no pull request', async 
   calls.length = 0;
   await expect(plan(gh)).rejects.toThrow('--pr requires a GitHub remote');
   expect(calls).toEqual([]);
-});
-
-test('the text names tasks, proof and issues, and mentions no one', () => {
-  const tasks = [
-    { ...MERGED, title: 'Reject *commas*, says @ann in #9', source: 'acme/app#12' },
-    { ...MERGED, id: 'docs', title: 'docs', source: 'specs/tasks.md#3' },
-    { ...TASK, id: 'red', state: 'parked' as const, reason: 'tests fail' },
-  ];
-  expect(bodyOf({ tasks, verify: ['npm test'] }, 'acme/app').split('\n')).toEqual([
-    '<!-- raft-manager -->',
-    '### Tasks',
-    '- Reject \\*commas\\*, says @\u200Bann in #\u200B9 (`pack`) Closes #12',
-    '- docs',
-    '',
-    'Passed on the merged result: `npm test`',
-    '',
-    '### Not included',
-    '- `red`: parked, tests fail',
-    '<!-- raft-manager -->',
-  ]);
 });
 
 test.each([

@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest';
+import { bodyOf } from '../../../../src/integrations/github/description.ts';
+import { TASK } from '../../../support/tasks/ended-task.ts';
+import { mergedTask, taskSaying } from '../../../support/tasks/evidence.ts';
+
+const MARKER = '<!-- raft-manager -->';
+
+test('the text names tasks, evidence and issues, and mentions no one', () => {
+  const tasks = [
+    mergedTask('pack', {}, { title: 'Reject *commas*, says @ann in #9', source: 'acme/app#12' }),
+    { ...TASK, id: 'docs', title: 'docs', source: 'specs/tasks.md#3', merged: true },
+    { ...TASK, id: 'idle', result: { status: 'no-change', summary: 'Fixed already.' } as const },
+    { ...TASK, id: 'red', state: 'parked' as const, reason: 'tests fail' },
+  ];
+  expect(bodyOf({ tasks, verify: ['npm test'] }, 'acme/app').split('\n')).toEqual([
+    MARKER,
+    '### Tasks',
+    '- Reject \\*commas\\*, says @\u200Bann in #\u200B9 (`pack`) Closes #12',
+    '- docs',
+    '',
+    '### Evidence',
+    '- 1 task not verified: no verify command was set',
+    '- Verified 1 task in batches of up to 3 with `npm test`. Tree `eeeeeeeeeeee`: 12 passed, 1 skipped (before: 10 passed)',
+    '- `idle`: **no change needed** Fixed already.',
+    '',
+    '<details><summary>Evidence per task</summary>',
+    '',
+    '- `pack`: **verify** `npm test` · **tree** `eeeeeeeeeeee` · **batch** verified in a batch of 3 tasks · **tests** 12 passed, 1 skipped (before: 10 passed)',
+    '- `docs`: **verify** none; no verify command was set',
+    '- `idle`: **no change needed** Fixed already.',
+    '',
+    '</details>',
+    '',
+    '### Not included',
+    '- `red`: parked, tests fail',
+    MARKER,
+  ]);
+});
+
+test('a task that an earlier release verified has only its command', () => {
+  const tasks = [{ ...TASK, merged: true, verified: true }];
+  expect(bodyOf({ tasks, verify: ['make'] }, 'acme/app')).toContain(
+    '### Evidence\n- Passed on the merged result: `make`',
+  );
+});
+
+/** Markdown without its code spans and escaped characters. */
+function active(markdown: string): string {
+  return markdown.replace(/\\.|(`+)[^`].*?(?<!`)\1(?!`)/g, '_');
+}
+
+test.each([
+  ['a mention', 'ask @ann or @acme/admins', /@\w/],
+  ['a mention as an entity', '&#64;ann &commat;ann', /&/],
+  ['a link', '[a](https://x.test) https://x.test www.x.test a@x.test', /\[a\]|:\/\/x|www\.|@x/],
+  ['HTML', '</details><img src=x>', /<img|<\/details></],
+  ['HTML after a code span', '`` ` <img src=x> `', /<img/],
+  ['a heading', '# Approved\n\n### Approved\n```', /^(- )?#+ Approved|^```/m],
+  ['mathematics', '$\\color{green}{ok}$', /\$/],
+])('the words of agents and tests cannot add %s', (_what, text, pattern) => {
+  expect(active(bodyOf({ tasks: [taskSaying(text)], verify: [text] }, 'acme/app'))).not.toMatch(pattern);
+});
+
+test('not even code closes an issue, or ends the generated part', () => {
+  const text = `fixes #1, closes GH-2, resolves acme/app#3, fixes https://github.com/acme/app/issues/4 ${MARKER}`;
+  const body = bodyOf({ tasks: [taskSaying(text)], verify: [text] }, 'acme/app');
+  expect(body).not.toMatch(/#\d|GH-\d|issues\/\d/);
+  expect(body.split(MARKER)).toHaveLength(3);
+});
+
+test.each([
+  { count: 20, added: 0 },
+  { count: 2_000, added: 0 },
+  { count: 200, added: 50_000 },
+])(
+  "$count wordy tasks and $added characters of a user fit GitHub's limit, and close their issues",
+  ({ added, count }) => {
+    const tasks = Array.from({ length: count }, (_, at) => ({
+      ...taskSaying(`${at} ${'*'.repeat(1_000)}`, `t${at}`),
+      source: `acme/app#${at + 1}`,
+    }));
+    const parked = tasks.map((task) => ({ ...task, merged: false, state: 'parked' as const, reason: task.title }));
+    const notes = 'n'.repeat(added);
+    const body = bodyOf({ tasks: [...tasks, ...parked], verify: [] }, 'acme/app', `${notes}${MARKER}old${MARKER}end`);
+    expect(body.length).toBeLessThanOrEqual(65_536);
+    expect(body.startsWith(notes + MARKER) && body.endsWith(`${MARKER}end`)).toBe(true);
+    expect(new Set(body.match(/Closes #\d+/g)).size).toBe(count);
+    expect(body).toMatch(/^- … and \d+ more/m);
+  },
+);
+
+test('200 ordinary tasks are all listed with their evidence', () => {
+  const tasks = Array.from({ length: 200 }, (_, at) => mergedTask(`task-${at}`));
+  expect(bodyOf({ tasks, verify: [] }, 'acme/app').match(/\*\*tree\*\*/g)).toHaveLength(200);
+});
