@@ -59,6 +59,9 @@ export const DEFAULT_AGENT = join(PACKAGE_AGENTS, 'raft-manager.md');
 /** The default agent for tasks in worktrees. It may edit files, because the worktree isolates its changes. */
 export const WORKTREE_AGENT = join(PACKAGE_AGENTS, 'coder.md');
 
+/** The default agent that reviews a task before it is merged. */
+export const REVIEW_AGENT = join(PACKAGE_AGENTS, 'reviewer.md');
+
 /**
  * SHA-256 of every text that a release had in `agents/`, this one's among them. `init` replaces and removes only such
  * texts, and their hooks need no permission. Add a line when an agent file changes, and keep the released ones.
@@ -93,6 +96,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '2585b3ef627bc4248c978b9649915048cb60fe1efd0a1dea569f05e3c95e510f',
     'ae3455f58f4959d3180c53d157b9b1feab342ee6191bd2aa87073201318c040e',
   ],
+  'reviewer.md': ['eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7'],
   'security-manager.md': [
     'e6dcc09ca962bf643c4f316634da0332f40bbfbea9605ce105acb2b94b57a1df',
     '54369e8a9dcbd4258161c1c71a21af71f1d1c075b6010114fb675ece233e2a6d',

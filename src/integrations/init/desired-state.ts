@@ -81,10 +81,10 @@ export function desiredStateForClaudeCode({
 }
 
 /** Used only in the worktrees of a run. In Claude Code sessions, users have their own coding agents. */
-const ONLY_FOR_RUNS = 'coder.md';
+const ONLY_FOR_RUNS = ['coder.md', 'reviewer.md'];
 
 function agentFiles(): (readonly [string, OwnFile])[] {
-  const names = readdirSync(PACKAGE_AGENTS).filter((name) => name.endsWith('.md') && name !== ONLY_FOR_RUNS);
+  const names = readdirSync(PACKAGE_AGENTS).filter((name) => name.endsWith('.md') && !ONLY_FOR_RUNS.includes(name));
   return names.sort().map((name) => {
     const text = readFileSync(join(PACKAGE_AGENTS, name), 'utf8');
     return [`.claude/agents/${name}`, { text, released: RELEASED_AGENTS[name] ?? [] }];

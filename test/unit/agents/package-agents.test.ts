@@ -13,14 +13,16 @@ const load = (file: string): Promise<AgentDefinition> => loadAgentFile(fileURLTo
 
 /** The one that writes code, for worktrees. */
 const CODER = 'coder.md';
+const REVIEWER = 'reviewer.md';
 
-test('there are six', () => {
+test('there are seven', () => {
   expect(files).toEqual([
     CODER,
     'crdt-synchronizer.md',
     'performance-benchmarker.md',
     'quorum-manager.md',
     'raft-manager.md',
+    REVIEWER,
     'security-manager.md',
   ]);
 });
@@ -32,7 +34,7 @@ test('.claude/agents is the copy of agents that Claude Code discovers', () => {
   }
 });
 
-describe.each(files.filter((file) => file !== CODER))('%s', (file) => {
+describe.each(files.filter((file) => file !== CODER && file !== REVIEWER))('%s', (file) => {
   test('has no remark', async () => {
     expect((await lintAgentFile(fileURLToPath(new URL(file, AGENTS)))).diagnostics).toEqual([]);
   });
@@ -70,6 +72,16 @@ test('the coder can edit, has no hooks, and leaves the model to the person who s
   expect(tools.allowed).not.toContain('Bash');
   expect(model).toEqual([]);
   expect([...hooks.pre, ...hooks.post]).toEqual([]);
+});
+
+test('the reviewer can only read, has no hooks, and leaves the model to the plan', async () => {
+  expect((await lintAgentFile(fileURLToPath(new URL(REVIEWER, AGENTS)))).diagnostics).toEqual([]);
+  expect(await load(REVIEWER)).toMatchObject({
+    name: 'reviewer',
+    tools: { allowed: ['Read', 'Grep', 'Glob'] },
+    model: [],
+    hooks: { pre: [], post: [] },
+  });
 });
 
 describe('what is told of a call that does not exist', () => {
