@@ -57,7 +57,7 @@ export interface Card {
   /** The task state: queued, assigned, running, completed, failed, cancelled, blocked or parked. */
   readonly state: string;
   /** What a task in progress is doing; null for all others. */
-  readonly phase: 'setup' | 'working' | 'queued-for-merge' | 'verifying' | null;
+  readonly phase: 'setup' | 'working' | 'review' | 'queued-for-merge' | 'verifying' | null;
   /** Why the task is in this column, for display: its question, what blocks it, or its outcome. Often empty. */
   readonly reason: string;
   /** Machine-readable outcome of the latest attempt, such as `VERIFY_FAILED`. */

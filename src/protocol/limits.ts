@@ -112,6 +112,7 @@ export const MAX_NOTE_CHARS = 4 * KIB;
 
 /** Entries in each list of a task's evidence, such as findings, failing tests and approvals. */
 export const MAX_EVIDENCE_ITEMS = 20;
+export const MAX_REVIEW_COMMENT_CHARS = 2 * KIB;
 
 /** Attempts of one task before its latest; the oldest are dropped first. */
 export const MAX_EARLIER_ATTEMPTS = 50;

@@ -179,6 +179,8 @@ function foldWork(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.approvedCommit !== approvedCommit) hash.value({ approvedCommit });
   if (before?.approvals !== approvals) hash.value({ approval: approvals?.at(-1) });
   if (before?.reviews !== reviews) hash.value({ review: reviews?.at(-1) });
+  if (before?.pendingReview !== after.pendingReview) hash.value({ pendingReview: after.pendingReview });
+  if (before?.reviewSpending !== after.reviewSpending) hash.value({ reviewSpending: after.reviewSpending });
   if (before?.chain !== after.chain) hash.value({ chain: after.chain });
   if (before?.stage !== after.stage) hash.value({ stage: after.stage });
   if (before?.merge === after.merge) return;

@@ -1,7 +1,7 @@
 import { Packr } from 'msgpackr/pack';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
-import { agentResult, checks, reviewSpec, testCounts } from './evidence-codec.ts';
+import { agentResult, checks, review, reviewSpec, testCounts } from './evidence-codec.ts';
 import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite } from './queue-command.ts';
 import {
   binary,
@@ -129,7 +129,7 @@ const requestId = { taskId: text, index: positive };
 const rewrite = { from: text, to: text };
 const requested = record<RequestedWork>(
   { commit: text, start: text },
-  { onto: text, tests: oneOf('may-rename', 'may-lose') },
+  { onto: text, reviewed: text, tests: oneOf('may-rename', 'may-lose') },
 );
 const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
@@ -208,6 +208,14 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'delete-run': [{ runId: text }],
   'report-phase': [{ ...fenced, phase: oneOf('setup', 'working') }, { waitsFor: text }],
   enqueue: [{ ...fenced, ...attempt, work, requested, commentsUpTo: natural }, reported],
+  'start-review': [
+    { ...fenced, commit: text, output: text, commentsUpTo: natural },
+    { result: agentResult, usage },
+  ],
+  'record-review': [
+    { ...fenced, call: text },
+    { usage, review },
+  ],
   withdraw: [fenced],
   'start-queue': [{ queue: text, head: text }, { task: taskFence }],
   'take-queue': [{ queue: text, holder: text }],

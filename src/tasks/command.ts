@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../protocol/errors.ts';
 import type { AgentResult } from './evidence.ts';
 import type { QueueCommandFields, QueueResultValues, RequestedWork, RequestId } from './queue-command.ts';
+import type { ReviewCommandFields, ReviewResultValues } from './review-record.ts';
 import type { Usage, UsageLimits } from './usage.ts';
 import type { WorktreeResult, WorktreeSpec } from './worktree.ts';
 
@@ -138,7 +139,7 @@ interface ReservationFence {
   readonly fence: number;
 }
 
-export interface CommandFields extends QueueCommandFields {
+export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
   /** All tasks or none. Repeating a `key` returns the tasks of its first submission, whatever the command contains. */
   readonly submit: { readonly key: string; readonly tasks: readonly TaskSpec[] };
   /** Proposed by the coordinator. Assignments that are no longer possible are skipped. */
@@ -346,7 +347,7 @@ export interface Envelope {
 }
 
 /** The answers to successful commands. */
-export interface ResultValues extends QueueResultValues {
+export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly submit: { readonly taskIds: readonly string[]; readonly repeated: boolean };
   readonly assign: {
     readonly assigned: readonly TaskFence[];

@@ -1,5 +1,5 @@
 import { present } from '../protocol/present.ts';
-import { accept, type Change, putRun, refuse, unknownRun } from './change.ts';
+import { accept, type Change, type Held, putRun, refuse, unknownRun } from './change.ts';
 import type { AccountHold, CommandOf, Refusal, TaskResult } from './command.ts';
 import { queueTask } from './dependencies.ts';
 import { hasEnded, runExhaustion, usageWithoutRuns } from './run.ts';
@@ -111,7 +111,12 @@ export function countUsage(
   const known = record.progress?.fence === fence ? record.progress : undefined;
   const before = known?.usage ?? NO_USAGE;
   const after = furthest(before, usage);
-  const added = usageSince(before, after);
+  const counted = addToTotals(change, record, usageSince(before, after));
+  return { ...counted, progress: { fence, turn: known?.turn ?? 0, usage: after } };
+}
+
+/** Adds usage to the swarm, to the task's run and to the record, which the caller stores. */
+export function addToTotals(change: Change, record: TaskRecord, added: Usage): TaskRecord {
   const { state } = change;
   const { runId } = record;
   const run = runId === undefined ? undefined : state.runs.get(runId);
@@ -123,11 +128,7 @@ export function countUsage(
     putRun(change, { ...run, usage: addUsage(run.usage, added) });
   }
   emitBudgetEvents(change, budgets);
-  return {
-    ...record,
-    usage: addUsage(record.usage ?? NO_USAGE, added),
-    progress: { fence, turn: known?.turn ?? 0, usage: after },
-  };
+  return { ...record, usage: addUsage(record.usage ?? NO_USAGE, added) };
 }
 
 /** Whether each budget is used up, by run id; undefined is the swarm. */
@@ -156,9 +157,10 @@ const RESTART_INTERVAL_MS = 5_000;
 /** Time after the end of a hold from which the account has no limit. */
 const RESTART_MS = 5 * 60_000;
 
-/** Puts the account of an instance on hold. Claimants have no account. */
-export function holdAccount({ state, at, hash, events }: Change, instanceId: string, hold: AccountHold): void {
-  const account = state.instances.get(instanceId)?.account;
+/** Puts the account on hold that an attempt is using: its reviewer's, or its instance's. Claimants have no account. */
+export function holdAccount({ state, at, hash, events }: Change, { lease, record }: Held, hold: AccountHold): void {
+  const ofReviewer = record.stage === 'review' ? record.spec.worktree?.review?.executor : undefined;
+  const account = ofReviewer ?? state.instances.get(lease.holder)?.account;
   if (account === undefined) return;
   for (const [name, { until }] of state.holds) if (until + RESTART_MS < at) state.holds.delete(name);
   const known = state.holds.get(account);

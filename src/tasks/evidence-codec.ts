@@ -1,6 +1,6 @@
 /** The type checks of `codec.ts` for the types of `evidence.ts`. */
 import type * as evidence from './evidence.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES } from './evidence.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from './evidence.ts';
 import { list, natural, oneOf, positive, record, text } from './shape.ts';
 
 export const reviewSpec = record<evidence.ReviewSpec>({}, { agent: text, executor: text, model: text });
@@ -26,3 +26,20 @@ const verification = record<evidence.Verification>(
 );
 
 export const checks = record<evidence.Checks>({}, { holds, earlierTests, verification });
+
+const comments = list(record<evidence.ReviewComment>({ file: text, text }, { line: positive }));
+
+export const review = record<Omit<evidence.Review, 'index'>>(
+  {
+    diff: text,
+    start: text,
+    commit: text,
+    verdict: oneOf(...REVIEW_VERDICTS),
+    summary: text,
+    comments,
+    agent: text,
+    executor: text,
+    holds,
+  },
+  { model: text },
+);

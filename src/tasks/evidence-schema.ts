@@ -3,8 +3,14 @@
  * instead of rejected, because the end of an attempt must be recorded in any case.
  */
 import * as z from 'zod';
-import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_WORK_CHARS } from '../protocol/limits.ts';
-import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES } from './evidence.ts';
+import {
+  MAX_EVIDENCE_ITEMS,
+  MAX_LINE_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_REVIEW_COMMENT_CHARS,
+  MAX_WORK_CHARS,
+} from '../protocol/limits.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from './evidence.ts';
 import { clip } from './text.ts';
 
 export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
@@ -51,4 +57,23 @@ export const checks = z.strictObject({
       flaky: line.exactOptional(),
     })
     .exactOptional(),
+});
+
+const comment = z.strictObject({
+  file: line,
+  line: z.int().positive().exactOptional(),
+  text: z.string().transform((text) => clip(text, MAX_REVIEW_COMMENT_CHARS)),
+});
+
+export const review = z.strictObject({
+  diff: z.string().regex(/^[0-9a-f]{64}$/, 'expected the SHA-256 of a diff'),
+  start: objectId,
+  commit: objectId,
+  verdict: z.enum(REVIEW_VERDICTS),
+  summary: paragraph,
+  comments: firstOf(comment),
+  agent: line,
+  executor: line,
+  model: line.exactOptional(),
+  holds,
 });

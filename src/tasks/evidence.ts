@@ -103,7 +103,11 @@ export interface ReviewComment {
 export interface Review {
   /** Identifies the change that was reviewed, independently of the commit on which it is stacked. */
   readonly diff: string;
+  /** The change is the difference between `start` and `commit`. */
+  readonly start: string;
   readonly commit: string;
+  /** The log index of the verdict. */
+  readonly index: number;
   readonly verdict: (typeof REVIEW_VERDICTS)[number];
   readonly summary: string;
   readonly comments: readonly ReviewComment[];

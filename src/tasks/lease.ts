@@ -201,7 +201,7 @@ export function finishTask(
 ): void {
   const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
   // The saved state is dropped: a later `retry` starts from the beginning.
-  const { saved: _dropped, ...rest } = withoutRequest(record);
+  const { pendingReview: _pending, saved: _dropped, ...rest } = withoutRequest(record);
   putTask(change, { ...rest, phase, reason: end.reason });
   updateDependents(change, record.id);
   if (record.spec.worktree !== undefined) dropQueueIfDone(change, record.spec.worktree.run);

@@ -40,6 +40,8 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'land-run': RUN_LEVEL,
   'delete-run': RUN_LEVEL,
   'report-phase': QUEUE_LEVEL,
+  'start-review': QUEUE_LEVEL,
+  'record-review': QUEUE_LEVEL,
   enqueue: QUEUE_LEVEL,
   withdraw: QUEUE_LEVEL,
   'start-queue': QUEUE_LEVEL,

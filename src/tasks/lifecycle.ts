@@ -15,7 +15,15 @@ import { isDecided, isInQueue } from './queue-record.ts';
 import { RUN_LEVEL } from './run.ts';
 import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
-import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
+import {
+  type Attempt,
+  isPrompt,
+  leaseOf,
+  type SavedState,
+  type TaskRecord,
+  withoutPendingReview,
+  withoutRequest,
+} from './task.ts';
 import { clip } from './text.ts';
 import type { WorktreeResult } from './worktree.ts';
 
@@ -74,7 +82,7 @@ function isDelivered(
   if (work === undefined || isInQueue(merge)) return false;
   if (work.commit === undefined) return true;
   // An attempt that began at an earlier level has no stage, and may have merged before the queue was started.
-  const isDirect = stage === undefined || !queues.has(worktree.run);
+  const isDirect = worktree.review === undefined && (stage === undefined || !queues.has(worktree.run));
   return isDirect && work.merged && (work.verified || worktree.verify === undefined);
 }
 
@@ -97,7 +105,7 @@ export function release(change: Change, command: CommandOf<'release'>): TaskResu
   if (!held.ok) return held;
   const { hold, reason } = command;
   const { holder } = held.lease;
-  if (hold !== undefined) holdAccount(change, holder, hold);
+  if (hold !== undefined) holdAccount(change, held, hold);
   const why = hold?.reason ?? `handed back by ${holder}${reason === '' ? '' : `: ${reason}`}`;
   returnLease(change, held, why, command);
   return accept(fenceOf(command));
@@ -157,17 +165,21 @@ function queueAgain(change: Change, { taskId, pausedUntil }: CommandOf<'retry'>)
   }
   const roots = blockersOf(change.state, record);
   for (const root of roots) {
-    const { usage } = root;
     const fresh = {
       ...withoutRequest(root),
       failures: 0,
       losses: 0,
-      ...(usage === undefined ? {} : { usageBefore: usage }),
+      ...freshBudget(root),
     };
     queueTask(change, fresh, { notBefore: 0, reason: 'queued again by hand' });
     updateDependents(change, root.id);
   }
   return accept({ taskIds: roots.map((root) => root.id) });
+}
+
+/** The fields with which usage so far no longer counts against the task's budget. */
+function freshBudget({ reviewSpending: spending, usage }: TaskRecord): Partial<TaskRecord> {
+  return present({ usageBefore: usage, reviewSpending: spending && { ...spending, before: spending.total } });
 }
 
 /** The failed or cancelled tasks that keep `record` from running, including itself unless it is only blocked. */
@@ -198,8 +210,9 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   }
   const lease = leaseOf(record);
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
-  // A conversation about the former work is dropped.
-  const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
+  // The conversation about the former work is dropped, and so are the verdicts on it.
+  const former = withoutPendingReview(withoutRequest(change.state.tasks.get(task.id) ?? record));
+  const { reviews: _verdicts, saved: _dropped, ...rest } = former;
   const revised = { ...rest, spec: task };
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');

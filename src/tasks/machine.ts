@@ -30,6 +30,7 @@ import type { QueueRecord } from './queue-record.ts';
 import { type QueueJson, type QueueView, toQueueJson, viewOfQueue } from './queue-view.ts';
 import { writeRecords } from './records.ts';
 import { expireReservation, releaseReservation, reserve } from './reservation.ts';
+import { recordReview, startReview } from './review.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
 import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
 import type { RunRecord } from './run-record.ts';
@@ -395,6 +396,8 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'land-run': landRun,
   'delete-run': deleteRun,
   'report-phase': reportPhase,
+  'start-review': startReview,
+  'record-review': recordReview,
   enqueue,
   withdraw,
   'start-queue': startQueue,

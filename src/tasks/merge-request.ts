@@ -8,8 +8,9 @@ import { renewed } from './lease.ts';
 import type { Rejection } from './queue-command.ts';
 import { type Requester, unknownQueue } from './queue-lease.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
+import { whyUnreviewed } from './review.ts';
 import type { Instance, MachineState } from './state.ts';
-import { leaseOf, type TaskRecord, withoutRequest } from './task.ts';
+import { leaseOf, type TaskRecord, withoutPendingReview, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
 
 /** The attempt keeps its lease, but no longer counts against the capacity of its instance. */
@@ -24,6 +25,8 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
   if (queue === undefined) return unknownQueue(spec.worktree.run);
   const isRepeated = isDecided(earlier) || (isInQueue(earlier) && earlier?.work.commit === requested.commit);
   if (earlier !== undefined && isRepeated) return accept({ taskId, index: earlier.index });
+  const unreviewed = whyUnreviewed(held.record, requested);
+  if (unreviewed !== undefined) return unreviewed;
   const result = {
     output: clip(output, MAX_OUTPUT_CHARS),
     hooks,
@@ -33,7 +36,7 @@ export function enqueue(change: Change, command: CommandOf<'enqueue'>): TaskResu
   const merge: MergeRequest = { index, status: 'waiting', work: requested, result };
   const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
   const record = {
-    ...counted,
+    ...withoutPendingReview(counted),
     phase: renewed(phase, index),
     stage: 'working' as const,
     merge,

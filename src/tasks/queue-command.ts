@@ -23,6 +23,11 @@ export interface RequestedWork {
   /** A commit of the user that the result lacks and `commit` contains. The result moves onto it. */
   readonly onto?: string;
   /**
+   * Required for a task with a reviewer, unless a user has approved `commit` itself: the `diff` of the approving review, or
+   * the approved commit from which automatic merges have made `commit`.
+   */
+  readonly reviewed?: string;
+  /**
    * - `may-rename`: it edits tests whose earlier versions pass, so names may change if no fewer tests pass.
    * - `may-lose`: its changes to tests are accepted, so fewer may pass.
    */

@@ -5,7 +5,7 @@ import { addUsage, isNothing, NO_USAGE, type Usage, usageSince } from './usage.t
 export interface Spending {
   /** Null: of tasks that the log no longer keeps. */
   readonly task: string | null;
-  /** An instance or a claimant. */
+  /** An instance, a claimant, or `reviewer` for all reviews of the task. */
   readonly agent: string | null;
   readonly model: string | null;
   /** End of the attempt, or its beginning while it lasts: wall clock in ms. */
@@ -15,12 +15,15 @@ export interface Spending {
 
 /** What the attempts at a task have used. Together it is all that the task has used. */
 export function spendingOf(task: TaskJson): readonly Spending[] {
-  const { agent, endedAt, history, id, submittedAt, usage } = task;
-  const known = (history ?? []).flatMap((attempt): readonly Spending[] => {
+  const { agent, endedAt, history, id, reviewUsage = NO_USAGE, submittedAt, usage } = task;
+  const attempts = (history ?? []).flatMap((attempt): readonly Spending[] => {
     if (attempt.usage === null || isNothing(attempt.usage)) return [];
     const at = attempt.endedAt ?? attempt.startedAt;
     return [{ task: id, agent: attempt.agent, model: attempt.usage.model ?? null, at, usage: attempt.usage }];
   });
+  const at = endedAt ?? attempts.at(-1)?.at ?? submittedAt ?? null;
+  const reviews = { task: id, agent: 'reviewer', model: reviewUsage.model ?? null, at, usage: reviewUsage };
+  const known = isNothing(reviewUsage) ? attempts : [...attempts, reviews];
   const rest = restOf(usage ?? NO_USAGE, known);
   if (rest === undefined) return known;
   // Attempts before those that are kept; or all, if a member of the first release has answered.

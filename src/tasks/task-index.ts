@@ -286,7 +286,8 @@ function charsOf(record: TaskRecord): number {
   const hooks = record.last?.hooks.reduce((sum, hook) => sum + hook.stdout.length + hook.stderr.length, 0) ?? 0;
   const notes = record.notes.reduce((sum, note) => sum + note.text.length, 0);
   const { prompt = '', run = '' } = record.spec;
-  return (record.last?.output.length ?? 0) + hooks + notes + prompt.length + run.length;
+  const reviews = record.reviews === undefined ? 0 : JSON.stringify(record.reviews).length;
+  return (record.last?.output.length ?? 0) + hooks + notes + reviews + prompt.length + run.length;
 }
 
 function insert(sets: Map<string, Set<string>>, key: string, member: string): void {

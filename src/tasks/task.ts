@@ -3,6 +3,7 @@ import { present } from '../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from './command.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
+import type { PendingReview, ReviewSpending } from './review-record.ts';
 import { type Usage, usdOf } from './usage.ts';
 import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from './worktree.ts';
 
@@ -44,10 +45,11 @@ export type TaskPhase =
  *
  * - `setup`: its worktree is being prepared.
  * - `working`: its agent or command is running, or is about to revise rejected work.
+ * - `review`: a reviewer agent is reading its commit.
  * - `queued-for-merge`: its commit waits in the merge queue.
  * - `verifying`: its commit is being verified and merged.
  */
-export type WorkPhase = 'setup' | 'working' | 'queued-for-merge' | 'verifying';
+export type WorkPhase = 'setup' | 'working' | 'review' | 'queued-for-merge' | 'verifying';
 
 /** How the latest lease ended. Also used to answer a worker's repeated command. */
 export interface Attempt {
@@ -138,12 +140,14 @@ export interface TaskRecord {
   /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
   readonly approvals?: readonly Approval[];
   readonly reviews?: readonly Review[];
+  readonly pendingReview?: PendingReview;
+  readonly reviewSpending?: ReviewSpending;
   /** Absent: it belongs to no run. */
   readonly runId?: string;
   /** For a task of a run: the log index at which it entered its state. */
   readonly changedIndex?: number;
   /** Of an attempt in a worktree that began at level 6, outside the merge queue. */
-  readonly stage?: 'setup' | 'working';
+  readonly stage?: 'setup' | 'working' | 'review';
   readonly merge?: MergeRequest;
   /** Tasks in the longest chain of its dependents, at most `MAX_CHAIN_LENGTH`. Absent: none was submitted at level 6. */
   readonly chain?: number;
@@ -205,6 +209,8 @@ export interface TaskJson {
   readonly code: string | null;
   /** Total of all attempts. */
   readonly usage: Usage | null;
+  /** The part of `usage` that reviewers have used. Absent until one was called. */
+  readonly reviewUsage?: Usage;
   /** Completed turns of the last attempt that reported any. */
   readonly turn: number | null;
   /** Of a task in a worktree, once its work is in the merge queue or an attempt has ended; also `commit`. */
@@ -254,6 +260,8 @@ export interface TaskDetail extends TaskJson {
   readonly leaseMs?: number;
   /** The commit that a user has approved for merging, if there is one. */
   readonly approvedCommit?: string;
+  /** Present if the next attempt need not call the agent, as long as this commit is the tip of the task's branch. */
+  readonly pendingReview?: PendingReview;
   /** What the next attempt continues; null: nothing. Absent in answers of the first release. */
   readonly session?: AgentSession | null;
 }
@@ -273,6 +281,17 @@ export function workPhaseOf(record: TaskRecord): WorkPhase | null {
 
 export function withoutRequest({ merge: _dropped, ...record }: TaskRecord): TaskRecord {
   return record;
+}
+
+export function withoutPendingReview({ pendingReview: _dropped, ...record }: TaskRecord): TaskRecord {
+  return record;
+}
+
+/** Undefined once a user has written a comment that the agent must receive first. */
+export function pendingReviewOf({ notes, pendingReview: pending }: TaskRecord): PendingReview | undefined {
+  return pending && !notes.some(({ index, isAnswer }) => isAnswer && index > pending.commentsUpTo)
+    ? pending
+    : undefined;
 }
 
 /** The capability to carry out a `prompt`. Outside claimants always have it; instances must register it. */
@@ -437,8 +456,8 @@ function evidenceOf(
     : { ...checks, reviews, approvals };
 }
 
-function meterOf({ usage, progress }: TaskRecord): Pick<TaskJson, 'usage' | 'turn'> {
-  return { usage: usage ?? null, turn: progress?.turn ?? null };
+function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {
+  return { usage: usage ?? null, ...present({ reviewUsage: reviewSpending?.total }), turn: progress?.turn ?? null };
 }
 
 /** The flat record with its complete work, which may be long. */
@@ -455,5 +474,6 @@ export function toDetail(record: TaskRecord): TaskDetail {
     maxCostUsd: maxCostMicros === undefined ? null : usdOf(maxCostMicros),
     worktree: worktree ?? null,
     ...present({ leaseMs: leaseOf(record)?.durationMs, approvedCommit: record.approvedCommit }),
+    ...present({ pendingReview: pendingReviewOf(record) }),
   };
 }

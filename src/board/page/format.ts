@@ -20,7 +20,12 @@ export function clock(at: number, now: number): string {
   return `${date.getDate()} ${MONTHS[date.getMonth()]} ${time}`;
 }
 
-const PHASES = { setup: 'setup', 'queued-for-merge': 'queued for merge', verifying: 'verifying' } as const;
+const PHASES = {
+  setup: 'setup',
+  review: 'review',
+  'queued-for-merge': 'queued for merge',
+  verifying: 'verifying',
+} as const;
 
 /** The line below a card's title: its phase, the agent's activity, what the task waits for, or the reason for its state. */
 export function statusText(card: Card, now: number): string {

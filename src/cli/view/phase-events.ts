@@ -15,7 +15,7 @@ type PhaseChange =
 
 export type PhaseEvent = Batched & PhaseChange;
 
-/** `merge`: only the phases of the merge queue are reported. */
+/** `merge`: only reviews and the phases of the merge queue are reported. */
 export type PhaseDetail = 'merge' | 'all';
 
 export class PhaseEvents {
@@ -64,7 +64,8 @@ export class PhaseEvents {
     if (phase === before?.phase) return false;
     // Work waits again whenever its batch is split.
     if (phase === 'queued-for-merge') return before?.phase !== 'verifying';
-    return phase === 'verifying' || (this.#detail === 'all' && (phase === 'setup' || before?.phase === 'setup'));
+    if (phase === 'verifying' || phase === 'review') return true;
+    return this.#detail === 'all' && (phase === 'setup' || before?.phase === 'setup');
   }
 }
 

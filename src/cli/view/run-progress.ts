@@ -175,7 +175,9 @@ export class RunProgress {
         title,
         agent: agent ?? '',
         elapsedMs: Math.max(0, now - (startedAt ?? now)),
-        ...present({ remark: phase == null ? undefined : reason || (phase === 'setup' ? phase : undefined) }),
+        ...present({
+          remark: phase == null ? undefined : reason || (phase === 'setup' || phase === 'review' ? phase : undefined),
+        }),
       })),
       ...present({ merging: mergingOf(this.tasks.filter(isMerging)) }),
       output: this.#output,

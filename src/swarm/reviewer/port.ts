@@ -1,5 +1,6 @@
 /** What the delivery of a task needs from its reviewer agent. */
 import type { AgentResult, Hold, Review } from '../../tasks/evidence.ts';
+import type { Usage } from '../../tasks/usage.ts';
 
 /** One change to review: the difference between `start` and `commit`. */
 export interface ReviewOrder {
@@ -12,6 +13,8 @@ export interface ReviewOrder {
   /** The final message of the task's agent, or the output of its command. */
   readonly output: string;
   readonly result?: AgentResult | undefined;
+  /** The total of the task's agent in this attempt. */
+  readonly usage?: Usage | undefined;
 }
 
 export type ReviewOutcome =

@@ -63,6 +63,8 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'release-reservation': 'work',
   'session-open': 'work',
   'report-phase': 'work',
+  'start-review': 'work',
+  'record-review': 'work',
   enqueue: 'work',
   withdraw: 'work',
   'start-queue': 'work',

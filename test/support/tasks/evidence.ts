@@ -13,6 +13,8 @@ export const VERIFICATION: Verification = {
 export const REVIEW: Review = {
   diff: 'd'.repeat(40),
   commit: 'c'.repeat(40),
+  start: 'a'.repeat(40),
+  index: 1,
   verdict: 'approve',
   summary: 'Correct.',
   comments: [],
