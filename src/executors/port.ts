@@ -2,6 +2,7 @@ import type { AgentDefinition } from '../agents/definition.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
 import type { AgentResult } from '../tasks/evidence.ts';
+import type { FinalMessage } from '../tasks/final-message.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
 import type { Usage, UsageLimits } from '../tasks/usage.ts';
 import type { TaskHistory } from './history.ts';
@@ -89,6 +90,8 @@ export interface SwarmTools {
   task(id: string): Promise<TaskDetail | undefined>;
 }
 
+export type JsonSchema = Readonly<Record<string, unknown>>;
+
 export interface Execution {
   readonly taskId: string;
   readonly title: string;
@@ -131,6 +134,16 @@ export interface Execution {
     /** The latest commit subjects of the repository, as examples for the message that the agent proposes. */
     readonly recentSubjects?: readonly string[];
   };
+  /**
+   * Makes this a question to an agent instead of a task. The agent receives only these rules, its own instructions and
+   * the message, and reports no task result.
+   */
+  readonly consultation?: { readonly rules: readonly string[]; readonly message: string };
+  /**
+   * Replaces the schema of the task result and the rules about it. Ignored by clients without structured output. For
+   * Codex, every object must require all of its properties and forbid others.
+   */
+  readonly answerSchema?: JsonSchema;
   readonly timeoutMs: Millis;
   /** Aborted when the task is cancelled or the lease is lost. The work must stop immediately. */
   readonly signal: AbortSignal;
@@ -155,6 +168,12 @@ export interface ExecutionResult {
   readonly hold?: AccountHold;
   /** Absent if the agent reported none. */
   readonly result?: AgentResult;
+  /** Set if the agent reported no result and may be waiting for a user. */
+  readonly doubt?: NonNullable<FinalMessage['doubt']>;
+  /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */
+  readonly commitMessage?: string;
+  /** The answer to `answerSchema`, which the caller must validate. Absent if the agent answered only in prose. */
+  readonly structured?: unknown;
   /** The commands that the agent was not permitted to run in this call. */
   readonly denied?: readonly string[];
 }

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { isMarkerLine, readFinalMessage } from '../tasks/final-message.ts';
 import { clip } from '../tasks/text.ts';
 
 /** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
@@ -19,9 +20,7 @@ const TASK_TRAILER = /^(\s*Raft-(?:Task|Start))\s*:/i;
 const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
 /** Git ignores trailers below a patch divider or a scissors line. */
 const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;
-/** Models often wrap the marker or the whole line in Markdown. */
-const PROPOSAL = /^[\s>#-]{0,8}([*_`]{0,3})COMMIT([*_`]{0,3}):(.*)$/;
-const PROPOSAL_END = /^\s*```|^\W{0,8}NO CHANGES\W{0,8}:/;
+const FENCE = /^\s*```/;
 
 /** `text` without escape sequences and hidden characters, with `\n` as the only line break. */
 function withoutControls(text: string): string {
@@ -38,25 +37,21 @@ export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
   return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
 }
 
-/** The message after the last `COMMIT:` marker of an answer; undefined if there is none. */
-export function proposedMessage(answer: string): string | undefined {
-  const lines = linesOf(answer);
-  const at = lines.findLastIndex((line) => PROPOSAL.test(line));
-  const [, opening = '', closing = '', rest = ''] = PROPOSAL.exec(lines[at] ?? '') ?? [];
-  if (at < 0) return undefined;
-  const [subject = '', ...following] = [withoutMark(rest, closing === '' ? opening : ''), ...lines.slice(at + 1)]
-    .join('\n')
-    .replace(/^\s*(?:```\w*\n)?/, '')
-    .split('\n');
-  if (PROPOSAL_END.test(subject)) return undefined;
-  const end = following.findIndex((line) => PROPOSAL_END.test(line));
-  const body = clip(following.slice(0, end < 0 ? undefined : end).join('\n'), MAX_BODY_CHARS);
-  return paragraphs(asSubject(unquoted(subject)), body) || undefined;
+/**
+ * The message after the last `COMMIT:` marker of an answer, otherwise `structured`, the message of a structured result.
+ * Undefined if there is neither.
+ */
+export function proposedMessage(answer: string, structured = ''): string | undefined {
+  const marked = readFinalMessage(withoutControls(answer)).commit;
+  const lines = linesOf(marked?.replace(/^```\w*\n/, '') || structured.trim());
+  const end = marked ? lines.findIndex((line) => FENCE.test(line)) : -1;
+  const [subject = '', ...body] = lines.slice(0, end < 0 ? undefined : end);
+  return paragraphs(asSubject(unquoted(subject)), clip(body.join('\n'), MAX_BODY_CHARS)) || undefined;
 }
 
-/** The last non-empty line of an answer as a subject; undefined if there is none. */
+/** The last line of an answer that is neither empty nor a marker, as a subject; undefined if there is none. */
 export function lastLine(answer: string): string | undefined {
-  const line = linesOf(answer).findLast((one) => one !== '' && !PROPOSAL_END.test(one) && !PROPOSAL.test(one));
+  const line = linesOf(answer).findLast((one) => one !== '' && !FENCE.test(one) && !isMarkerLine(one));
   return asSubject(unquoted(line ?? '')) || undefined;
 }
 
@@ -129,12 +124,6 @@ function linesOf(text: string): readonly string[] {
 function paragraphs(...texts: readonly string[]): string {
   const trimmed = texts.map((text) => text.replace(/^\n+/, '').trimEnd());
   return trimmed.filter((text) => text !== '').join('\n\n');
-}
-
-/** Removes the closing Markdown `mark`, which follows either the marker or the subject. */
-function withoutMark(text: string, mark: string): string {
-  if (text.startsWith(mark)) return text.slice(mark.length);
-  return text.endsWith(mark) ? text.slice(0, -mark.length) : text;
 }
 
 function unquoted(line: string): string {

@@ -1,7 +1,7 @@
 import type { Usage } from '../../tasks/usage.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';
-import type { Execution, ExecutorName } from '../port.ts';
+import type { Execution, ExecutorName, JsonSchema } from '../port.ts';
 
 /** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -26,6 +26,8 @@ export interface AgentClient {
   readonly reports: 'cost' | 'tokens' | 'nothing';
   /** Where it can continue a copy of a session. Absent: it can only resume the session itself, in its directory. */
   readonly forks?: 'anywhere' | 'in-same-directory';
+  /** Whether it can return structured output for this execution. Absent: never. */
+  takesSchema?(execution: Execution): boolean;
   /** Returns an error message if the client cannot run this execution. */
   validate?(execution: Execution, processEnv: Environment): string | undefined;
   /** @throws SwarmError BAD_INPUT when the user's settings forbid the call or cannot be combined with the agent file. */
@@ -37,6 +39,8 @@ export interface AgentClient {
 export interface ClientCall {
   readonly execution: Execution;
   readonly session: ClientSession;
+  /** The schema of the structured output to ask for. Absent: the agent ends with marker lines. */
+  readonly schema?: JsonSchema;
   /** Environment of this process. */
   readonly processEnv: Environment;
   /** Environment of the client, which decides where it finds its settings. */
@@ -111,7 +115,14 @@ export interface ParsedLine {
 export const IGNORED_LINE: ParsedLine = { text: '', isTurn: false };
 
 export type ClientEnd =
-  | { readonly kind: 'done'; readonly answer: string }
+  | {
+      readonly kind: 'done';
+      /** The final message in prose; may be empty beside `structured`. */
+      readonly answer: string;
+      readonly structured?: unknown;
+      /** A line for the end of the output, which is not the agent's. */
+      readonly notice?: string;
+    }
   | ({ readonly kind: 'failed'; readonly reason: string } & ClientFailure);
 
 export interface ClientFailure extends Partial<Failure> {

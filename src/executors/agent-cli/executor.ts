@@ -4,10 +4,12 @@ import { readFile } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { systemClock } from '../../node/clock.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
 import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
+import { answerSchemaOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import type { AgentClient, ClientCall, ClientSession, Environment } from './client.ts';
 import { decodeSession, type SessionScope } from './saved-session.ts';
@@ -134,7 +136,10 @@ class Attempt {
     try {
       const earlier = addUsage(session.inherited ?? NO_USAGE, usageSince(session.spent, execution.budget.spent));
       const query: ClientCall['query'] = (args) => this.#query(program, args, { tempDir, timeoutMs });
-      const call = { execution, session, processEnv, environment: this.#environment(), earlier, tempDir, query };
+      const isStructured = processEnv.RAFT_MANAGER_STRUCTURED_OUTPUT !== 'off' && this.#client.takesSchema?.(execution);
+      const schema = present({ schema: isStructured ? answerSchemaOf(execution) : undefined });
+      const environment = this.#environment();
+      const call = { execution, session, processEnv, environment, earlier, tempDir, query, ...schema };
       const command = await this.#client.command(call).catch((error: unknown) => this.#setupFailure(error));
       if ('result' in command) return { ...command, wasFound: true };
       return await new SessionRun({

@@ -8,10 +8,7 @@ import type { AgentClient, ClientEnd, ClientFailure, Transcript } from './client
 export type StopReason = 'budget' | 'turns' | 'silent-after-result';
 
 type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
-  Pick<ClientFailure, 'resetsAt'> & {
-    /** The final message, if the task is completed. */
-    readonly answer?: string;
-  };
+  Pick<ClientFailure, 'resetsAt'>;
 
 /** The result that the client reported, or that its exit implies. A killed client has not succeeded. */
 export function endIn(
@@ -50,7 +47,7 @@ export function verdictOf(
 }
 
 function verdictOfEnd(end: ClientEnd, { program }: Pick<AgentClient, 'program'>): Omit<Verdict, 'exitCode'> {
-  if (end.kind === 'done') return { outcome: 'completed', reason: undefined, answer: end.answer };
+  if (end.kind === 'done') return { outcome: 'completed', reason: undefined };
   const { kind: _failed, reason, ...failure } = end;
   return { outcome: 'failed', reason: `${program}: ${clip(reason.trim(), MAX_REASON_CHARS)}`, ...failure };
 }

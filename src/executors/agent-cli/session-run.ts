@@ -5,6 +5,7 @@ import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
+import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type ExecutionResult, WORK_VARIABLE } from '../port.ts';
 import {
@@ -95,13 +96,15 @@ export class SessionRun {
     });
     clearTimeout(this.#linger);
     this.#onLine(this.#lines.rest());
-    if (this.#expectsFollowUp(run)) this.#saveTurn();
+    const ending = this.#endingOf(run);
+    // Saving a turn that exhausts the budget would park a task that is already finished.
+    if (ending && mayContinue(ending, call.execution) && this.#exhaustion() === undefined) this.#saveTurn();
     this.#record(textEntries('notice', run.stderr));
     this.#keepSession();
     // Clients run each command in a separate process session, and leave some running.
     await endMarked(mark);
     await this.#saver.settled();
-    return this.#endOf(run);
+    return this.#endOf(run, ending);
   }
 
   #onStdout(text: string): void {
@@ -122,13 +125,16 @@ export class SessionRun {
     if (!hasResult && this.#isOutOfTurns()) this.#abort('turns');
   }
 
-  /**
-   * In a worktree the same session may receive feedback from a check. Saving a turn that exhausts the budget would park
-   * a task that is already finished.
-   */
-  #expectsFollowUp(run: ProgramResult): boolean {
-    const isDone = endIn(this.#transcript, run)?.kind === 'done';
-    return isDone && this.#options.call.execution.worktree !== undefined && this.#exhaustion() === undefined;
+  /** Undefined unless the agent has given its final answer. */
+  #endingOf(run: ProgramResult): Ending | undefined {
+    const { call, client } = this.#options;
+    const end = endIn(this.#transcript, run);
+    if (end?.kind !== 'done') return undefined;
+    const { doubt, output, ...ending } = endingOf({ text: end.answer, structured: end.structured }, call.execution);
+    // The output of a custom agent may be a log, and calling it again repeats its work.
+    const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
+    const text = tailOf(end.notice === undefined ? output : `${output}\n${end.notice}`);
+    return { ...ending, output: text, ...(isDoubted && { doubt }) };
   }
 
   /** Usage, attributed to the model that the client reports, otherwise to the requested one. */
@@ -185,23 +191,23 @@ export class SessionRun {
     this.#options.call.execution.onOutput?.(text);
   }
 
-  #endOf(run: ProgramResult): SessionEnd {
+  #endOf(run: ProgramResult, ending: Ending | undefined): SessionEnd {
     const transcript = this.#transcript;
     const { call, client, timeoutMs } = this.#options;
     const stop = this.#stopReason;
-    const { answer, resetsAt, ...verdict } = verdictOf(run, {
+    const { resetsAt, ...verdict } = verdictOf(run, {
       client,
       transcript,
       stop,
       timeoutMs,
       exhausted: this.#exhaustion(),
     });
-    const output = answer === undefined ? this.#progress.text : tailOf(answer);
+    const answer = (verdict.outcome === 'completed' && ending) || { output: this.#progress.text };
     const used = this.#usage;
     const usage = used === undefined ? {} : { usage: used };
     const errorText = `${verdict.reason}\n${run.stderr}`;
     const isUnknown = call.session.kind !== 'new' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
-    return { result: { ...verdict, output, ...usage, durationMs: run.durationMs }, resetsAt, wasFound: !isUnknown };
+    return { result: { ...verdict, ...answer, ...usage, durationMs: run.durationMs }, resetsAt, wasFound: !isUnknown };
   }
 }
 

@@ -2,6 +2,7 @@ import { afterAwake } from '../../shell/awake-timer.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
+import { endingOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { nextTaskPrompt, resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
@@ -172,7 +173,8 @@ class Attempt {
     if (end.kind === 'failed') return this.#failed(end.failure);
     const output = new OutputTail();
     output.add(end.answer);
-    return { ...this.#end(), outcome: 'completed', exitCode: 0, reason: undefined, output: output.text };
+    const ending = endingOf({ text: output.text }, this.#execution);
+    return { ...this.#end(), outcome: 'completed', exitCode: 0, reason: undefined, ...ending };
   }
 
   #failed(failure: Pick<Required<ExecutionResult>, 'code' | 'next'> & { readonly reason: string }): ExecutionResult {

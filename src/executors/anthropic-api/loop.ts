@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
+import { endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
 import type { Execution } from '../port.ts';
 import {
@@ -110,10 +111,10 @@ export class AgentLoop {
     this.#conversation = withTurn(this.#conversation, { content: message.content, results, seen });
     const continues = results.length > 0 || message.stop_reason === 'pause_turn';
     if (!continues) {
-      // In a worktree the conversation may be resumed with the result of a check. Saving a turn that exhausts the
-      // budget would park a task that is already finished.
-      const expectsFollowUp = this.#options.execution.worktree !== undefined && this.#exhaustion() === undefined;
-      if (expectsFollowUp) await this.#save();
+      const { execution } = this.#options;
+      const expectsFollowUp = mayContinue(endingOf({ text: this.#lastText }, execution), execution);
+      // Saving a turn that exhausts the budget would park a task that is already finished.
+      if (expectsFollowUp && this.#exhaustion() === undefined) await this.#save();
       return { kind: 'done', answer: this.#lastText };
     }
     await this.#save();

@@ -21,7 +21,9 @@ test.each([
   { why: 'a bold word', answer: '**COMMIT**: fix a', message: 'fix a' },
   { why: 'a line of code', answer: '`COMMIT: fix a`', message: 'fix a' },
   { why: 'a quoted subject', answer: 'COMMIT: "fix a"', message: 'fix a' },
-  { why: 'a fenced block', answer: '```\nCOMMIT: fix a\n```\nAnything else?', message: 'fix a' },
+  { why: 'a fenced block', answer: 'Fixed.\n```\nCOMMIT: fix a\n```', message: 'fix a' },
+  { why: 'a quoted example', answer: '```\nCOMMIT: fix a\n```\nThat is the format.', message: undefined },
+  { why: 'a result after the body', answer: 'COMMIT: fix a\n\nWhy.\n\nDONE', message: 'fix a\n\nWhy.' },
   { why: 'a block after the marker', answer: 'COMMIT:\n```text\nfix a\n\nWhy.\n```', message: 'fix a\n\nWhy.' },
   { why: 'another marker', answer: 'COMMIT: fix a\nNO CHANGES: none since', message: 'fix a' },
 ])('reads a proposal from $why', ({ answer, message }) => {
@@ -30,6 +32,7 @@ test.each([
 
 test('the last line skips blank lines and fences', () => {
   expect(lastLine('Sorry.\n```\nfeat: a\n```\n\n')).toBe('feat: a');
+  expect(lastLine('feat: a\nDONE')).toBe('feat: a');
   expect(lastLine(' \n')).toBeUndefined();
 });
 

@@ -1,5 +1,6 @@
 import { usdOf } from '../../../tasks/usage.ts';
 import { systemPrompt } from '../../prompt.ts';
+import { covers } from '../../restrictions.ts';
 import {
   type AgentClient,
   type ClientCall,
@@ -12,7 +13,7 @@ import {
 import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
-import { entriesOf, readEvent, Transcript } from './events.ts';
+import { entriesOf, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf } from './outcome.ts';
 import { withParentSettings } from './parent-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
@@ -32,8 +33,9 @@ export const claudeCode: AgentClient = {
   login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
   reports: 'cost',
   forks: 'anywhere',
+  takesSchema: ({ agent }) => !covers(agent.tools.denied, STRUCTURED_TOOL),
   validate: ({ agent }, processEnv) => claudeAgentError(agent, processEnv),
-  command: async ({ environment, execution, processEnv, session }) => {
+  command: async ({ environment, execution, processEnv, schema, session }) => {
     const { agent, budget, cwd, maxTurns, model, worktree } = execution;
     const settings = await readClaudeSettings(cwd, environment);
     const permissionMode = permissionModeOf(execution, processEnv, settings);
@@ -44,7 +46,8 @@ export const claudeCode: AgentClient = {
       model,
       worktree,
       settings,
-      systemPrompt: systemPrompt(execution, { reservations: 'cli' }),
+      schema,
+      systemPrompt: systemPrompt(execution, { reservations: 'cli', isStructured: schema !== undefined }),
       maxCostUsd: budget.maxCostMicros == null ? undefined : usdOf(budget.maxCostMicros - budget.spent.costMicros),
       permissionMode,
     });
@@ -54,7 +57,7 @@ export const claudeCode: AgentClient = {
     return {
       args: [...args, ...(restrictions === undefined ? [] : [`--settings=${restrictions}`])],
       notices,
-      input: promptOf(execution, session),
+      input: promptOf(execution, session, schema),
     };
   },
   createTranscript: (call, command) => new ClaudeReport(call, command),
@@ -102,7 +105,8 @@ class ClaudeReport implements Report {
         remedy: this.#remedy,
       });
     }
-    // A subagent's tool result does not end the session's turn.
-    return { text, isTurn: event.type === 'tool-result' && !event.isSubagent, entries: entriesOf(event, text) };
+    // A subagent's tool result does not end the session's turn, and the last turn is saved only if more may follow.
+    const isTurn = event.type === 'tool-result' && !event.isSubagent && !this.#transcript.isEnding;
+    return { text, isTurn, entries: entriesOf(event, text) };
   }
 }

@@ -1,5 +1,5 @@
 import type { AgentDefinition } from '../../../agents/definition.ts';
-import type { Execution } from '../../port.ts';
+import type { Execution, JsonSchema } from '../../port.ts';
 import {
   ALL_EDIT_TOOLS,
   allowsServer,
@@ -27,6 +27,7 @@ export interface ClaudeCall {
   readonly permissionMode: string | undefined;
   readonly worktree?: Execution['worktree'];
   readonly settings: ClaudeSettings;
+  readonly schema?: JsonSchema | undefined;
 }
 
 /** Values from files and tasks follow a `=`, so that none is read as another flag. The prompt is passed as input. */
@@ -47,6 +48,8 @@ export function clientArguments(call: ClaudeCall): readonly string[] {
     ...(maxCostUsd === undefined ? [] : [`--max-budget-usd=${maxCostUsd}`]),
     ...(permissionMode === undefined ? [] : [`--permission-mode=${permissionMode}`]),
     ...(call.worktree?.root === undefined ? [] : [`--add-dir=${call.worktree.root}`]),
+    // This adds a tool that needs no permission, whatever `--tools` selects.
+    ...(call.schema === undefined ? [] : [`--json-schema=${JSON.stringify(call.schema)}`]),
     // `--tools` selects the tools, `--allowedTools` those that need no permission.
     ...(allowed === undefined ? [] : [`--tools=${builtIn(allowed).join(',')}`]),
     ...(preapproved.length === 0 ? [] : [`--allowedTools=${preapproved.join(',')}`]),

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { furthest, microsOf, tokensOf, type Usage } from '../../../tasks/usage.ts';
+import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 
@@ -16,6 +17,12 @@ export type ClaudeEvent =
 
 /** Usage of one request to the model. */
 export type TokenCount = Omit<Usage, 'turns' | 'costMicros' | 'unpricedTokens'>;
+
+/** The tool with which the model returns structured output. */
+export const STRUCTURED_TOOL = 'StructuredOutput';
+
+/** Starts the message with which the client asks, once, for structured output after an answer in prose. */
+const REMINDER = '[structured-output-enforce]';
 
 const NO_TOKENS: TokenCount = { inputTokens: 0, outputTokens: 0, cacheReadTokens: 0, cacheWriteTokens: 0 };
 
@@ -89,6 +96,7 @@ export type AssistantEvent = Readonly<z.output<typeof assistant>>;
 
 const resultBlock = z.object({
   type: textSchema,
+  text: textSchema,
   tool_use_id: textSchema,
   content: z.unknown().optional(),
   is_error: z.boolean().catch(false),
@@ -106,6 +114,7 @@ const user = z
     type: 'tool-result' as const,
     isSubagent: parent_tool_use_id !== undefined,
     results: message.content.filter(({ type }) => type === 'tool_result'),
+    isReminder: message.content.some(({ text }) => text.startsWith(REMINDER)),
     /** Calls that were denied by a decision of the user. */
     refused: tool_result_meta.filter(({ refused_by }) => refused_by !== undefined).map(({ id }) => id),
   }));
@@ -146,6 +155,7 @@ const result = z
     /** Also true with `success` if the last request failed; `result` has the error then. */
     is_error: z.boolean().catch(false),
     result: textSchema,
+    structured_output: z.unknown().optional(),
     errors: z.array(textSchema).catch([]),
     num_turns: count,
     total_cost_usd: amount,
@@ -171,7 +181,9 @@ const result = z
     isError: data.is_error,
     text: data.result,
     errors,
-    turns: data.num_turns,
+    structured: data.structured_output ?? undefined,
+    // The client counts a turn after the structured output, but makes no request.
+    turns: data.structured_output == null ? data.num_turns : Math.max(0, data.num_turns - 1),
     costUsd: Math.max(0, data.total_cost_usd - data.modelUsage.costUsd),
     unpricedTokens: data.modelUsage.tokens,
     tokens: data.usage,
@@ -234,6 +246,10 @@ export function entriesOf(event: ClaudeEvent, progress: string): readonly WorkEn
   ];
 }
 
+function progressOf(call: AssistantEvent['calls'][number]): string {
+  return (call.name === STRUCTURED_TOOL && reportText(call.input)) || callLine(call);
+}
+
 /** Requests whose usage may still be updated: messages in several parts, and those of parallel subagents. */
 const MAX_OPEN_REQUESTS = 64;
 
@@ -247,6 +263,12 @@ export class Transcript {
   #turns = 0;
   /** The last text of the session's model. */
   lastText = '';
+  /** The same, but empty once the model has continued to work after it. */
+  closingText = '';
+  /** The final message after which the client asked for structured output, unless the model then continued to work. */
+  remindedText: string | undefined;
+  /** The model has finished its work, and only its structured output is pending. */
+  isEnding = false;
   /** The last message of the session itself, which may have the cause of an error. */
   last: Pick<AssistantEvent, 'error' | 'stopReason'> | undefined;
   end: ResultEvent | undefined;
@@ -290,6 +312,7 @@ export class Transcript {
         return `request failed${event.status === undefined ? '' : ` with status ${event.status}`}; retrying (attempt ${event.attempt})\n`;
       case 'tool-result':
         for (const id of event.refused) this.refused.add(id);
+        if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
         return '';
       case 'limited':
         this.resetsAt = event.resetsAt;
@@ -307,8 +330,10 @@ export class Transcript {
     this.#messageId = event.messageId;
     this.last = { error: event.error, stopReason: event.stopReason };
     const texts = event.texts.filter((text) => text.trim() !== '');
-    if (texts.length > 0) this.lastText = texts.join('\n').trim();
-    return [...texts.map((text) => text.trim()), ...event.calls.map(callLine)].map((line) => `${line}\n`).join('');
+    if (texts.length > 0) this.lastText = this.closingText = texts.join('\n').trim();
+    if (event.calls.length > 0) this.isEnding = event.calls.every(({ name }) => name === STRUCTURED_TOOL);
+    if (event.calls.length > 0 && !this.isEnding) [this.closingText, this.remindedText] = ['', undefined];
+    return [...texts.map((text) => text.trim()), ...event.calls.map(progressOf)].map((line) => `${line}\n`).join('');
   }
 
   /** Every part of a message reports the usage of the whole message so far. */

@@ -1,13 +1,14 @@
 import { resolve } from 'node:path';
 import { present } from '../../../protocol/present.ts';
 import { isWithin } from '../../../shell/files.ts';
+import { readFinalMessage } from '../../../tasks/final-message.ts';
 import { clip } from '../../../tasks/text.ts';
 import { FAILED, SPEND_LIMIT, TOO_LONG } from '../../failures.ts';
 import type { Execution } from '../../port.ts';
 import { ALL_EDIT_TOOLS } from '../../restrictions.ts';
 import type { ClientEnd, ClientFailure } from '../client.ts';
 import { failureIn, failureOfStatus } from '../outcome.ts';
-import type { ResultEvent, Transcript } from './events.ts';
+import { type ResultEvent, STRUCTURED_TOOL, type Transcript } from './events.ts';
 
 /** The client's error names. */
 const BY_ERROR = new Map<string, ClientFailure>([
@@ -27,6 +28,7 @@ const BY_ERROR = new Map<string, ClientFailure>([
 const BY_SUBTYPE = new Map<string, ClientFailure>([
   ['error_max_turns', FAILED.MAX_TURNS],
   ['error_max_budget_usd', FAILED.BUDGET],
+  ['error_max_structured_output_retries', FAILED.BROKEN_ANSWER],
 ]);
 
 /** These messages are more specific than the client's error name and the HTTP status. */
@@ -36,21 +38,25 @@ const BY_MESSAGE: readonly (readonly [RegExp, ClientFailure])[] = [
   [/usage limit|(hit|reached) your .*limit/i, FAILED.USAGE_LIMIT],
 ];
 
+type Prose = Partial<Pick<Transcript, 'closingText' | 'remindedText'>>;
+
 /** Converts the client's result event to the outcome of the task. */
 export function endOf(
   end: ResultEvent,
-  { last, refused, resetsAt }: Pick<Transcript, 'last' | 'refused' | 'resetsAt'>,
+  transcript: Pick<Transcript, 'last' | 'refused' | 'resetsAt'> & Prose,
   { cwd, remedy, worktree }: Pick<Execution, 'cwd' | 'worktree'> & { readonly remedy: string },
 ): ClientEnd {
+  const { last, refused, remindedText, resetsAt } = transcript;
   const isRefusal = end.stopReason === 'refusal' || last?.stopReason === 'refusal';
-  if (end.subtype === 'success' && !end.isError && !isRefusal) {
+  // A final message in prose stands if the request for structured output after it fails or exceeds a limit.
+  if ((isSuccess(end) || remindedText !== undefined) && !isRefusal) {
     const edits = end.denied.filter(({ id, tool }) => ALL_EDIT_TOOLS.includes(tool) && !refused.has(id));
     // In a worktree an agent that is denied access to other directories can still complete its task.
     const needed =
       worktree === undefined
         ? edits
         : edits.filter(({ file = '' }) => isWithin(worktree.root ?? cwd, resolve(cwd, file)));
-    return needed.length === 0 ? done(end) : permissionFailure(needed, remedy);
+    return needed.length === 0 ? done(end, transcript) : permissionFailure(needed, remedy);
   }
   const reason = (end.errors.join('; ') || end.text || end.subtype).trim();
   const failure = isRefusal
@@ -59,10 +65,22 @@ export function endOf(
   return { kind: 'failed', reason, ...failure, ...present({ resetsAt: resetsAt ?? resetIn(reason) }) };
 }
 
-/** The last text of the model, and the tools that were denied, which often explain an incomplete result. */
-function done({ denied, text }: ResultEvent): ClientEnd {
-  const tools = [...new Set(denied.map(({ tool }) => tool))];
-  return { kind: 'done', answer: tools.length === 0 ? text : `${text}\n[permission denied for: ${tools.join(', ')}]` };
+function isSuccess({ isError, subtype }: ResultEvent): boolean {
+  return subtype === 'success' && !isError;
+}
+
+/** The answer of the model, and the tools that were denied, which often explain an incomplete result. */
+function done(end: ResultEvent, prose: Prose): ClientEnd {
+  const tools = [...new Set(end.denied.map(({ tool }) => tool))].filter((tool) => tool !== STRUCTURED_TOOL);
+  const notice = tools.length === 0 ? undefined : `[permission denied for: ${tools.join(', ')}]`;
+  return { kind: 'done', answer: proseOf(end, prose), ...present({ notice, structured: end.structured }) };
+}
+
+/** The text of a result with structured output is its JSON. A reply to the reminder counts only if it has a result. */
+function proseOf(end: ResultEvent, { closingText = '', remindedText }: Prose): string {
+  if (end.structured !== undefined) return remindedText ?? closingText;
+  const hasResult = isSuccess(end) && readFinalMessage(end.text).result !== undefined;
+  return hasResult ? end.text : (remindedText ?? end.text);
 }
 
 export const ACCEPT_EDITS_HINT =

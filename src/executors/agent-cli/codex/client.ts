@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
+import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import {
@@ -19,6 +20,8 @@ import { promptWithRules } from '../prompt.ts';
 import { codexPermissions } from './permissions.ts';
 import { readCodexSettings } from './settings.ts';
 
+const SCHEMA_FILE = 'schema.json';
+
 /**
  * OpenAI's Codex, with `codex exec`. Its own sandbox confines commands; in a linked worktree `.git` is read-only there.
  *
@@ -35,8 +38,9 @@ export const codex: AgentClient = {
   login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
   reports: 'tokens',
   forks: 'anywhere',
+  takesSchema: () => true,
   validate: (execution) => unsupportedRuleError(execution, 'Codex'),
-  command: async ({ environment, execution, session }) => {
+  command: async ({ environment, execution, schema, session, tempDir }) => {
     const model = modelOf(execution);
     const root = execution.worktree?.root;
     const settings = await readCodexSettings(execution.cwd, environment, root);
@@ -50,11 +54,13 @@ export const codex: AgentClient = {
         ...args,
         ...(root !== undefined && args.includes('--sandbox=workspace-write') ? [`--add-dir=${root}`] : []),
         ...(model === undefined ? [] : [`--model=${model}`]),
+        ...(schema === undefined ? [] : [`--output-schema=${tempDir}/${SCHEMA_FILE}`]),
         // The flags above take effect only if they precede the subcommand.
         ...sessionArguments(session),
         '-',
       ],
-      input: promptWithRules(execution, session),
+      input: promptWithRules(execution, session, schema),
+      ...(schema && { files: { [SCHEMA_FILE]: JSON.stringify(schema) } }),
       // Codex reports the reset time of a usage limit in local time.
       environment: { TZ: 'UTC' },
     };
@@ -111,14 +117,16 @@ class CodexTranscript implements Transcript {
   readonly #earlier: Usage;
   /** Ids of the tool calls that have started and not completed. */
   readonly #running = new Set<string>();
-  #answer = '';
+  readonly #hasSchema: boolean;
+  #answer: Omit<Extract<ClientEnd, { kind: 'done' }>, 'kind'> = { answer: '' };
   #threadId: string | undefined;
   #tokens = NO_USAGE;
   sessionId: string | undefined;
   turns = 0;
   end: ClientEnd | undefined;
 
-  constructor({ earlier }: Pick<ClientCall, 'earlier'>) {
+  constructor({ earlier, schema }: Pick<ClientCall, 'earlier' | 'schema'>) {
+    this.#hasSchema = schema !== undefined;
     this.#earlier = earlier;
   }
 
@@ -142,7 +150,7 @@ class CodexTranscript implements Transcript {
         return notice(event.message);
       case 'turn.completed':
         this.#count(event);
-        this.end = { kind: 'done', answer: this.#answer };
+        this.end = { kind: 'done', ...this.#answer };
         return IGNORED_LINE;
       case 'turn.failed': {
         const reason = event.error?.message ?? 'the turn failed';
@@ -175,8 +183,11 @@ class CodexTranscript implements Transcript {
     const isFirst = this.sessionId === undefined;
     this.sessionId = this.#threadId;
     if (item.type !== 'agent_message') return { ...this.#complete(item), isTurn: isFirst };
-    this.#answer = item.text;
-    return { text: `${item.text.trim()}\n`, isTurn: isFirst, entries: textEntries('text', item.text) };
+    // The schema applies to every message of the model, if its provider enforces it.
+    const structured = this.#hasSchema && item.text.trimStart().startsWith('{') ? parseJson(item.text) : undefined;
+    const said = reportText(structured) ?? item.text;
+    this.#answer = structured === undefined ? { answer: said } : { answer: '', structured };
+    return { text: `${said.trim()}\n`, isTurn: isFirst, entries: textEntries('text', said) };
   }
 
   /** The client reports totals for the whole thread, and includes cached tokens in `input_tokens`. */

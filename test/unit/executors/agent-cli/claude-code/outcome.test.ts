@@ -207,7 +207,6 @@ describe('how the client ended', () => {
       outcome: 'completed',
       exitCode: 0,
       reason: undefined,
-      answer: 'The roses are pruned.',
     });
   });
 

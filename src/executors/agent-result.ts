@@ -1,0 +1,93 @@
+/** Turns the final answer of an agent, structured or in prose, into the result of its task. */
+import * as z from 'zod';
+import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
+import { type AgentResult, RESULT_STATUSES } from '../tasks/evidence.ts';
+import { isMarkerLine, isStop, readFinalMessage } from '../tasks/final-message.ts';
+import { clip } from '../tasks/text.ts';
+import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
+
+/** What an agent has answered. `structured` is absent if it answered only in prose. */
+export interface Answer {
+  readonly text: string;
+  readonly structured?: unknown;
+}
+
+export type Ending = Pick<ExecutionResult, 'commitMessage' | 'doubt' | 'output' | 'result' | 'structured'>;
+
+type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
+
+const field = (description: string) => ({ type: 'string', description });
+
+/** The schema of the structured output; undefined if none is wanted. OpenAI's strict mode requires every property. */
+export function answerSchemaOf({ answerSchema, consultation, worktree }: Asked): JsonSchema | undefined {
+  if (answerSchema !== undefined || consultation !== undefined) return answerSchema;
+  const properties = {
+    status: { type: 'string', enum: RESULT_STATUSES.filter((one) => worktree !== undefined || one !== 'no-change') },
+    summary: field('Your complete final message, including any answer that the task asks for.'),
+    reason: field('Empty if done. Otherwise your question, what blocks you, or why nothing has to change, in brief.'),
+    ...(worktree && {
+      commitMessage: field('A subject, optionally a blank line and a body. Empty for no changes or the same message.'),
+      testChanges: field('Why you changed or removed existing tests or snapshots. Empty if you did not.'),
+    }),
+  };
+  return { type: 'object', properties, required: Object.keys(properties), additionalProperties: false };
+}
+
+/** JSON can encode half of a surrogate pair, which the log cannot store. */
+const text = z
+  .string()
+  .catch('')
+  .transform((value) => value.replaceAll(/\p{Cs}/gu, '\uFFFD').trim());
+
+/** Not every model provider enforces a schema. */
+const reportSchema = z.object({
+  status: z.enum(RESULT_STATUSES),
+  summary: text,
+  reason: text,
+  commitMessage: text,
+  testChanges: text,
+});
+
+const LABELS = { 'no-change': 'NO CHANGES', blocked: 'BLOCKED', question: 'QUESTION' } as const;
+
+/** Structured output decides. Without a valid one, the marker lines of the text do. */
+export function endingOf(answer: Answer, { answerSchema, consultation }: Asked): Ending {
+  if (answerSchema !== undefined || consultation !== undefined) {
+    return { output: answer.text, ...present({ structured: answer.structured }) };
+  }
+  const { data: report } = reportSchema.safeParse(answer.structured);
+  if (report === undefined) {
+    const output = answer.text || (JSON.stringify(answer.structured) ?? '');
+    const { doubt, result } = readFinalMessage(output);
+    return { output, ...present({ doubt, result }) };
+  }
+  const { commitMessage, reason, status } = report;
+  const message = withProse(report.summary, answer.text);
+  const summary = clip(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
+  const testChanges = clip(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
+  const result: AgentResult = { status, summary, ...present({ testChanges }) };
+  const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
+  const output = [message === reason && label !== '' ? '' : message, label].join('\n\n').trim();
+  return { output, result, ...present({ commitMessage: commitMessage || undefined }) };
+}
+
+/** A model may give its answer in prose and only summarize it in the structured output. */
+function withProse(summary: string, prose: string): string {
+  if (summary.includes(prose)) return summary;
+  if (prose.includes(summary)) return prose;
+  return prose.length > summary.length || prose.split('\n').some(isMarkerLine) ? `${summary}\n\n${prose}` : summary;
+}
+
+/** The readable text of a structured result; undefined if `value` is none. */
+export function reportText(value: unknown): string | undefined {
+  return reportSchema.safeParse(value).success ? endingOf({ text: '', structured: value }, {}).output : undefined;
+}
+
+/**
+ * Whether the conversation may continue after this ending: with the result of a check in a worktree, with a request for
+ * the result, or with a user's answer.
+ */
+export function mayContinue({ doubt, result }: Ending, { worktree }: Asked): boolean {
+  return worktree !== undefined || doubt !== undefined || isStop(result);
+}
