@@ -68,11 +68,11 @@ test.each([
 
   const first = new MemoryHistory();
   const before = await execute('roses', 'prune the roses', first);
-  expect(first.work).toMatchObject(workIn('roses', 'pruned'));
+  expect(first.work.slice(0, 3)).toMatchObject(workIn('roses', 'pruned'));
 
   const second = new MemoryHistory(first);
   const after = await execute(next, 'water them', second);
-  expect(second.work).toMatchObject(workIn(next, 'watered'));
+  expect(second.work.slice(0, 3)).toMatchObject(workIn(next, 'watered'));
   expect(lastRequest()).toMatch(/prune the roses.*pruned.*water them/s);
   // Both tasks made the same requests, so the second one is not charged for the first.
   expect(after.usage).toEqual(before.usage);

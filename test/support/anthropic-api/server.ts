@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { type ApiRequest, faultIn, type MessagesBody } from './request.ts';
-import type { Reply } from './script.ts';
+import { type Reply, says } from './script.ts';
 import { sendAnswer, sendBroken } from './stream.ts';
 
 /** What is answered to each request in turn; one may look at its request first, or wait. */
@@ -15,6 +15,8 @@ export class ClaudeApi {
   readonly requests: ApiRequest[] = [];
   /** Requests that the real API would not take, and those behind the end of the script. */
   readonly faults: string[] = [];
+  /** Unless this is set, a model that has ended its task in prose stays with it, without a step or a recorded request. */
+  scriptsReminders = false;
   readonly #steps: Step[];
   readonly #check: typeof faultIn;
   readonly #waiting: { readonly count: number; readonly tell: () => void }[] = [];
@@ -45,6 +47,9 @@ export class ClaudeApi {
     const value: unknown = JSON.parse(await bodyOf(request));
     const fault = /^\/v1\/messages(\?|$)/.test(request.url ?? '') ? this.#check(value) : `unknown path ${request.url}`;
     const known: ApiRequest = { headers: request.headers, body: value as MessagesBody, hungUp };
+    if (fault === undefined && !this.scriptsReminders && isReminder(known.body)) {
+      return send(response, known.body, says('See above.', { input_tokens: 0, output_tokens: 0 }));
+    }
     this.requests.push(known);
     for (const { count, tell } of this.#waiting) if (this.requests.length >= count) tell();
     if (fault !== undefined) {
@@ -68,6 +73,13 @@ export class ClaudeApi {
     }
     await send(response, known.body, typeof step === 'function' ? await step(known) : step);
   }
+}
+
+/** Whether Claude Code asks for the structured result of a task after a final message in prose. */
+function isReminder({ messages, system }: MessagesBody): boolean {
+  const isTask = JSON.stringify([system, messages[0]]).includes('Report your result as structured output');
+  const last = JSON.stringify(messages.findLast(({ role }) => role === 'user') ?? '');
+  return isTask && last.includes('[structured-output-enforce]');
 }
 
 /** Goes with the test. `check`: what it refuses. */
