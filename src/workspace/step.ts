@@ -9,8 +9,10 @@ import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { Checkout } from './test-results/checkout.ts';
 import { TestOutputReader } from './test-results/output.ts';
-import type { TestResults } from './test-results/results.ts';
+import { watchReports } from './test-results/reports.ts';
+import { type TestResults, totalOf } from './test-results/results.ts';
 import { takeVerifySeat } from './verify-seats.ts';
 
 /** A command of the plan that this program runs in a worktree. */
@@ -145,14 +147,26 @@ export async function runVerify(worktree: Worktree, step: Step & { readonly jobs
     onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
   });
   try {
-    return await runTests(worktree, step);
+    return await (step.report === undefined
+      ? runAndReadOutput(worktree, step)
+      : runAndReadReports(worktree, step, step.report));
   } finally {
     release();
   }
 }
 
-async function runTests(worktree: Worktree, step: Step): Promise<StepResult> {
-  const reader = new TestOutputReader(worktree.path);
+async function runAndReadReports(worktree: Worktree, step: Step, pattern: string): Promise<StepResult> {
+  const readReports = await watchReports(worktree, { pattern, directory: step.directory ?? '', signal: step.signal });
+  const result = resultOf(await runStep(worktree, step), step);
+  if (result.kind !== 'passed' && result.kind !== 'failed') return result;
+  const outcome = await readReports();
+  if ('tests' in outcome) return withTests(result, outcome.tests);
+  // A command that has failed, for example in the compiler, has a better reason than its missing report.
+  return result.kind === 'failed' ? result : { ...result, kind: 'failed', reason: outcome.error };
+}
+
+async function runAndReadOutput(worktree: Worktree, step: Step): Promise<StepResult> {
+  const reader = new TestOutputReader(new Checkout(worktree.path, step.directory));
   const onOutput = (text: string): void => {
     reader.write(text);
     step.onOutput?.(text);
@@ -164,8 +178,7 @@ async function runTests(worktree: Worktree, step: Step): Promise<StepResult> {
 
 function withTests(result: StepResult, tests: TestResults | undefined): StepResult {
   if (tests === undefined) return result;
-  const { passed, failed, skipped } = tests.counts;
-  if (result.kind !== 'failed' || passed + failed + skipped > 0) return { ...result, tests };
+  if (result.kind !== 'failed' || totalOf(tests.counts) > 0) return { ...result, tests };
   const reason = `no tests ran (${result.reason}), so nothing was verified`;
   return { ...result, tests, kind: 'could-not-start', reason };
 }

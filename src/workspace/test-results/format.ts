@@ -1,12 +1,15 @@
 /** The contract of the readers of each runner's output, and what they share. */
 
-import { SEPARATOR, type TestCounts, type TestRun, type TestStatus } from './results.ts';
+import type { TestCounts } from '../../tasks/evidence.ts';
+import type { Checkout } from './checkout.ts';
+import { SEPARATOR, type TestRun, type TestStatus } from './results.ts';
 
 export interface FormatContext {
   /** Reports a finished run. */
   emit(runner: string, run: TestRun): void;
-  /** Whether a file that node:test reports as one passed test checks anything. */
-  isTestScript(path: string): boolean;
+  readonly checkout: Checkout;
+  /** pnpm does not pass on the blank lines of a package. */
+  readonly dropsBlankLines: boolean;
 }
 
 /** Reads the lines of one process, or of several that run one after another. */
@@ -17,6 +20,8 @@ export interface Format {
    * @returns true while a run is in progress whose tests may print anything. Other formats do not get those lines.
    */
   read(line: string, previous: string): boolean;
+  /** Discards the names read so far, because they belonged to a run of another format. */
+  forget?(): void;
   /** Reports what is still pending. */
   end?(): void;
 }
@@ -37,6 +42,10 @@ const MAX_DEPTH = 32;
 /** The suites around the current line of a report that nests them by indentation. */
 export class Outline {
   readonly #titles: { readonly indent: number; readonly title: string }[] = [];
+
+  get isEmpty(): boolean {
+    return this.#titles.length === 0;
+  }
 
   /** Starts a suite, and ends those that are indented as far or further. */
   open(indent: number, title: string): void {

@@ -1,5 +1,6 @@
 /** The `spec` reporter of node:test. Its default before Node 23, without a terminal, is TAP. */
 
+import type { Checkout } from './checkout.ts';
 import { type Format, type FormatContext, Outline } from './format.ts';
 import { summarised, Tally, type TestStatus } from './results.ts';
 
@@ -7,9 +8,16 @@ const SCRIPT = /^\S+\.[cm]?[jt]sx?$/;
 /** The default patterns of `node --test`, and the usual `spec`. */
 const TEST_PATH = /(?:^|[/._-])(?:test|spec)s?[/._-]/;
 
-/** node:test reports a file that defines no test, or none that matches a filter, as one passed test. */
-export function isFileWithoutTests(title: string, context: Pick<FormatContext, 'isTestScript'>): boolean {
-  return SCRIPT.test(title) && TEST_PATH.test(title) && !context.isTestScript(title);
+/** Signs of a script that checks something without node:test. */
+const CHECK = /\b(?:assert|expect|should|throw|tape?|process\.exit)/;
+
+/**
+ * node:test reports a file that defines no test, or none that matches a filter, as one passed test with its path as the
+ * title. A plain script with assertions is a real test, and so is a file that cannot be found.
+ */
+export function isFileWithoutTests(title: string, checkout: Checkout): boolean {
+  const source = SCRIPT.test(title) && TEST_PATH.test(title) ? checkout.read(title) : undefined;
+  return source !== undefined && (source.includes('node:test') || !CHECK.test(source));
 }
 
 const RESULT = /^( *)([✔✖﹣⚠▶]) (.*?)(?: \([\d.]+ms\)( # .*)?)?$/;
@@ -24,8 +32,6 @@ export class NodeSpecFormat implements Format {
   #emptyFiles = 0;
   /** The values of the summary lines so far. */
   #summary: number[] = [];
-  /** Failures are listed again after the summary. */
-  #isRepeating = false;
 
   constructor(context: FormatContext) {
     this.#context = context;
@@ -36,8 +42,8 @@ export class NodeSpecFormat implements Format {
     if (key === 'tests') this.#summary = [];
     if (key === SUMMARY[this.#summary.length]) this.#summary.push(Number(value));
     if (this.#summary.length === SUMMARY.length) this.#finish();
-    this.#isRepeating = line === '✖ failing tests:' || previous.startsWith('test at ');
-    const result = this.#isRepeating ? null : RESULT.exec(line);
+    // Failures are listed again after the summary, each below its location.
+    const result = previous.startsWith('test at ') ? null : RESULT.exec(line);
     if (result !== null) this.#readResult(result);
     return false;
   }
@@ -51,7 +57,8 @@ export class NodeSpecFormat implements Format {
     const status: TestStatus = directive === undefined ? outcome : 'skipped';
     const name = this.#outline.nameOf(indent, title);
     if (this.#outline.close(indent) === title) this.#parents.add(status, name);
-    else if (indent === 0 && status === 'passed' && isFileWithoutTests(title, this.#context)) this.#emptyFiles += 1;
+    else if (indent === 0 && status === 'passed' && isFileWithoutTests(title, this.#context.checkout))
+      this.#emptyFiles += 1;
     else this.#leaves.add(status, name);
   }
 
@@ -60,10 +67,14 @@ export class NodeSpecFormat implements Format {
     if (suites === 0) this.#leaves.addAll(this.#parents);
     const counts = { passed: Math.max(0, pass - this.#emptyFiles), failed: fail + cancelled, skipped: skipped + todo };
     this.#context.emit('node:test', summarised(counts, this.#leaves));
+    this.#summary = [];
+    this.forget();
+  }
+
+  forget(): void {
     this.#leaves = new Tally();
     this.#parents = new Tally();
     this.#emptyFiles = 0;
-    this.#summary = [];
     this.#outline.close(0);
   }
 }

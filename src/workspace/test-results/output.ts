@@ -1,25 +1,62 @@
 /** Reads test results from the output of a command, which may run several runners in several packages. */
 
+import { CargoFormat } from './cargo.ts';
+import type { Checkout } from './checkout.ts';
 import type { Format, FormatContext } from './format.ts';
+import { GoFormat } from './go.ts';
+import { JestFormat } from './jest.ts';
 import { LineSplitter } from './lines.ts';
+import { MochaFormat } from './mocha.ts';
 import { NodeSpecFormat } from './node-test.ts';
-import { type TestResults, Totals } from './results.ts';
+import { PytestFormat } from './pytest.ts';
+import { type TestResults, type TestRun, Totals, totalOf } from './results.ts';
 import { SummaryFormat } from './summaries.ts';
 import { TapFormat } from './tap.ts';
+import { UnittestFormat } from './unittest.ts';
+import { VitestFormat } from './vitest.ts';
 
-const FORMATS = [TapFormat, NodeSpecFormat, SummaryFormat];
+const FORMATS = [
+  MochaFormat,
+  TapFormat,
+  GoFormat,
+  CargoFormat,
+  PytestFormat,
+  VitestFormat,
+  NodeSpecFormat,
+  JestFormat,
+  UnittestFormat,
+  SummaryFormat,
+];
 
+/** npm and pnpm print this before a script. */
+const SCRIPT_BANNER = /^> ((?:@[^\s/]+\/)?[^\s@]+)@\S* \S+(?: \S+)?$/;
+/** The lines of a task carry a prefix, which these lines announce: pnpm, turbo, lerna. */
+const PNPM_START = /^(\S+) (\S+)\$ /;
+const TURBO_START = /^(([^\s:]+):\S+): cache (?:miss|hit|bypass)/;
+const LERNA_START = /^(([^\s:]+)): (?:> \2@|\$ )/;
+const PREFIX = /^(\S+|\S+ \S+):(?: |$)/;
+/** Yarn and concurrently, and the log levels of Maven. Not the workers of pytest-xdist, nor a time. */
+const BRACKETS = /^\[((?!gw\d)[@A-Za-z][\w@./:-]*|\d{1,2})\]:?(?: |$)/;
+const MAX_CHANNELS = 2000;
+
+/** The success of a runner that is not read here, such as Playwright, AVA, Bun, Deno, nextest, Jasmine or CTest. */
+const OTHER_RUNNER =
+  /^(?! *Test (?:Files|Suites)).*?(?:\b[1-9]\d* (?:(?:tests? )?pass(?:ed)?\b|(?:spec|test)s?, 0 failures)|100% tests passed)/;
+
+/** Takes linear time. Memory is bounded by the limits on lines, names and packages. */
 export class TestOutputReader {
+  readonly #checkout: Checkout;
   readonly #totals = new Totals();
-  readonly #lines = new LineSplitter((line) => this.#read(line));
-  readonly #formats: Format[];
-  readonly #root: string;
-  #previous = '';
+  readonly #lines = new LineSplitter((line) => this.#read(this.#checkout.relative(line)));
+  readonly #unprefixed: Channel;
+  /** By prefix. */
+  readonly #channels = new Map<string, Channel>();
+  #ownPackage: { readonly name: unknown } | undefined;
+  #hasOtherRunner = false;
 
-  constructor(root: string) {
-    const context: FormatContext = { emit: (runner, run) => this.#totals.add(runner, run), isTestScript: () => false };
-    this.#formats = FORMATS.map((Reader) => new Reader(context));
-    this.#root = root;
+  constructor(checkout: Checkout) {
+    this.#checkout = checkout;
+    this.#unprefixed = new Channel(this.#totals, { checkout, dropsBlankLines: false }, '');
   }
 
   write(text: string): void {
@@ -29,13 +66,74 @@ export class TestOutputReader {
   /** Undefined if the output is not that of a known runner. */
   end(): TestResults | undefined {
     this.#lines.end();
-    for (const format of this.#formats) format.end?.();
-    return this.#totals.results;
+    for (const channel of [this.#unprefixed, ...this.#channels.values()]) channel.end();
+    const { results } = this.#totals;
+    return results !== undefined && totalOf(results.counts) === 0 && this.#hasOtherRunner ? undefined : results;
   }
 
-  #read(raw: string): void {
-    const line = raw.replaceAll(`${this.#root}/`, '');
-    this.#formats.some((format) => format.read(line, this.#previous));
+  #read(line: string): void {
+    this.#hasOtherRunner ||= OTHER_RUNNER.test(line);
+    this.#openChannel(line);
+    const prefix = BRACKETS.exec(line) ?? PREFIX.exec(line);
+    const channel = this.#channels.get(prefix?.[1] ?? '');
+    if (channel !== undefined) return channel.read(line.slice(prefix?.[0].length));
+    const name = SCRIPT_BANNER.exec(line)?.[1];
+    if (name !== undefined) {
+      this.#ownPackage ??= { name: this.#checkout.packageName() };
+      this.#unprefixed.enter(name === this.#ownPackage.name ? '' : name);
+    }
+    this.#unprefixed.read(line);
+  }
+
+  #openChannel(line: string): void {
+    const pnpm = PNPM_START.exec(line);
+    const [, announced, name] = TURBO_START.exec(line) ?? LERNA_START.exec(line) ?? [];
+    const prefix = pnpm === null ? (announced ?? BRACKETS.exec(line)?.[1]) : `${pnpm[1]} ${pnpm[2]}`;
+    if (prefix === undefined || this.#channels.has(prefix) || this.#channels.size >= MAX_CHANNELS) return;
+    const scope = pnpm?.[1] ?? name ?? prefix;
+    const context = { checkout: this.#checkout, dropsBlankLines: pnpm !== null };
+    // Neither the top nor a position in the command identifies a package.
+    this.#channels.set(prefix, new Channel(this.#totals, context, /^(?:\.|\d+)$/.test(scope) ? '' : scope));
+  }
+}
+
+/** The lines with one prefix, which come from processes that run one after another. */
+class Channel {
+  readonly #formats: readonly Format[];
+  /** The package that qualifies names. */
+  #scope: string;
+  /** The format whose run is in progress. */
+  #owner: Format | undefined;
+  #previous = '';
+
+  constructor(totals: Totals, context: Omit<FormatContext, 'emit'>, scope: string) {
+    this.#scope = scope;
+    this.#formats = FORMATS.map((Reader) => {
+      const emit = (runner: string, run: TestRun): void => {
+        totals.add(runner, run, this.#scope);
+        if (totalOf(run.counts) === 0) return;
+        for (const other of this.#formats) if (other !== format) other.forget?.();
+      };
+      const format: Format = new Reader({ ...context, emit });
+      return format;
+    });
+  }
+
+  read(line: string): void {
+    const [owner, previous] = [this.#owner, this.#previous];
     this.#previous = line;
+    if (owner?.read(line, previous)) return;
+    this.#owner = this.#formats.find((format) => format !== owner && format.read(line, previous));
+  }
+
+  /** Starts the script of a package, unless a test has started it. */
+  enter(scope: string): void {
+    if (this.#owner !== undefined || scope === this.#scope) return;
+    this.end();
+    this.#scope = scope;
+  }
+
+  end(): void {
+    for (const format of this.#formats) format.end?.();
   }
 }

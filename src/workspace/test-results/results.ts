@@ -1,15 +1,15 @@
 /** What a run of `verify` says about its tests. */
 
-export type TestStatus = 'passed' | 'failed' | 'skipped';
+import type { TestCounts } from '../../tasks/evidence.ts';
 
-export type TestCounts = Readonly<Record<TestStatus, number>>;
+export type TestStatus = keyof TestCounts;
 
-export const STATUSES: readonly TestStatus[] = ['passed', 'failed', 'skipped'];
+const STATUSES: readonly TestStatus[] = ['passed', 'failed', 'skipped'];
 
 export interface TestResults {
   /** Sums over all runners. Tests that are to do or expected to fail are skipped; errors are failures. */
   readonly counts: TestCounts;
-  /** In order of first appearance, such as `vitest`. */
+  /** Such as `vitest`, in alphabetical order. Those that found no test are listed only if none found any. */
   readonly runners: readonly string[];
   /**
    * In order of appearance, which can differ between runs. A list may be partial, and has a name once for every test
@@ -20,7 +20,7 @@ export interface TestResults {
   readonly isNamed: boolean;
 }
 
-export interface NamedTest {
+interface NamedTest {
   readonly status: TestStatus;
   readonly name: string;
 }
@@ -32,14 +32,14 @@ export const SEPARATOR = ' > ';
 const MAX_NAMES = 100_000;
 const MAX_NAME_CHARS = 500;
 
+export function totalOf({ passed, failed, skipped }: TestCounts): number {
+  return passed + failed + skipped;
+}
+
 /** Counts tests, and keeps a bounded number of their names. */
 export class Tally {
   readonly counts: Record<TestStatus, number> = { passed: 0, failed: 0, skipped: 0 };
   readonly tests: NamedTest[] = [];
-
-  get total(): number {
-    return this.counts.passed + this.counts.failed + this.counts.skipped;
-  }
 
   add(status: TestStatus, name: string): void {
     this.counts[status] += 1;
@@ -76,20 +76,22 @@ export function summarised(counts: Partial<TestCounts>, seen = new Tally()): Tes
 export class Totals {
   readonly #tally = new Tally();
   readonly #runners = new Set<string>();
+  readonly #emptyRunners = new Set<string>();
 
   /** `scope`: the package that qualifies the names, or empty. */
   add(runner: string, run: TestRun, scope = ''): void {
-    this.#runners.add(runner);
+    (totalOf(run.counts) > 0 ? this.#runners : this.#emptyRunners).add(runner);
     this.#tally.addAll(run, scope === '' ? '' : scope + SEPARATOR);
   }
 
   /** Undefined if no run was added. */
   get results(): TestResults | undefined {
-    if (this.#runners.size === 0) return undefined;
+    const runners = [...(this.#runners.size > 0 ? this.#runners : this.#emptyRunners)].sort();
+    if (runners.length === 0) return undefined;
     const { counts, tests } = this.#tally;
     const named = (wanted: TestStatus) => tests.filter(({ status }) => status === wanted).map(({ name }) => name);
     const names = { passed: named('passed'), failed: named('failed'), skipped: named('skipped') };
     const isNamed = names.passed.length === counts.passed;
-    return { counts: { ...counts }, runners: [...this.#runners], isNamed, ...(tests.length > 0 && { names }) };
+    return { counts: { ...counts }, runners, isNamed, ...(tests.length > 0 && { names }) };
   }
 }

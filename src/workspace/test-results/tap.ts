@@ -4,7 +4,8 @@ import { type Format, type FormatContext, Outline } from './format.ts';
 import { isFileWithoutTests } from './node-test.ts';
 import { Tally, type TestStatus } from './results.ts';
 
-const POINT = /^( *)(not )?ok(?: (\d+))?(?: -)?(?: (.*))?$/;
+/** Without tabs, because go test prints "ok", a tab and a package. */
+const POINT = /^( *)(not )?ok(?: (\d+))?(?: -)?(?: ([^\t]*))?$/;
 const PLAN = /^1\.\.(\d+)(?: *#.*)?$/;
 /** A `#` in a description is escaped, but not by every producer. */
 const DIRECTIVE = /(?:^| )# *(?:(skip|todo)|time=)/i;
@@ -39,16 +40,16 @@ export class TapFormat implements Format {
 
   read(line: string, previous: string): boolean {
     if (this.#readYaml(line, previous)) return true;
-    this.#countPoint();
+    this.#addPoint();
     // After a leading plan, subtests of the last test point may follow it.
-    if (this.#planned === this.#points && /^[^ }]/.test(line) && !POINT.test(line)) this.end();
+    if (this.#planned === this.#points && !/^[ }]/.test(line)) this.end();
     const point = POINT.exec(line);
     const plan = PLAN.exec(line);
     const subtest = /^( *)# Subtest: (.*)$/.exec(line);
     if (point !== null) this.#readPoint(point);
     else if (plan !== null) this.#readPlan(Number(plan[1]));
     else if (subtest !== null) this.#outline.open(subtest[1]?.length ?? 0, unescaped(subtest[2] ?? ''));
-    else if (line.startsWith('Bail out!')) this.#tally.add('failed', line);
+    else if (line.startsWith('Bail out!')) this.error ??= `the run was aborted: ${line}`;
     else if (/^TAP version \d+$/.test(line)) {
       this.end();
       this.#hasVersion = true;
@@ -57,7 +58,7 @@ export class TapFormat implements Format {
   }
 
   end(): void {
-    this.#countPoint();
+    this.#addPoint();
     const isComplete = this.#planned === this.#points;
     if (this.#planned !== undefined && !isComplete) {
       this.error ??= `it plans ${this.#planned} tests but has ${this.#points}`;
@@ -88,14 +89,15 @@ export class TapFormat implements Format {
 
   #readPlan(planned: number): void {
     if (this.#planned !== undefined) this.end();
+    // Without a header, a plan that does not fit the lines before it starts a new stream.
+    if (!this.#hasVersion && this.#points > 0 && this.#points !== planned) this.end();
     this.#planned = planned;
     if (this.#points > 0) this.end();
   }
 
   #readPoint([, { length: indent } = '', not, number, rest = '']: RegExpExecArray): void {
-    // Numbers are optional, but go test prints "ok" and a package.
-    if (number === undefined && rest.includes('\t')) return;
-    if (indent === 0) this.#points += 1;
+    if (indent === 0) this.#count(number);
+    else if (!this.#hasVersion && this.#planned === undefined) return;
     const directive = DIRECTIVE.exec(rest);
     const opensBlock = rest.endsWith(' {') && directive !== null;
     const title = unescaped(rest.slice(0, directive?.index).trim()) || `test ${number ?? this.#points}`;
@@ -106,12 +108,19 @@ export class TapFormat implements Format {
     else this.#outline.close(indent);
   }
 
-  #countPoint(): void {
+  /** Text before a stream may look like a test point, so number 1 starts a stream unless a header has. */
+  #count(number: string | undefined): void {
+    if (number === '1' && this.#points > 0 && !this.#hasVersion && this.#planned === undefined) this.end();
+    this.#points += 1;
+  }
+
+  #addPoint(): void {
     const point = this.#point;
     this.#point = undefined;
     if (point === undefined || point.isSuite) return;
     const mayBeFile = this.#isNode && point.indent === 0 && point.status === 'passed';
-    if (!mayBeFile || !isFileWithoutTests(point.title, this.#context)) this.#tally.add(point.status, point.name);
+    if (!mayBeFile || !isFileWithoutTests(point.title, this.#context.checkout))
+      this.#tally.add(point.status, point.name);
   }
 }
 

@@ -1,0 +1,85 @@
+/** JUnit XML. It has no single schema; this reads the `testcase` elements that all of its dialects share. */
+
+import sax from 'sax';
+import type { Checkout } from './checkout.ts';
+import { isFileWithoutTests } from './node-test.ts';
+import { SEPARATOR, Tally, type TestRun, type TestStatus } from './results.ts';
+
+// The default of 64 KiB rejects a long failure message, which runners put in an attribute.
+Object.assign(sax, { MAX_BUFFER_LENGTH: 16 * 1024 * 1024 });
+
+const MAX_DEPTH = 100;
+
+type Attributes = Readonly<Record<string, string | undefined>>;
+
+/** Does not expand entities that a document declares, or load anything that it refers to. */
+export class JunitReader {
+  readonly #checkout: Checkout;
+  readonly #parser = sax.parser(true);
+  readonly #tally = new Tally();
+  /** The open elements, with the name of each that is a suite. */
+  readonly #open: { readonly tag: string; readonly suite: string | undefined }[] = [];
+  #test: { readonly attributes: Attributes; status: TestStatus } | undefined;
+  #hasRoot = false;
+
+  constructor(checkout: Checkout) {
+    this.#checkout = checkout;
+    this.#parser.onerror = ({ message }) => this.#fail(message.split('\n')[0] ?? '');
+    this.#parser.onopentag = ({ name, attributes }) => this.#start(localName(name), attributes as Attributes);
+    this.#parser.onclosetag = () => this.#finish();
+  }
+
+  /** @throws SyntaxError with the line and the cause. */
+  write(text: string): void {
+    this.#parser.write(text);
+  }
+
+  /** @throws SyntaxError if the document is incomplete. */
+  end(): TestRun {
+    if (!this.#hasRoot) this.#fail('no <testsuites> or <testsuite> element');
+    this.#parser.close();
+    return this.#tally;
+  }
+
+  #fail(cause: string): never {
+    throw new SyntaxError(`invalid JUnit XML in line ${this.#parser.line + 1}: ${cause}`);
+  }
+
+  #start(tag: string, attributes: Attributes): void {
+    if (this.#open.length === 0 && tag !== 'testsuites' && tag !== 'testsuite') {
+      this.#fail(`expected <testsuites> or <testsuite>, got <${tag}>`);
+    }
+    if (this.#open.length === MAX_DEPTH) this.#fail(`more than ${MAX_DEPTH} nested elements`);
+    this.#hasRoot = true;
+    this.#readStatus(tag, attributes);
+    this.#open.push({ tag, suite: tag === 'testsuite' ? attributes.name : undefined });
+  }
+
+  #readStatus(tag: string, attributes: Attributes): void {
+    if (tag === 'testcase') {
+      // GoogleTest and CTest
+      const isSkipped = attributes.status === 'notrun' || attributes.status === 'disabled';
+      this.#test = { attributes, status: isSkipped ? 'skipped' : 'passed' };
+    } else if (this.#test !== undefined && this.#open.at(-1)?.tag === 'testcase') {
+      if (tag === 'failure' || tag === 'error') this.#test.status = 'failed';
+      else if (tag === 'skipped' && this.#test.status === 'passed') this.#test.status = 'skipped';
+    }
+  }
+
+  #finish(): void {
+    if (this.#open.pop()?.tag !== 'testcase' || this.#test === undefined) return;
+    const { attributes, status } = this.#test;
+    this.#test = undefined;
+    const { classname = '', file = '', name = '' } = attributes;
+    // node:test gives every test the class "test", and nests suites instead.
+    const isNode = classname === 'test';
+    if (isNode && status === 'passed' && isFileWithoutTests(this.#checkout.relative(name), this.#checkout)) return;
+    const suites = isNode || classname === '' ? this.#open.map(({ suite = '' }) => suite) : [classname];
+    const parts = [file, ...suites, name].map((part) => this.#checkout.relative(part).replaceAll(/\s+/g, ' ').trim());
+    this.#tally.add(status, parts.filter((part, index) => part !== '' && part !== parts[index - 1]).join(SEPARATOR));
+  }
+}
+
+function localName(name: string): string {
+  return name.slice(name.indexOf(':') + 1);
+}

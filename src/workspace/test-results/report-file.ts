@@ -1,0 +1,64 @@
+/** Reads one report file, in JUnit XML or TAP. */
+
+import { createReadStream } from 'node:fs';
+import { TextDecoder } from 'node:util';
+import type { Checkout } from './checkout.ts';
+import { JunitReader } from './junit.ts';
+import { LineSplitter } from './lines.ts';
+import { Tally, type TestRun } from './results.ts';
+import { TapFormat } from './tap.ts';
+
+interface ReportReader {
+  write(text: string): void;
+  end(): TestRun;
+}
+
+/** The content decides the format. @throws SyntaxError if it is malformed, and the errors of reading a file. */
+export async function readReportFile(
+  path: string,
+  checkout: Checkout,
+  signal?: AbortSignal,
+): Promise<{ readonly format: string; readonly run: TestRun }> {
+  let decoder: TextDecoder | undefined;
+  let reader: ReportReader | undefined;
+  for await (const chunk of createReadStream(path, { signal })) {
+    decoder ??= decoderFor(chunk);
+    const text = decoder.decode(chunk, { stream: true });
+    if (reader === undefined && text.trim() === '') continue;
+    reader ??= text.trimStart().startsWith('<') ? new JunitReader(checkout) : tapReader(checkout);
+    reader.write(text);
+  }
+  if (reader === undefined) throw new SyntaxError('the file is empty');
+  return { format: reader instanceof JunitReader ? 'JUnit XML' : 'TAP', run: reader.end() };
+}
+
+function decoderFor(start: Buffer): TextDecoder {
+  if ((start[0] === 0xff && start[1] === 0xfe) || start[1] === 0) return new TextDecoder('utf-16le');
+  if ((start[0] === 0xfe && start[1] === 0xff) || start[0] === 0) return new TextDecoder('utf-16be');
+  const isLatin = /^<\?xml[^>]*encoding=["'](?:iso-8859-1|windows-1252)["']/i.test(start.toString('latin1', 0, 200));
+  return new TextDecoder(isLatin ? 'latin1' : 'utf-8');
+}
+
+function tapReader(checkout: Checkout): ReportReader {
+  let tally: Tally | undefined;
+  const emit = (_: string, run: TestRun): void => {
+    tally ??= new Tally();
+    tally.addAll(run);
+  };
+  const format = new TapFormat({ checkout, dropsBlankLines: false, emit });
+  let previous = '';
+  const lines = new LineSplitter((line) => {
+    format.read(checkout.relative(line), previous);
+    previous = line;
+  });
+  return {
+    write: (text) => lines.write(text),
+    end: () => {
+      lines.end();
+      format.end();
+      if (format.error !== undefined) throw new SyntaxError(`invalid TAP: ${format.error}`);
+      if (tally === undefined) throw new SyntaxError('it is neither JUnit XML nor TAP');
+      return tally;
+    },
+  };
+}

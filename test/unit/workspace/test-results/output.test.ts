@@ -1,0 +1,130 @@
+import { readdirSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { OUTPUT, recorded, resultsOf } from './recorded.ts';
+
+const NAMES = readdirSync(OUTPUT)
+  .map((file) => file.replace(/\.txt$/, ''))
+  .filter((name) => !name.startsWith('report-'));
+
+/** Passed, failed and skipped tests of the projects in projects.sh. The first pattern that matches a recording applies. */
+const COUNTS: readonly (readonly [RegExp, string])[] = [
+  [/-no-files$|-blank-file$|^npm-(?:init|no-script)$|-collect-only$/, '0 0 0'],
+  [/^(?:node20|vitest|jest)-filtered$/, '0 0 4'],
+  [/-filtered$/, '0 0 0'],
+  [/-build-failed$/, '0 1 0'],
+  [/^go(?:-cached)?$/, '2 0 0'],
+  [/^go-failed$/, '1 2 0'],
+  [/^go-.*-failed$/, '2 2 1'],
+  [/^go-.*-skipped$/, '0 0 5'],
+  [/^go-/, '4 0 1'],
+  [/^cargo-skipped$/, '0 0 3'],
+  [/^npm-workspaces-skipped$/, '0 0 16'],
+  [/^(?:npm-workspaces|pnpm-recursive|turbo|yarn-workspaces|concurrently)$/, '12 0 4'],
+  [/^several-runners$/, '10 0 3'],
+  [/-subtests$/, '3 0 2'],
+  [/^pytest-marks$/, '2 0 1'],
+  [/-skipped$/, '0 0 4'],
+  [/-failed$/, '2 1 1'],
+  [/./, '3 0 1'],
+];
+
+const countsOf = (output: string): string => Object.values(resultsOf(output)?.counts ?? {}).join(' ');
+
+describe('recorded output', () => {
+  test.each(NAMES)('%s', (name) => {
+    const output = recorded(name);
+    expect(countsOf(output)).toBe(COUNTS.find(([pattern]) => pattern.test(name))?.[1]);
+    expect(resultsOf(output.replaceAll('\n', '\r\n'), 7)).toEqual(resultsOf(output));
+  });
+
+  const inSuites = ['math > adds', 'math > division > rounds #1 (down)', 'trims'];
+  const inFiles = (extension: string) =>
+    inSuites.map((name) => `test/${name === 'trims' ? 'text' : 'math'}.test.${extension} > ${name}`);
+  const python = ['test_adds', 'test_rounds', 'test_trims'];
+  const go = ['math > TestAdds', 'math > TestDivision', 'math > TestDivision/rounds_down', 'text > TestTrims'];
+
+  test.each([
+    { of: ['node20-tap-noise', 'node22-tap', 'node20-spec', 'node24-spec-noise', 'mocha-colour'], passed: inSuites },
+    { of: ['node20-tap-subtests', 'node24-spec-subtests'], passed: ['parent', 'parent > child', 'parent > child'] },
+    { of: ['vitest-verbose-noise', 'vitest-tap', 'vitest-tap-flat'], passed: inFiles('mjs') },
+    { of: ['jest-verbose-noise', 'jest-colour'], passed: inFiles('js') },
+    { of: ['pytest-verbose', 'pytest-colour'], passed: python.map((name) => `tests/test_math.py::TestMath::${name}`) },
+    { of: ['unittest-verbose-noise'], passed: python.map((name) => `tests.test_math.TestMath.${name}`) },
+    { of: ['cargo-noise'], passed: ['src/lib.rs - add', 'src/lib.rs > tests::adds', 'tests/division.rs > rounds'] },
+    { of: ['go-verbose-noise', 'go-json'], passed: go.map((name) => `example.com/calc/${name}`) },
+    { of: ['go', 'go-cached'], passed: ['example.com/calc/math', 'example.com/calc/text'] },
+  ])('$of names every passed test', ({ of, passed }) => {
+    for (const name of of) {
+      const results = resultsOf(recorded(name));
+      expect([name, results?.isNamed, results?.names?.passed.toSorted()]).toEqual([name, true, passed]);
+    }
+  });
+
+  test.each(NAMES.filter((name) => name.endsWith('-failed')))('%s names the failure', (name) => {
+    expect(resultsOf(recorded(name))?.names?.failed).toContainEqual(expect.stringMatching(/rounds|broken/));
+  });
+
+  test.each(['vitest', 'jest', 'mocha-noise', 'pytest', 'unittest', 'cargo-quiet', 'turbo'])(
+    '%s does not name every test',
+    (name) => expect(resultsOf(recorded(name))?.isNamed).toBe(false),
+  );
+
+  test.each([
+    ['npm-workspaces', 'mocha > math > adds'],
+    ['turbo', 'mocha > math > adds'],
+    ['pnpm-recursive', 'packages/mocha > math > adds'],
+  ])('%s puts the package before a name', (name, expected) => {
+    expect(resultsOf(recorded(name))?.names?.passed).toContain(expected);
+  });
+
+  test('the counts of any two runners in a row add up', () => {
+    const runs = NAMES.filter((name) => !/noise|colour|skipped|filtered|blank|^npm-|^pnpm|^turbo/.test(name));
+    const read = (output: string) => Object.values<number>({ ...resultsOf(output)?.counts });
+    const all = runs.map((name) => ({ name, output: recorded(name), counts: read(recorded(name)) }));
+    const wrong = all.flatMap((a) =>
+      all
+        .filter((b) => `${read(a.output + b.output)}` !== `${a.counts.map((n, index) => n + (b.counts[index] ?? 0))}`)
+        .map((b) => `${a.name}, ${b.name}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+});
+
+test.each([
+  ['rspec', '17 examples, 2 failures, 1 pending', '14 2 1'],
+  ['rspec', '0 examples, 0 failures', '0 0 0'],
+  ['minitest', '9 runs, 20 assertions, 1 failures, 2 errors, 3 skips', '3 3 3'],
+  ['phpunit', 'OK (10 tests, 29 assertions)', '10 0 0'],
+  ['phpunit', 'Tests: 20, Assertions: 287, Failures: 1, Warnings: 4, Skipped: 2, Incomplete: 1.', '16 1 3'],
+  ['phpunit', 'No tests executed!', '0 0 0'],
+  [
+    'maven',
+    '[INFO] Tests run: 6, Failures: 0, Errors: 0, Skipped: 1, Time elapsed: 0.068 s -- in a.ATest\n' +
+      '[WARNING] Tests run: 6, Failures: 0, Errors: 0, Skipped: 1\n[INFO] No tests to run.',
+    '5 0 1',
+  ],
+  ['dotnet', 'Passed!  - Failed:     0, Passed:     3, Skipped:     1, Total:     4, Duration: 3 ms', '3 0 1'],
+  ['dotnet', 'No test is available in /app/a.dll. Make sure that', '0 0 0'],
+  ['playwright', 'Error: No tests found', '0 0 0'],
+  ['ctest', 'No tests were found!!!', '0 0 0'],
+])('%s: %s', (runner, output, counts) => {
+  expect([resultsOf(output)?.runners, countsOf(output)]).toEqual([[runner], counts]);
+});
+
+test.each([
+  ['nothing', ''],
+  ['a linter', 'Checked 40 files in 909ms. No fixes applied.\n0 errors in 1.25s'],
+  ['a script that says ok', 'ok\nok 1 step\n✔ built (12ms)\nPASS\n{"Action":"pass"'],
+  ['a message inside a sentence', 'warning: No tests found in the cache'],
+  ['an unknown runner after one without tests', 'No tests found, exiting with code 0\n  3 tests passed'],
+])('%s is judged by its exit code', (_, output) => expect(resultsOf(output)).toBeUndefined());
+
+test('tests beyond the limit of names are counted', () => {
+  const points = Array.from({ length: 100_001 }, (_, index) => `ok ${index + 1}\n`).join('');
+  const results = resultsOf(`1..100001\n${points}`, 65_536);
+  expect([results?.counts.passed, results?.names?.passed.length, results?.isNamed]).toEqual([100_001, 100_000, false]);
+});
+
+test('a line of 20 MB does not hide the results after it', () => {
+  expect(countsOf(`${'x'.repeat(20_000_000)}\n${recorded('vitest')}`)).toBe('3 0 1');
+});
