@@ -40,7 +40,7 @@ const PER_TASK = /\b(?:TASK_ID|TASK_ATTEMPT|FENCE)\b/;
 const WAIT: PolicyStep = { kind: 'wait' };
 
 /**
- * Batches whatever waits, halves a batch that fails, and rejects work that fails twice alone on a base that passes. The
+ * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that passes. The
  * size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial queue
  * costs. Nothing here is replicated: a new holder starts with a new policy.
  */
@@ -96,7 +96,7 @@ export class MergePolicy {
     const group = groupOf(first);
     const pool = queue.requests.filter((one) => (isWaiting(one) || one.status === 'standby') && groupOf(one) === group);
     const isAlike = (trial: Trial | undefined): boolean =>
-      trial !== undefined && this.#failsAlike(base.failure, trial.failure);
+      trial !== undefined && !isLoss(trial) && this.#failsAlike(base.failure, trial.failure);
     const aloneOf = (request: RequestView): Trial | undefined => this.#trials.get(keyOf([request]));
     const all = withinLimit(pool);
     const alike = pool.filter((one) =>
@@ -117,6 +117,8 @@ export class MergePolicy {
     if (untried !== undefined || alone === undefined) return verify(untried ?? [first]);
     // So may the failure of the base.
     if (base.count < 2) return { kind: 'verify', batch: batchOf(first, []) };
+    // It makes the base pass, so other work cannot help it.
+    if (isLoss(alone)) return { kind: 'reject', request: first, rejection: { ...alone.failure, head: queue.head } };
     const code = isAlike(alone) ? 'BASE_FAILING' : alone.failure.code;
     return { kind: 'reject', request: first, rejection: { ...alone.failure, code, head: queue.head, isBaseRed: true } };
   }
@@ -156,7 +158,8 @@ export class MergePolicy {
     this.#moveTo(head);
     this.#window = Math.min(MAX_MERGE_BATCH, Math.ceil(this.#window * GROWTH));
     if (stacked[0] !== undefined) this.#bases.set(groupOf(stacked[0]), 'passed');
-    if (trial === undefined) return;
+    // The tests that the batch lost may be those that the merged work was allowed to lose.
+    if (trial === undefined || isLoss(trial)) return;
     // The rest on the new head has the same files as the batch that failed.
     this.#suspects = rest;
     this.#trials.set(keyOf(rest), trial);
@@ -180,6 +183,10 @@ export function isWaiting({ status }: RequestView): boolean {
 function waitingIn({ requests }: QueueView): readonly RequestView[] {
   const waiting = requests.filter(isWaiting);
   return [...waiting.filter(({ rejection }) => !rejection), ...waiting.filter(({ rejection }) => rejection)];
+}
+
+function isLoss({ failure }: Trial): boolean {
+  return failure.code === 'TESTS_LOST';
 }
 
 function isSame(known: RequestView, current: RequestView): boolean {
@@ -214,8 +221,19 @@ function isPerTask({ worktree: { setup = '', verify: command = '' } }: CheckedTa
 
 /** Equal for tasks that may share a batch. */
 function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string } }): string {
-  const { batch, directory, history = 'linear', remote, setup, verify: command } = task.worktree;
+  const { batch, directory, history = 'linear', remote, setup, testReport, verify: command } = task.worktree;
   const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
   const own = isPerTask(task) ? task.taskId : undefined;
-  return JSON.stringify([setup, command, directory, variables, batch, history, remote, task.work.onto, own]);
+  return JSON.stringify([
+    setup,
+    command,
+    directory,
+    variables,
+    batch,
+    history,
+    remote,
+    task.work.onto,
+    own,
+    testReport,
+  ]);
 }

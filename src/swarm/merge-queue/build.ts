@@ -4,9 +4,10 @@ import type { Batch } from '../../tasks/merge-policy.ts';
 import type { RequestView } from '../../tasks/queue-view.ts';
 import { lineOf } from './back-off.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+import { type ComparedOutcome, TestCheck } from './test-check.ts';
 
 /** `error`: no work is to blame. `empty`: nothing could be stacked. */
-type BuildEnd = CheckOutcome | { readonly kind: 'error'; readonly error: unknown } | { readonly kind: 'empty' };
+type BuildEnd = ComparedOutcome | { readonly kind: 'error'; readonly error: unknown } | { readonly kind: 'empty' };
 
 interface BuildOrder {
   readonly workspace: MergeWorkspace;
@@ -69,13 +70,29 @@ export class Build {
     }
   }
 
-  /** Starts the verification, unless the build has already ended. */
-  verify(onOutput: (text: string) => void): void {
+  /** Starts the verification, unless the build has already ended. `ahead`: the builds that it is stacked on. */
+  verify(onOutput: (text: string) => void, ahead: readonly Build[]): void {
     if (this.#candidate === undefined || this.#end !== undefined) return;
-    this.#done = this.#candidate.verify({ signal: this.#signal, onOutput }).then(
-      (outcome) => this.#finish(outcome),
-      (error: unknown) => this.#finish(this.#endOf(error)),
-    );
+    this.#done = this.#candidate
+      .verify({ signal: this.#signal, onOutput })
+      .then((outcome) => this.#compare(outcome, { ahead, onOutput }))
+      .then(
+        (outcome) => this.#finish(outcome),
+        (error: unknown) => this.#finish(this.#endOf(error)),
+      );
+  }
+
+  /** The test results of its parent are known when the builds ahead have passed. Otherwise this build is aborted. */
+  async #compare(
+    outcome: CheckOutcome,
+    { ahead, onOutput }: { readonly ahead: readonly Build[]; onOutput(text: string): void },
+  ): Promise<ComparedOutcome> {
+    const signal = this.#signal;
+    this.#candidate?.release();
+    if (outcome.kind === 'passed' && ahead.length > 0) await untilPassed(ahead, signal);
+    const batch = { ...this.batch, requests: this.stacked };
+    const check = new TestCheck({ batch, onOutput, parent: this.parent, signal, workspace: this.#workspace });
+    return check.conclude(this.commit, outcome);
   }
 
   /** Ends its commands, and frees its checkout. */
@@ -101,4 +118,18 @@ export class Build {
     if (requests.length === 0) return { kind: 'empty' };
     return { kind: 'failed', failure: { code: 'MERGE_FAILED', reason: lineOf(error), output: '' } };
   }
+}
+
+/** Stays pending if one of the builds fails. @throws SwarmError STOPPED after `signal`. */
+function untilPassed(builds: readonly Build[], signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => reject(new SwarmError('STOPPED', 'the build was aborted'));
+    if (signal.aborted) return stop();
+    signal.addEventListener('abort', stop, { once: true });
+    void Promise.all(builds.map(({ done }) => done)).then(() => {
+      if (builds.some(({ end }) => end?.kind === 'failed' || end?.kind === 'error')) return;
+      signal.removeEventListener('abort', stop);
+      resolve();
+    });
+  });
 }

@@ -3,6 +3,8 @@
  * exclude each other with the `merge` reservation, read the result from its branch, and expect merge commits there.
  */
 import { SwarmError } from '../../protocol/errors.ts';
+import { present } from '../../protocol/present.ts';
+import type { Batch } from '../../tasks/merge-policy.ts';
 import type { CheckedTask, RequestView } from '../../tasks/queue-view.ts';
 import { moveForward } from '../../workspace/branches.ts';
 import { commitOf, type RunPlace, resultBranch } from '../../workspace/place.ts';
@@ -11,6 +13,7 @@ import { followHead, readResultTip } from '../../workspace/result-branch.ts';
 import type { MergeLock } from '../worker/merge-lock.ts';
 import type { MergeVerdict, Submission } from './merger.ts';
 import type { Candidate, MergeWorkspace } from './port.ts';
+import { TestCheck } from './test-check.ts';
 
 interface DirectMerge {
   readonly task: CheckedTask;
@@ -34,12 +37,13 @@ export async function mergeDirectly(place: RunPlace, merge: DirectMerge): Promis
     work: submission.requested,
     outcome: submission.work,
   };
+  const batch = { task: request, requests: [request], ...present({ onto: request.work.onto }) };
   const held = await mergeLock.take(signal);
   try {
     for (;;) {
       const parent = await readResultTip(place, { ...task.worktree, signal });
-      const candidate = await workspace.stack({ parent, batch: { task: request, requests: [request] }, signal });
-      const verdict = await finish(place, { ...merge, candidate, parent }).finally(() => candidate.release());
+      const candidate = await workspace.stack({ parent, batch, signal });
+      const verdict = await finish(place, { ...merge, batch, candidate, parent }).finally(() => candidate.release());
       if (verdict !== undefined) return verdict;
     }
   } finally {
@@ -50,7 +54,7 @@ export async function mergeDirectly(place: RunPlace, merge: DirectMerge): Promis
 /** Undefined if the result branch has moved since `parent` was read. */
 async function finish(
   place: RunPlace,
-  merge: DirectMerge & { readonly candidate: Candidate; readonly parent: string },
+  merge: DirectMerge & { readonly batch: Batch; readonly candidate: Candidate; readonly parent: string },
 ): Promise<MergeVerdict | undefined> {
   const { candidate, hasComments, onOutput, parent: head, signal, submission, task } = merge;
   const { work } = submission;
@@ -59,7 +63,9 @@ async function finish(
     const reason = `merge conflict in ${conflict.files.join(', ')}`;
     return { kind: 'rejected', work, rejection: { code: 'MERGE_CONFLICT', reason, output: '', head } };
   }
-  const outcome = await candidate.verify({ onOutput, signal });
+  const checked = await candidate.verify({ onOutput, signal });
+  candidate.release();
+  const outcome = await new TestCheck(merge).conclude(candidate.commit, checked);
   if (outcome.kind === 'failed') return { kind: 'rejected', work, rejection: { ...outcome.failure, head } };
   if (await hasComments()) {
     return { kind: 'rejected', work, rejection: { code: 'NEW_COMMENTS', reason: 'new comments', output: '', head } };

@@ -16,6 +16,8 @@ import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';
 import type { MergeWorkspace, QueueReading } from './port.ts';
 
+type Passed = Extract<Build['end'], { readonly kind: 'passed' }>;
+
 export interface DriverOptions {
   readonly workspace: MergeWorkspace;
   /** Batches that are verified concurrently, each on top of the one before. Default: 1. */
@@ -131,7 +133,7 @@ class Driver {
     build.verify((text) => {
       if (batch.requests.length > 0) write(text);
       onOutput?.(text);
-    });
+    }, ahead);
   }
 
   /** Work that conflicts with other work of its batch stays in the queue, because that work may yet be rejected. */
@@ -152,17 +154,22 @@ class Driver {
       const base = { commit: view.head, ...present({ failure: failure?.reason }) };
       if (batch.onto === undefined && batch.task.worktree.verify !== undefined) await this.#hold.report({ base });
       this.#policy.onBase(batch, failure);
-    } else if (end?.kind === 'passed') await this.#decide(build, end.output);
+    } else if (end?.kind === 'passed') await this.#decide(build, end);
     else this.#policy.onFailed(batch, stacked, failure ?? conflictIn([]));
     this.#builds = this.#builds.slice(1);
     if (failure !== undefined) await this.#abortFrom(0);
     if (end?.kind !== 'passed' || stacked.length === 0) await this.#recover(view);
   }
 
-  async #decide({ batch, candidate, commit: to, parent: from, stacked }: Build, output: string): Promise<void> {
+  async #decide(
+    { batch, candidate, commit: to, parent: from, stacked }: Build,
+    { output, parentTests, tests }: Passed,
+  ): Promise<void> {
     const { fence, log, signal } = this.#hold;
     const commits = new Map(candidate?.stacked.map(({ commit, taskId }) => [taskId, commit]));
     const earlier = this.#policy.earlierFailure(stacked);
+    const verified = batch.task.worktree.verify !== undefined;
+    const tree = verified ? await this.#options.workspace.treeOf(to) : undefined;
     await this.#options.workspace.pin(to, { fence: fence.fence, task: batch.task, signal });
     await log.execute({
       kind: 'decide-merge',
@@ -171,7 +178,8 @@ class Driver {
       to,
       tasks: stacked.map(({ index, taskId }) => ({ taskId, index, commit: commits.get(taskId) ?? to })),
       rewritten: candidate?.rewritten ?? [],
-      verified: batch.task.worktree.verify !== undefined,
+      verified,
+      ...present({ tree, tests: tests?.counts, parentTests }),
       output: output.slice(-MAX_NOTE_CHARS),
       ...present({ flaky: earlier?.code === 'MERGE_FAILED' ? undefined : earlier?.reason }),
     });

@@ -19,6 +19,7 @@ import { worktreeOf } from '../../workspace/task-work.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
 import { checkSetup, checkVerify } from './check.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
+import { StoredTestHistory, treeOf } from './test-history.ts';
 
 export interface GitWorkspaceOptions {
   /** Called when the repository is first needed, and again after an error. */
@@ -41,6 +42,7 @@ const MAX_IGNORED = 200;
 
 export class GitWorkspace implements MergeWorkspace {
   readonly isTransient = isTransient;
+  readonly tests: StoredTestHistory;
   readonly #options: GitWorkspaceOptions;
   #place: RunPlace | undefined;
   /** Set once something is pinned. */
@@ -48,6 +50,7 @@ export class GitWorkspace implements MergeWorkspace {
 
   constructor(options: GitWorkspaceOptions) {
     this.#options = options;
+    this.tests = new StoredTestHistory(() => this.#open(), options.environment);
   }
 
   whyUnable({ envFrom = [] }: CheckedTask): string | undefined {
@@ -73,25 +76,31 @@ export class GitWorkspace implements MergeWorkspace {
   async #verify(
     checkout: Worktree,
     { commit, stacked, task }: Stacked & Pick<Batch, 'task'>,
-    options: Parameters<Candidate['verify']>[0],
+    { taskIds = stacked.map(({ taskId }) => taskId), ...options }: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
     const { environment: own, variables, verifyJobs: jobs } = this.#options;
-    const { directory, setup, verify } = task.worktree;
+    const { directory, setup, testReport: report, verify } = task.worktree;
     if (verify === undefined) return { kind: 'passed', output: '' };
     await makeClean(checkout, commit, options);
     const environment = {
       ...taskEnvironment(task, own, checkout),
       ...variables(task),
       TASK_ID: bareId(task.taskId),
-      TASK_IDS: stacked.map(({ taskId }) => bareId(taskId)).join(' '),
+      TASK_IDS: taskIds.map(bareId).join(' '),
       TASK_ATTEMPT: String(task.attempts),
       FENCE: String(task.lease?.fence ?? 0),
     };
     const step = { ...options, environment, ...present({ directory }) };
     const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, step);
     const outcome: CheckOutcome =
-      failure === undefined ? await checkVerify(checkout, verify, { ...step, jobs }) : { kind: 'failed', failure };
+      failure === undefined
+        ? await checkVerify(checkout, verify, { ...step, jobs, ...present({ report }) })
+        : { kind: 'failed', failure };
     return compareWithWorktrees(checkout, stacked, outcome);
+  }
+
+  async treeOf(commit: string): Promise<string> {
+    return treeOf(await this.#open(), commit);
   }
 
   async pin(commit: string, { fence, signal, task }: Options<'pin'>): Promise<void> {

@@ -27,6 +27,37 @@ export type CheckOutcome =
   | { readonly kind: 'passed'; readonly output: string; readonly tests?: TestResults }
   | { readonly kind: 'failed'; readonly failure: Failure; readonly tests?: TestResults };
 
+/** One run of `verify` on a commit that is, or may become, the parent of a batch. */
+export interface VerifyRun {
+  readonly hasPassed: boolean;
+  /** The tasks that it ran for, if the command may depend on them; otherwise empty. */
+  readonly subject: string;
+  readonly tests?: TestResults;
+}
+
+/** The files of `commit` with the commands and variables of `task`. */
+export interface Checked {
+  readonly commit: string;
+  readonly task: CheckedTask;
+}
+
+/** What a machine knows about the tests of commits. It may forget any run. */
+export interface TestHistory {
+  /** Oldest first. */
+  read(checked: Checked): Promise<readonly VerifyRun[]>;
+  add(checked: Checked, run: VerifyRun): Promise<void>;
+  /** False if nothing suggests that `verify` reports tests on this commit. Does not run it. */
+  mayRunTests(checked: Checked, signal: AbortSignal): Promise<boolean>;
+  /**
+   * The names of the user's variables that `verify` does not get, and that the tests or `output` mention. Undefined if it
+   * gets all that can matter.
+   */
+  withheld(
+    checked: Checked,
+    options: { readonly output: string; readonly signal: AbortSignal },
+  ): Promise<readonly string[] | undefined>;
+}
+
 /** Work that is stacked on a parent. Task ids are those of the log. */
 export interface Candidate {
   /** The parent if nothing was stacked. */
@@ -38,19 +69,26 @@ export interface Candidate {
   /** Commits of the result that the candidate replaces. */
   readonly rewritten: readonly Rewrite[];
   /** Runs `setup` and `verify` in a clean checkout. Passes immediately without a `verify`. At most once. */
-  verify(options: { readonly signal: AbortSignal; onOutput(text: string): void }): Promise<CheckOutcome>;
+  verify(options: {
+    readonly signal: AbortSignal;
+    onOutput(text: string): void;
+    /** The value of `TASK_IDS`. Default: the stacked tasks. */
+    readonly taskIds?: readonly string[];
+  }): Promise<CheckOutcome>;
   /** Frees its checkout. Repeatable. */
   release(): void;
 }
 
 /** The repository of a queue on one machine. Operational errors are `SwarmError`s, after which a call can be repeated. */
 export interface MergeWorkspace {
+  readonly tests: TestHistory;
   /** Why this machine cannot verify the task; undefined if it can. */
   whyUnable(task: CheckedTask): string | undefined;
   /** True if waiting may resolve the error, so that no work is to blame for it. */
   isTransient(error: unknown): boolean;
   /** Moves no ref. The caller must `release` the candidate. */
   stack(order: { readonly parent: string; readonly batch: Batch; readonly signal: AbortSignal }): Promise<Candidate>;
+  treeOf(commit: string): Promise<string>;
   /** Makes a candidate durable, and available to any later holder. */
   pin(
     commit: string,

@@ -14,7 +14,7 @@ import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import type { Count } from '../clients.ts';
 import { modelAttempts } from '../merge-queue/attempt.ts';
 import { QueueLedger } from '../merge-queue/ledger.ts';
-import { MAIN_VERIFY, type PlannedTask, planOf, QUEUE } from '../merge-queue/plan.ts';
+import { type Effect, MAIN_VERIFY, type PlannedTask, planOf, QUEUE } from '../merge-queue/plan.ts';
 import { Repository } from '../merge-queue/repository.ts';
 import { ModelWorkspace } from '../merge-queue/workspace.ts';
 import type { Host, World } from '../merge-queue/world.ts';
@@ -32,6 +32,11 @@ const BATCH = 4;
 /** Agents and tests are this much faster here, because the faults last only some seconds. */
 const SPEED = 5;
 
+/** The base passes here, so a task alters only the test that is named after it. */
+function withOwnTest({ alters, ...effect }: Effect, id: string): Effect {
+  return alters === undefined ? effect : { ...effect, alters: { ...alters, test: `old-${id}` } };
+}
+
 export class Merges {
   /** Undefined once all tasks are submitted. */
   doing: string | undefined = 'submit tasks in worktrees';
@@ -47,6 +52,7 @@ export class Merges {
     const tasks = drawn.tasks.map((task) => ({
       ...task,
       id: `merge-${task.id}`,
+      effect: withOwnTest(task.effect, `merge-${task.id}`),
       verify: MAIN_VERIFY,
       isStubborn: false,
       dependsOn: [],
@@ -54,7 +60,7 @@ export class Merges {
     this.#world = {
       time,
       chance,
-      plan: { ...drawn, tasks, batch: BATCH, capacities: [Number.POSITIVE_INFINITY] },
+      plan: { ...drawn, tasks, failing: [], batch: BATCH, capacities: [Number.POSITIVE_INFINITY] },
       repository: new Repository([]),
       note: (who, event, details) => {
         count(event, 1);

@@ -81,6 +81,8 @@ class ModelAttempt {
       told.add(code);
       const { breaks: _fixed, clashes: _resolved, ...harmless } = this.#effect;
       if (code === 'VERIFY_FAILED' && !this.#planned.isStubborn) this.#effect = harmless;
+      const { alters: _restored, ...lossless } = this.#effect;
+      if (code === 'TESTS_LOST') this.#effect = lossless;
     }
   }
 
@@ -97,7 +99,7 @@ class ModelAttempt {
     end();
     const start = repository.merge(head, this.#base);
     const commit = repository.commit(start, { ...this.#effect, name, taskId, verify: this.#planned.verify });
-    return { commit, start, ...present({ onto: start === head ? undefined : this.#base }) };
+    return { commit, start, ...present({ onto: start === head ? undefined : this.#base, tests: this.#effect.waiver }) };
   }
 
   /** Resolves when the work is merged, or is rejected and the agent may continue. */

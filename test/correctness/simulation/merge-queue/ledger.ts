@@ -4,7 +4,8 @@ import type { CommandOf, TaskCommand, TaskFence } from '../../../../src/tasks/co
 import type { TaskMachine } from '../../../../src/tasks/machine.ts';
 import { leaseOf, type TaskRecord, toJson } from '../../../../src/tasks/task.ts';
 import { Violation } from '../violation.ts';
-import { QUEUE } from './plan.ts';
+import { losesTests, QUEUE } from './plan.ts';
+import type { Change } from './repository.ts';
 import type { World } from './world.ts';
 
 /** One round of an agent. */
@@ -103,6 +104,7 @@ export class QueueLedger {
     if (added.map(({ taskId }) => taskId).join() !== tasks.map(({ taskId }) => taskId).join()) {
       throw new Violation('Completed means merged', `the decision does not name ${added.map(({ name }) => name)}`);
     }
+    checkTests(added);
     for (const { name, taskId = '', verify } of added) {
       if (verify !== undefined && !repository.hasPassed(verify, to)) {
         throw new Violation('What lands is what was verified', `${name} landed in ${to} without passing ${verify}`);
@@ -129,6 +131,7 @@ export class QueueLedger {
     const isRight: Readonly<Partial<Record<typeof code, boolean>>> = {
       MERGE_CONFLICT: repository.conflictOf(this.#head, commit) !== undefined,
       VERIFY_FAILED: failures.some((test) => !inherited.includes(test)),
+      TESTS_LOST: losesTests(change),
       BASE_FAILING: failures.length > 0 && failures.every((test) => inherited.includes(test)),
     };
     if (isRight[code] !== true || (isBaseRed === true && inherited.length === 0)) {
@@ -183,6 +186,11 @@ export class QueueLedger {
     if (record === undefined) throw new Error(`there is no task ${id}`);
     return record;
   }
+}
+
+function checkTests(landed: readonly Change[]): void {
+  const loser = landed.find(losesTests);
+  if (loser !== undefined) throw new Violation('No unwaived loss lands', `${loser.name} loses ${loser.alters?.test}`);
 }
 
 /** The task whose submitted work a command takes out of the queue. */

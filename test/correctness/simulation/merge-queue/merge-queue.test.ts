@@ -21,6 +21,7 @@ const REQUIRED_EVENTS = [
   'rejected VERIFY_FAILED',
   'rejected MERGE_CONFLICT',
   'rejected BASE_FAILING',
+  'rejected TESTS_LOST',
   'decide-merge STALE_FENCE',
   'decide-merge WRONG_STATE',
   'expire-queue ok',

@@ -1,5 +1,6 @@
 /** The tasks, workers and fault rates that a seed stands for. */
 import type { Millis } from '../../../../src/protocol/ids.ts';
+import type { RequestedWork } from '../../../../src/tasks/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 
 /** What a change does to the files and to the tests of its task's `verify`. */
@@ -12,6 +13,11 @@ export interface Effect {
   readonly clashes?: string;
   /** A failing test of the base that passes with it. */
   readonly fixes?: string;
+  /** How many tests it adds. */
+  readonly adds?: number;
+  /** What it does to a test of the base that no other change touches. `vanish`: the command then reports no tests. */
+  readonly alters?: { readonly test: string; readonly how: 'delete' | 'skip' | 'rename' | 'vanish' };
+  readonly waiver?: RequestedWork['tests'];
 }
 
 export interface PlannedTask {
@@ -40,6 +46,8 @@ export interface QueuePlan {
   readonly tasks: readonly PlannedTask[];
   /** Probability that the first run of `verify` on some files fails for no reason. */
   readonly flakiness: number;
+  /** The runner has a test whose name differs in every run. */
+  readonly hasRandomName: boolean;
   /** Probability of a fault at each step of a process. */
   readonly faultRate: number;
   /** No faults start after this time. */
@@ -51,6 +59,8 @@ export const LEASE_MS: Millis = 4_000;
 export const MAIN_VERIFY = 'npm test';
 /** Needs a variable that only the first worker has. */
 export const SECRET_VERIFY = 'npm run test:cloud';
+/** Is not a test runner. */
+export const PLAIN_VERIFY = 'make';
 /** Reads `TASK_ID`, so its tasks share no batch. */
 const OWN_VERIFY = 'check $TASK_ID';
 
@@ -59,6 +69,8 @@ export function planOf(chance: Chance): QueuePlan {
   const failures = chance.pick([0, 0, 0, 1, batch === undefined ? 2 : 1, batch === undefined ? 3 : 0]);
   const failing = Array.from({ length: failures }, (_, at) => `base-${at}`);
   const tasks = chance.shuffle([...failing.map(fixerOf), ...otherTasks(chance, failures > 1)]);
+  const testChance = chance.stream('tests');
+  const lossShare = testChance.pick([0, 0.2, 0.5]);
   const earlier = (at: number) => tasks.slice(0, at).filter(({ isLate, isStubborn }) => !isLate && !isStubborn);
   return {
     hasRun: chance.happens(0.75),
@@ -69,9 +81,11 @@ export function planOf(chance: Chance): QueuePlan {
     failing,
     tasks: tasks.map((task, at) => {
       const dependsOn = task.effect.fixes === undefined ? chance.some(earlier(at), 0.04) : [];
-      return { ...task, dependsOn: dependsOn.map(({ id }) => id) };
+      const effect = { ...task.effect, ...effectOnTests(testChance, task, { lossShare, isFixSplit: failures > 1 }) };
+      return { ...task, effect, dependsOn: dependsOn.map(({ id }) => id) };
     }),
     flakiness: chance.pick([0, 0, 0.15]),
+    hasRandomName: testChance.happens(0.2),
     faultRate: chance.pick([0, 0.01, 0.03, 0.08]),
     faultsUntil: chance.integer(10_000, 60_000),
   };
@@ -83,9 +97,35 @@ function fixerOf(test: string): PlannedTask {
   return { ...PLAIN, id: `fix-${test}`, effect: { fixes: test } };
 }
 
+/** On a base that only several tasks fix together, unwaived losses look like its failures, and would keep them apart. */
+function effectOnTests(
+  chance: Chance,
+  { effect, id, verify }: PlannedTask,
+  { isFixSplit, lossShare }: { readonly isFixSplit: boolean; readonly lossShare: number },
+): Effect {
+  if (verify === undefined || verify === PLAIN_VERIFY) return {};
+  if (!chance.happens(lossShare)) return { adds: chance.pick([0, 5]) };
+  const test = effect.fixes ?? `old-${id}`;
+  if (isFixSplit && effect.fixes === 'base-0') return { alters: { test, how: 'delete' }, waiver: 'may-lose' };
+  if (isFixSplit) return { alters: { test, how: 'rename' }, waiver: 'may-rename' };
+  const how = chance.pick(['delete', 'skip', 'rename', 'rename', 'vanish'] as const);
+  const waivers = how === 'vanish' ? (['none'] as const) : (['none', 'may-rename', 'may-lose'] as const);
+  const waiver = chance.pick<(typeof waivers)[number]>(waivers);
+  return { alters: { test, how }, ...(waiver === 'none' ? {} : { waiver }) };
+}
+
+/** True if the queue must not merge it. */
+export function losesTests({ alters, waiver }: Effect): boolean {
+  return alters !== undefined && waiver !== 'may-lose' && !(alters.how === 'rename' && waiver === 'may-rename');
+}
+
 /** `isFixSplit`: several tasks must land together. The policy finds them beside bad changes, but not beside any pairs. */
 function otherTasks(chance: Chance, isFixSplit: boolean): readonly PlannedTask[] {
-  const commands = [MAIN_VERIFY, MAIN_VERIFY, ...chance.some([undefined, SECRET_VERIFY, OWN_VERIFY, 'make'], 0.2)];
+  const commands = [
+    MAIN_VERIFY,
+    MAIN_VERIFY,
+    ...chance.some([undefined, SECRET_VERIFY, OWN_VERIFY, PLAIN_VERIFY], 0.2),
+  ];
   const [badShare, lateShare] = [chance.pick([0, 0.15, 0.5]), chance.pick([0, 0, 0.25])];
   const files = chance.pick([[], ['a.ts'], ['a.ts', 'b.ts', 'c.ts']]);
   const singles = Array.from({ length: chance.integer(2, 10) }, (_, at): PlannedTask => {

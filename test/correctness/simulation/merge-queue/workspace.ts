@@ -1,9 +1,11 @@
 /** The `MergeWorkspace` of one process on the model of git. */
 import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
+import { present } from '../../../../src/protocol/present.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/swarm/merge-queue/port.ts';
 import type { Batch } from '../../../../src/tasks/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../../../src/tasks/queue-view.ts';
 import type { Applied } from './repository.ts';
+import { ModelTests } from './tests.ts';
 import type { Host, World } from './world.ts';
 
 type Options<Name extends 'pin' | 'follow'> = Parameters<MergeWorkspace[Name]>[1];
@@ -15,6 +17,7 @@ const MAX_VERIFY_MS = 2_500;
 export class ModelWorkspace implements MergeWorkspace {
   /** Candidates that are not released. */
   readonly open = new Set<Candidate>();
+  readonly tests: ModelTests;
   readonly #world: World;
   readonly #host: Host;
   readonly #tried: Set<string>;
@@ -24,6 +27,7 @@ export class ModelWorkspace implements MergeWorkspace {
     this.#world = world;
     this.#host = host;
     this.#tried = tried;
+    this.tests = new ModelTests(world);
   }
 
   whyUnable({ envFrom }: CheckedTask): string | undefined {
@@ -84,12 +88,21 @@ export class ModelWorkspace implements MergeWorkspace {
     this.#tried.add(files);
     const failures = [...repository.failuresOf(verify, changes), ...(isFlaky ? ['timing'] : [])];
     note(this.#host.id, failures.length === 0 ? 'verify passed' : 'verify failed', () => `${files}; ${failures}`);
+    const tests = present({ tests: this.tests.resultsOf(verify, changes, failures) });
     if (failures.length === 0) {
       repository.markPassed(verify, commit);
-      return { kind: 'passed', output: 'ok' };
+      return { kind: 'passed', output: 'ok', ...tests };
     }
     const output = failures.map((test) => `not ok - ${test}`).join('\n');
-    return { kind: 'failed', failure: { code: 'VERIFY_FAILED', reason: `"${verify}" failed: exit code 1`, output } };
+    return {
+      kind: 'failed',
+      failure: { code: 'VERIFY_FAILED', reason: `"${verify}" failed: exit code 1`, output },
+      ...tests,
+    };
+  }
+
+  async treeOf(commit: string): Promise<string> {
+    return commit;
   }
 
   async pin(commit: string, { fence, signal }: Options<'pin'>): Promise<void> {
