@@ -26,6 +26,7 @@ import type { RunPlace } from '../workspace/place.ts';
 import { changeRecord, readRecord } from '../workspace/record.ts';
 import { watchClaim } from '../workspace/shared-state/guard.ts';
 import { ClaimLease, type ClaimSwarm } from './claim-lease.ts';
+import { claimReviewer } from './claim-reviewer.ts';
 import { settingsOf } from './settings.ts';
 
 export interface ClaimContext {
@@ -96,7 +97,8 @@ async function openAttempt(
   const { environment, folder, swarm } = context;
   const { claim, spec, task } = claimed;
   const { fence } = claim;
-  const { name, verifyJobs, workspace: cwd, worktrees } = await settingsFor(context, task);
+  const roster = await settingsFor(context, task);
+  const { name, verifyJobs, workspace: cwd, worktrees } = roster;
   const id = bareId(task.id);
   const variables = await variablesOf(context, task);
   const described = {
@@ -132,6 +134,7 @@ async function openAttempt(
         prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
         approvedCommit: task.approvedCommit,
         approvals: task.evidence?.approvals ?? [],
+        pendingReview: task.pendingReview,
         answer: followUpOf(task).followUp,
       },
       environment: {
@@ -163,7 +166,8 @@ async function openAttempt(
       await changeRecord(worktree.record, { claim: { fence, commentsUpTo } });
       await watchClaim(worktree);
     };
-    return { options, save };
+    const reviewer = claimReviewer(context, claimed, { options, roster, task: () => lease.task(), variables });
+    return { options: { ...options, ...present({ reviewer }) }, save };
   } catch (error) {
     worktree.release();
     throw error;
@@ -214,10 +218,7 @@ function mergerFor(
 }
 
 /** The settings with which a worker on this machine would run the task. */
-async function settingsFor(
-  { folder, swarm }: ClaimContext,
-  { runId }: TaskDetail,
-): Promise<Pick<Roster, 'name' | 'verifyJobs' | 'workspace' | 'worktrees'>> {
+async function settingsFor({ folder, swarm }: ClaimContext, { runId }: TaskDetail): Promise<Roster> {
   const own = loadRoster(folder);
   const [run] = runId == null ? [] : await swarm.query({ kind: 'runs', runId });
   if (run === undefined) return own;

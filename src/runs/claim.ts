@@ -96,6 +96,9 @@ async function firstFollowUp(
     followUpOf(task).followUp,
     feedback,
     isMissing ? 'A user has approved a commit that exists only on another machine. Do the task again.' : undefined,
+    tip !== undefined && tip === task.pendingReview?.commit
+      ? 'The work in this worktree is finished and waits for its review. Complete the task without changing it.'
+      : undefined,
     isApproved ? 'A user has approved the commit in this worktree. Complete the task without changing it.' : undefined,
   );
 }

@@ -106,7 +106,7 @@ export interface Review {
   /** The change is the difference between `start` and `commit`. */
   readonly start: string;
   readonly commit: string;
-  /** The log index of the verdict. */
+  /** The log index at which the review started. Its reviewer was given the comments before it. */
   readonly index: number;
   readonly verdict: (typeof REVIEW_VERDICTS)[number];
   readonly summary: string;

@@ -4,6 +4,8 @@ import type { Usage } from './usage.ts';
 
 /** Finished work that has not reached the merge queue yet. The next attempt delivers it without calling its agent. */
 export interface PendingReview {
+  /** The log index of its `start-review`. */
+  readonly index: number;
   readonly commit: string;
   /** The final message of its agent. */
   readonly output: string;
@@ -29,7 +31,7 @@ interface Fenced {
 
 export interface ReviewCommandFields {
   /** Starts the phase `review`. `usage`: the total of the attempt's own agent. */
-  readonly 'start-review': Fenced & PendingReview & { readonly usage?: Usage };
+  readonly 'start-review': Fenced & Omit<PendingReview, 'index'> & { readonly usage?: Usage };
   /** Reports the total `usage` of one call of the reviewer so far, and at its end the verdict. Repeatable. */
   readonly 'record-review': Fenced & {
     readonly call: string;

@@ -18,8 +18,9 @@ export function startReview(change: Change, command: CommandOf<'start-review'>):
   if (!held.ok) return held;
   const { commentsUpTo, commit, fence, output, result, usage } = command;
   const counted = usage === undefined ? held.record : countUsage(change, held.record, { fence, usage });
-  const pendingReview = { commit, output: clip(output, MAX_OUTPUT_CHARS), commentsUpTo, ...present({ result }) };
-  const phase = renewed(counted.phase, change.index);
+  const { index } = change;
+  const pendingReview = { index, commit, output: clip(output, MAX_OUTPUT_CHARS), commentsUpTo, ...present({ result }) };
+  const phase = renewed(counted.phase, index);
   putTask(change, { ...counted, pendingReview, phase, stage: 'review', reason: '' });
   return accept({ spent: spentBy(counted) });
 }
@@ -29,9 +30,9 @@ export function recordReview(change: Change, command: CommandOf<'record-review'>
   const held = findReviewed(change.state, command);
   if (!held.ok) return held;
   const { call, review, usage = NO_USAGE } = command;
-  const { reviewSpending: spending, reviews = [], stage } = held.record;
+  const { pendingReview, reviewSpending: spending, reviews = [], stage } = held.record;
   // A verdict ends the phase, so this command is a repeated one, or it has no `start-review`.
-  if (stage !== 'review') {
+  if (stage !== 'review' || pendingReview === undefined) {
     if (spending?.call === call) return accept({ spent: spentBy(held.record) });
     return refuse('WRONG_STATE', `no review of ${command.taskId} has started`);
   }
@@ -47,7 +48,7 @@ export function recordReview(change: Change, command: CommandOf<'record-review'>
   else {
     putTask(change, {
       ...(review.verdict === 'approve' ? record : withoutPendingReview(record)),
-      reviews: [...reviews, { ...review, index: change.index }].slice(-MAX_EVIDENCE_ITEMS),
+      reviews: [...reviews, { ...review, index: pendingReview.index }].slice(-MAX_EVIDENCE_ITEMS),
       stage: 'working',
     });
   }

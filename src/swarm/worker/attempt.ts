@@ -4,11 +4,12 @@ import { type HookPhase, type HookReport, type HookRun, runHook } from '../../ho
 import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
+import { spentByAgent } from '../../tasks/review.ts';
 import { budgetOver } from '../../tasks/run.ts';
 import type { RunRecord } from '../../tasks/run-record.ts';
-import { isPrompt, type TaskRecord } from '../../tasks/task.ts';
+import { isPrompt, pendingReviewOf, type TaskRecord } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
-import { limitsOf, NO_USAGE, type Usage, usageSince } from '../../tasks/usage.ts';
+import { limitsOf, type Usage } from '../../tasks/usage.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { closeWorktree } from '../../workspace/clean-up.ts';
 import { recentSubjects } from '../../workspace/commit.ts';
@@ -19,11 +20,13 @@ import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { Merger } from '../merge-queue/merger.ts';
 import type { LocalQueues } from '../merge-queue/queue-log.ts';
+import { ReviewerOnHold } from '../reviewer/task-reviewer.ts';
 import type { AttemptTrace, Measure } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import { AttemptHistory } from './attempt-history.ts';
 import type { AttemptOptions } from './attempt-options.ts';
+import { reviewerOf } from './attempt-reviewer.ts';
 import { commentsIn, followUpOf } from './comments.ts';
 import { instanceVariables, workspaceOf } from './queue-workspace.ts';
 import { taskEnvironment } from './task-environment.ts';
@@ -244,13 +247,26 @@ class AttemptRun {
       const { context, record, signal } = this.#attempt;
       const { worktree: spec } = record.spec;
       if (this.#worktree === undefined || this.#merger === undefined || spec === undefined) return await agent.run();
+      const shared = {
+        measure: this.#measure,
+        commentsUpTo: () => this.#commentsUpTo,
+        report: (text: string): void => {
+          this.#history?.record({ type: 'check', text });
+          context.reportProgress(text);
+        },
+      };
+      const [log, { place }] = [this.#attempt.queues.logOf(spec.run), this.#worktree];
+      const reviewer = reviewerOf(this.#options, { ...shared, execution, history: this.#history, log, place, record });
       return await new WorktreeAttempt({
+        ...shared,
+        ...present({ reviewer }),
         task: {
           id: record.id,
           title: record.spec.title,
           prompt: isPrompt(record.spec) ? record.spec.prompt : undefined,
           approvedCommit: record.approvedCommit,
           approvals: record.approvals ?? [],
+          pendingReview: pendingReviewOf(record),
           answer: followUpOf(record).followUp,
         },
         lastOutput: (record.merge?.result ?? record.last)?.output ?? '',
@@ -261,22 +277,17 @@ class AttemptRun {
         worktree: this.#worktree,
         environment: execution.environment,
         verifyJobs: this.#options.verifyJobs,
-        measure: this.#measure,
         merger: this.#merger,
         hooks: this.#hooks,
-        commentsUpTo: () => this.#commentsUpTo,
         record: (text) => this.#history?.record({ type: 'check', text }),
         mergeLock: context.mergeLock,
-        report: (text) => {
-          this.#history?.record({ type: 'check', text });
-          context.reportProgress(text);
-        },
         note: (text) => context.swarm.note(text),
       }).run();
     } catch (error) {
       if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return 'over';
       const durationMs = performance.now() - begun;
-      return { outcome: 'failed', exitCode: undefined, reason: messageOf(error), output: '', durationMs };
+      const hold = error instanceof ReviewerOnHold && { hold: error.hold };
+      return { outcome: 'failed', exitCode: undefined, reason: messageOf(error), output: '', durationMs, ...hold };
     }
   }
 
@@ -314,7 +325,7 @@ class AttemptRun {
   #execution(subjects: readonly string[] = []): Execution {
     const { definition, environment, instanceId, maxTurns, machine, model, status } = this.#options;
     const { record, fence, signal, context: attempt } = this.#attempt;
-    const { spec, usage = NO_USAGE, usageBefore = NO_USAGE } = record;
+    const { spec } = record;
     const { TASK: _text, ...context } = this.#context();
     const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
     return {
@@ -333,7 +344,7 @@ class AttemptRun {
       budget: {
         maxTokens: spec.maxTokens ?? null,
         maxCostMicros: spec.maxCostMicros ?? null,
-        spent: usageSince(usageBefore, usage),
+        spent: spentByAgent(record),
       },
       swarmBudget: limitsOf(budgetOver(this.#runRecord, machine.settings)),
       checkpoint: attempt.checkpoint,

@@ -7,6 +7,7 @@ import type { HookRecord } from '../../tasks/command.ts';
 import type { Approval } from '../../tasks/evidence.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
+import type { PendingReview } from '../../tasks/review-record.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
@@ -55,6 +56,8 @@ export interface DeliveryOptions {
     /** The commit that a user has approved for merging. */
     readonly approvedCommit: string | undefined;
     readonly approvals: readonly Approval[];
+    /** Work of an earlier attempt that is finished, and was waiting for its review. */
+    readonly pendingReview?: PendingReview | undefined;
     /** The comments of users since the last attempt, whose `KEEP` lines decide conflicts. */
     readonly answer?: string | undefined;
   };
@@ -279,7 +282,7 @@ export class Delivery {
       await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
     }
     const approved = task.approvedCommit === tip ? tip : undefined;
-    const order = { start, commit, approved, held, output: result.output, result: result.result };
+    const order = { start, commit, approved, held, output: result.output, result: result.result, usage: result.usage };
     const gate = (held === undefined && known) || (await passGate(this.#options, order));
     if (gate.kind !== 'pass') return stoppedAt(gate, described);
     this.#passed = gate;

@@ -1,6 +1,7 @@
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
@@ -95,6 +96,11 @@ export class WorktreeAttempt {
     if (tip !== undefined && task.approvedCommit === tip) {
       await this.#delivery.prepare();
       return this.#untilMerged(unchanged);
+    }
+    if (tip !== undefined && task.pendingReview?.commit === tip) {
+      const { output: said, result } = task.pendingReview;
+      await this.#delivery.prepare();
+      return this.#untilMerged({ ...unchanged, output: said, ...present({ result }) });
     }
     const earlier = await this.#delivery.earlierVerdict();
     const elsewhere = earlier === undefined ? await missingApproval(this.#options) : undefined;

@@ -1,0 +1,153 @@
+/** One call of a reviewer agent, with a fresh context and no access to the swarm. */
+import { randomBytes } from 'node:crypto';
+import { isAbsolute, join, posix } from 'node:path';
+import type { AgentDefinition } from '../../agents/definition.ts';
+import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';
+import type { TaskHistory } from '../../executors/history.ts';
+import type { Execution, ExecutionResult, Executor, SwarmTools } from '../../executors/port.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
+import { bareId } from '../../tasks/task-id.ts';
+import { microsOf, type Usage, type UsageLimits } from '../../tasks/usage.ts';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { enterDirectory } from '../../workspace/directory.ts';
+import type { RunPlace, Worktree } from '../../workspace/place.ts';
+import { withReviewCheckout } from '../../workspace/review-checkout.ts';
+import { readDiff } from '../../workspace/review-diff.ts';
+import { guardSharedState } from '../../workspace/shared-state/guard.ts';
+import { REVIEW_RULES, reviewMessage } from './messages.ts';
+import type { ReviewOrder } from './port.ts';
+import { VERDICT_SCHEMA } from './verdict.ts';
+
+/** About 25,000 tokens. */
+const MAX_DIFF_CHARS = 96 * 1024;
+const DEFAULT_TIMEOUT_MS: Millis = 30 * 60_000;
+
+/** Who reviews. */
+export interface ReviewAgent {
+  /** Read-only. */
+  readonly definition: AgentDefinition;
+  readonly executor: Pick<Executor, 'execute' | 'name'>;
+  readonly model: string | undefined;
+}
+
+/** The surroundings of all calls in one attempt. */
+export interface CallSetting {
+  readonly place: RunPlace;
+  readonly spec: WorktreeSpec;
+  readonly fence: number;
+  readonly signal: AbortSignal;
+  readonly swarmBudget: UsageLimits;
+  /** Absent if no transcript is kept. */
+  readonly history?: Pick<TaskHistory, 'record'> | undefined;
+  /** The environment of the task's commands in `checkout`. */
+  environmentIn(checkout: Worktree): Readonly<Record<string, string>>;
+  /** Receives the progress output of the reviewer. */
+  onOutput(text: string): void;
+}
+
+export interface ReviewCall {
+  /** See `newCallId`. */
+  readonly id: string;
+  readonly agent: ReviewAgent;
+  readonly order: ReviewOrder;
+  readonly task: TaskDetail;
+  /** What counts against the task's budget so far. */
+  readonly spent: Usage;
+  /** Why the answer of the previous call was rejected. */
+  readonly error: string | undefined;
+  /** Receives the total of this call after each turn. */
+  onUsage(usage: Usage): Promise<void>;
+}
+
+/** Identifies a call in the log and in its verdict marker. */
+export function newCallId(): string {
+  return randomBytes(6).toString('hex');
+}
+
+/** Lets the reviewer read the change in a disposable checkout, and returns its answer. */
+export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<ExecutionResult> {
+  const { place, signal, spec } = setting;
+  const { agent, id, order } = call;
+  const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
+  return withReviewCheckout(place, request, async ({ checkout, restored }) => {
+    const cwd = enterDirectory(checkout, spec.directory);
+    const file = join(cwd, `review-${id}.diff`);
+    const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
+    const message = reviewMessage({ ...call, diff, restored, paths: { checkout: checkout.path, diff: file } });
+    const execution = executionOf(setting, call, { checkout, cwd, message });
+    return guardSharedState(checkout, 'client', () => agent.executor.execute(execution));
+  });
+}
+
+/** The repository's files that an `exec:` command line may name. A task must not be reviewed by a script it has edited. */
+function filesNamedIn(executor: string, { directory = '' }: WorktreeSpec): readonly string[] {
+  const words = executor.startsWith('exec:') ? splitWords(executor.slice('exec:'.length)) : [];
+  return words
+    .map((word) => word.replace(/^-[^=]*=/, '').replace(/^\{folder\}\//, ''))
+    .filter((word) => !isAbsolute(word))
+    .map((word) => posix.join(directory, word));
+}
+
+function executionOf(
+  { environmentIn, fence, history, onOutput, signal, swarmBudget }: CallSetting,
+  { agent, id, onUsage, spent, task }: ReviewCall,
+  { checkout, cwd, message }: { readonly checkout: Worktree; readonly cwd: string; readonly message: string },
+): Execution {
+  const { definition, model } = agent;
+  // Without the fence, a program cannot complete or fail the task by mistake.
+  const { FENCE: _fence, ...environment } = environmentIn(checkout);
+  return {
+    taskId: bareId(task.id),
+    title: task.title,
+    run: undefined,
+    prompt: message,
+    consultation: { rules: REVIEW_RULES, message },
+    answerSchema: VERDICT_SCHEMA,
+    agent: definition,
+    instanceId: task.agent ?? '',
+    fence,
+    attempt: task.attempts,
+    notes: [],
+    coordinator: undefined,
+    model,
+    maxTurns: undefined,
+    budget: { ...budgetOf(task), spent },
+    swarmBudget,
+    checkpoint: { load: async () => undefined, save: ({ usage }) => onUsage(usage) },
+    ...(history && { history: transcriptOnly(history) }),
+    swarm: NO_SWARM,
+    environment: { ...environment, AGENT_NAME: definition.name, RAFT_REVIEW_ID: id },
+    cwd,
+    worktree: { verify: undefined, ...present({ root: cwd === checkout.path ? undefined : checkout.path }) },
+    // The timeout of a command says nothing about how long a model needs.
+    timeoutMs: (task.isPrompt === true ? task.timeoutMs : undefined) ?? DEFAULT_TIMEOUT_MS,
+    signal,
+    onOutput,
+  };
+}
+
+/** A follow-up task continues the conversation of the task's own agent, which a review must neither read nor replace. */
+function transcriptOnly(history: Pick<TaskHistory, 'record'>): TaskHistory {
+  return { record: (entry) => history.record(entry), keep: () => undefined, earlier: () => undefined };
+}
+
+export function budgetOf({ maxCostUsd, maxTokens }: TaskDetail): UsageLimits {
+  return { maxTokens, maxCostMicros: maxCostUsd === null ? null : microsOf(maxCostUsd) };
+}
+
+async function unavailable(): Promise<never> {
+  throw new SwarmError('BAD_INPUT', 'a reviewer has no access to the swarm');
+}
+
+const NO_SWARM: SwarmTools = {
+  status: unavailable,
+  submit: unavailable,
+  note: unavailable,
+  reservationsAround: unavailable,
+  reserve: unavailable,
+  release: unavailable,
+  task: unavailable,
+};

@@ -1,0 +1,91 @@
+/** Reads the verdict in a reviewer's answer. Anything but one valid verdict is an error. */
+import * as z from 'zod';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { REVIEW_VERDICTS, type Review } from '../../tasks/evidence.ts';
+
+export type Verdict = Pick<Review, 'comments' | 'summary' | 'verdict'>;
+
+/** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
+export const VERDICT_SCHEMA = {
+  type: 'object',
+  additionalProperties: false,
+  required: ['verdict', 'summary', 'comments'],
+  properties: {
+    verdict: { type: 'string', enum: REVIEW_VERDICTS },
+    summary: { type: 'string', description: 'The reasons for the verdict, in a few sentences.' },
+    comments: {
+      type: 'array',
+      description: 'What must change before merging. Empty for an approval.',
+      items: {
+        type: 'object',
+        additionalProperties: false,
+        required: ['file', 'line', 'text'],
+        properties: {
+          file: { type: 'string', description: 'The path from the top of the repository.' },
+          line: { type: ['integer', 'null'], description: 'In the new version; null for the whole file.' },
+          text: { type: 'string' },
+        },
+      },
+    },
+  },
+} as const;
+
+const words = z.string().trim().min(1);
+
+const schema = z
+  .strictObject({
+    verdict: z.enum(REVIEW_VERDICTS),
+    summary: words,
+    comments: z.array(z.strictObject({ file: words, line: z.int().positive().nullish(), text: words })).default([]),
+  })
+  .refine(({ comments, verdict }) => verdict !== 'approve' || comments.length === 0, 'an approval has comments')
+  .refine(
+    ({ comments, verdict }) => verdict !== 'request-changes' || comments.length > 0,
+    'a request for changes has no comments',
+  );
+
+/** Starts the line with the verdict. `id` is random, so that no file under review can contain the marker. */
+export function markerOf(id: string): string {
+  return `VERDICT ${id}:`;
+}
+
+/** The verdict in the structured output, or else after the marker of `id`; otherwise why there is none. */
+export function readVerdict(
+  { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
+  id: string,
+): Verdict | { readonly error: string } {
+  const [, marked, ...more] = `\n${output}`.split(`\n${markerOf(id)}`);
+  if (more.length > 0) return { error: 'its answer has several verdicts' };
+  const given = [...(structured === undefined ? [] : [structured]), ...(marked === undefined ? [] : [parse(marked)])];
+  const [first, second] = given.map(validate);
+  if (first === undefined) return { error: 'its answer has no verdict' };
+  if (second === undefined || 'error' in first) return first;
+  if ('error' in second) return second;
+  return first.verdict === second.verdict ? first : { error: 'its answer has two different verdicts' };
+}
+
+/** Undefined unless `text` is one JSON value. The end of a code block may follow it. */
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text.trimEnd().replace(/\n```$/, ''));
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+function validate(value: unknown): Verdict | { readonly error: string } {
+  if (value === undefined) return { error: 'its verdict is not one JSON object at the end of the answer' };
+  const { data, error } = schema.safeParse(value);
+  if (data === undefined) {
+    const { message = '', path = [] } = error.issues[0] ?? {};
+    return { error: `its verdict is invalid: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}` };
+  }
+  const comments = data.comments.slice(0, MAX_EVIDENCE_ITEMS);
+  return {
+    ...data,
+    comments: comments.map(({ file, line, text }) => ({ file, ...present({ line: line ?? undefined }), text })),
+  };
+}
