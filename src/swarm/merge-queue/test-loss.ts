@@ -8,7 +8,7 @@ import { clip } from '../../tasks/text.ts';
 import type { TestResults } from '../../workspace/test-results/results.ts';
 import { MAX_FEEDBACK_CHARS } from '../worker/worktree-feedback.ts';
 import type { VerifyRun } from './port.ts';
-import { isTestName, pair, shapeOf, titleOf } from './test-names.ts';
+import { asGoPackages, failingTests, pair, shapeOf, titleOf } from './test-names.ts';
 
 /** What must pass on top of a parent. */
 export interface Baseline {
@@ -52,7 +52,7 @@ export function baselineOf(runs: readonly VerifyRun[]): Baseline | undefined {
 /** The results that a run would have if its failing tests passed. */
 export function asIfFixed(tests: TestResults): TestResults {
   const { counts, isNamed, names: { failed = [], passed = [], skipped = [] } = {} } = tests;
-  const failing = failed.filter(isTestName);
+  const failing = failingTests(tests);
   return {
     ...tests,
     counts: { ...counts, passed: counts.passed + counts.failed - (failed.length - failing.length), failed: 0 },
@@ -71,12 +71,13 @@ export function commonTo(one: Baseline, other: Baseline): Baseline {
  * holds only for a task alone, because the results do not show which task of a batch has caused a loss.
  */
 export function findLoss(
-  parent: Baseline | undefined,
+  baseline: Baseline | undefined,
   candidate: TestResults | undefined,
   waivers: Waivers,
 ): Loss | undefined {
   if (waivers.every((waiver) => waiver === 'may-lose')) return undefined;
-  if (candidate === undefined) return (parent?.required ?? 0) > 0 ? { kind: 'vanished', tests: [] } : undefined;
+  if (candidate === undefined) return (baseline?.required ?? 0) > 0 ? { kind: 'vanished', tests: [] } : undefined;
+  const parent = baseline?.isRed && candidate.runners.includes('go test (packages)') ? byPackage(baseline) : baseline;
   const tests = parent === undefined ? [] : lostTests(parent, candidate, waivers);
   const { passed, skipped } = candidate.counts;
   if (passed === 0) return { kind: 'nothing-passes', tests };
@@ -85,6 +86,11 @@ export function findLoss(
   // The tasks that fix a failing parent may not pass apart.
   const canSplit = waivers.length > 1 && !parent.isRed;
   return canSplit && !candidate.isNamed && skipped > parent.counts.skipped ? { kind: 'unclear', tests } : undefined;
+}
+
+function byPackage(baseline: Baseline): Baseline {
+  const names = asGoPackages(baseline.names);
+  return { ...baseline, names, required: baseline.required - (baseline.names.length - names.length) };
 }
 
 function lostTests(parent: Baseline, candidate: TestResults, waivers: Waivers): Loss['tests'] {

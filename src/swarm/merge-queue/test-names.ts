@@ -1,5 +1,5 @@
 /** Matches the names of tests in two runs. Names need not be unique, so every list is a multiset. */
-import { SEPARATOR } from '../../workspace/test-results/results.ts';
+import { SEPARATOR, type TestResults } from '../../workspace/test-results/results.ts';
 
 type Names = readonly string[];
 
@@ -13,6 +13,9 @@ const VARYING: readonly RegExp[] = [
   /\(line \d+\)/g,
 ];
 
+const FILE_OR_HOOK = /^[^\s:]+\.(?:[cm]?[jt]sx?|py|rb|php)$|^"(?:before|after) (?:all|each)" hook/;
+const GO_TEST = / > (?:Test|Example|Fuzz)\S*$/;
+
 /** The name without timestamps, temporary paths, random ids, ports and durations. */
 export function shapeOf(name: string): string {
   return VARYING.reduce((text, pattern) => text.replace(pattern, '*'), name);
@@ -24,10 +27,22 @@ export function titleOf(name: string): string {
   return shapeOf(parts.slice(parts.slice(0, -1).findLastIndex(isPath) + 1).join(SEPARATOR));
 }
 
-/** False for the file that did not load or the hook that threw, which runners report like a failed test. */
-export function isTestName(name: string): boolean {
-  const last = name.split(SEPARATOR).at(-1) ?? '';
-  return !/^[^\s:]+\.(?:[cm]?[jt]sx?|py|rb|php)$|^"(?:before|after) (?:all|each)" hook/.test(last);
+/** The failed tests of a run, without what runners report like one: a file that does not load, or a hook that throws. */
+export function failingTests({ names, runners }: TestResults): Names {
+  const { failed = [], passed = [] } = names ?? {};
+  // pytest reports a test twice if its teardown fails.
+  const repeated = new Set(runners.includes('pytest') ? passed : []);
+  return failed.filter((name) => {
+    const last = name.split(SEPARATOR).at(-1) ?? '';
+    const isPackage = runners.includes('go test') && !GO_TEST.test(name) && !/\s/.test(last);
+    return !isPackage && !FILE_OR_HOOK.test(last) && !repeated.has(name);
+  });
+}
+
+/** Replaces the tests of each Go package with the package. Without `-v`, Go names only the tests that fail. */
+export function asGoPackages(names: Names): Names {
+  const packages = names.filter((name) => GO_TEST.test(name)).map((name) => name.replace(GO_TEST, ''));
+  return [...names.filter((name) => !GO_TEST.test(name)), ...new Set(packages)];
 }
 
 function isPath(part: string): boolean {

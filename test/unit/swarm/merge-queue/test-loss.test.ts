@@ -108,6 +108,19 @@ describe('by counts', () => {
   });
 });
 
+test.each([
+  {
+    why: 'go names failing tests, then their package',
+    runner: 'go test (packages)',
+    parent: 'm/a,!m/b > TestX,!m/b > TestX/y',
+    now: 'm/a,m/b',
+  },
+  { why: 'a go package compiles again', runner: 'go test', parent: '!m/b', now: 'm/b > TestX' },
+  { why: 'a teardown of pytest is fixed', runner: 'pytest', parent: 'a.py::t,!a.py::t', now: 'a.py::t' },
+])('a fix is no loss if $why', ({ runner, ...row }) => {
+  expect(lossOf(row, (text) => ({ ...named(text), runners: [runner] }))).toBeUndefined();
+});
+
 test('the reason is one line that keeps its hint, whatever the names are', () => {
   const name = `\u001b[31m${'x\n'.repeat(300)}`;
   const tests = Array.from({ length: 500 }, () => ({ name, status: 'skipped' as const }));
