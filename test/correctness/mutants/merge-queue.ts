@@ -112,12 +112,30 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     killedBy: SIMULATOR,
   },
 
+  // Test results
+  {
+    id: 'waiver-covers-batch',
+    bug: 'the waiver of one task hides the tests that another task of its batch loses',
+    file: 'swarm/merge-queue/test-loss.ts',
+    find: 'waivers.every(',
+    replace: 'waivers.some(',
+    killedBy: SIMULATOR,
+  },
+  {
+    id: 'loss-is-not-confirmed',
+    bug: 'a test with a random name is blamed on a task',
+    file: 'swarm/merge-queue/test-check.ts',
+    find: 'return runs.length < 2 ||',
+    replace: 'return runs.length < 1 ||',
+    killedBy: SIMULATOR,
+  },
+
   // The holder
   {
     id: 'verify-is-skipped',
     bug: 'a candidate is merged without verify',
     file: 'swarm/merge-queue/build.ts',
-    find: 'this.#candidate.verify({ signal: this.#signal, onOutput })',
+    find: 'this.#candidate\n      .verify({ signal: this.#signal, onOutput })',
     replace: "Promise.resolve({ kind: 'passed', output: '' })",
     killedBy: SIMULATOR,
   },
