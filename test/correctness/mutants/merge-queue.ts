@@ -107,8 +107,8 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     id: 'batch-mixes-commands',
     bug: 'tasks with different verify commands share a batch',
     file: 'tasks/merge-policy.ts',
-    find: 'JSON.stringify([setup, command, ',
-    replace: 'JSON.stringify([setup, ',
+    find: '    setup,\n    command,\n',
+    replace: '    setup,\n',
     killedBy: SIMULATOR,
   },
 
