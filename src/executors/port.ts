@@ -1,6 +1,7 @@
 import type { AgentDefinition } from '../agents/definition.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
+import type { Ungrantable } from '../tasks/denial.ts';
 import type { AgentResult } from '../tasks/evidence.ts';
 import type { FinalMessage } from '../tasks/final-message.ts';
 import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
@@ -104,6 +105,8 @@ export interface Execution {
    */
   readonly followUp?: string;
   readonly agent: AgentDefinition;
+  /** Shell commands that the user has allowed, exactly as written. Deny rules take precedence. */
+  readonly granted?: readonly string[];
   readonly instanceId: string;
   readonly fence: number;
   /** Counted from 1. */
@@ -176,6 +179,8 @@ export interface ExecutionResult {
   readonly structured?: unknown;
   /** The commands that the agent was not permitted to run in this call. */
   readonly denied?: readonly string[];
+  /** Those of `denied` that a grant would not allow. */
+  readonly ungrantable?: readonly Ungrantable[];
 }
 
 /** Environment variable that tags a coding agent's processes with their task. */

@@ -40,6 +40,7 @@ const RULES = [
 const STOP_RULES = [
   'Make ordinary decisions yourself and state them in the result. If only the user can make a decision that you need, end your final message with the line `QUESTION: <question>`. The task waits, and the answer continues this conversation.',
   'If you cannot complete the task, end your final message with the line `BLOCKED: <what you tried and what is missing>`. Never report unfinished work as done. After a question or a block, your changes to files are kept.',
+  'If you need a command that is not allowed, try it once, by itself, so that the user sees it and can grant it, and end with `BLOCKED`. Do not ask for permission: an answer such as "yes" allows nothing.',
 ];
 
 const STRUCTURED_RULE =
@@ -112,7 +113,7 @@ function branchIn(root: string): string | undefined {
   return /^ref: refs\/heads\/(.+)$/m.exec(head)?.[1];
 }
 
-type TaskText = Pick<Execution, 'title' | 'prompt' | 'taskId' | 'notes' | 'followUp' | 'consultation'>;
+type TaskText = Pick<Execution, 'title' | 'prompt' | 'taskId' | 'notes' | 'followUp' | 'consultation' | 'granted'>;
 
 /** The first message of a session. */
 export function taskPrompt(task: TaskText): string {
@@ -146,8 +147,9 @@ function taskLine({ taskId, title, prompt = '' }: TaskText): string {
 }
 
 /** The notes and the follow-up, if any, encoded like the task. */
-function updateLines({ notes, followUp }: TaskText): readonly string[] {
+function updateLines({ notes, followUp, granted = [] }: TaskText): readonly string[] {
   return [
+    ...(granted.length === 0 ? [] : [`The user has allowed these commands, exactly as written: ${asData(granted)}`]),
     ...(notes.length === 0 ? [] : [`notes: ${asData(notes.map(({ agent, text }) => ({ by: agent, text })))}`]),
     ...(followUp === undefined ? [] : [`follow-up: ${asData({ text: withoutMiddle(followUp, MAX_FOLLOW_UP_CHARS) })}`]),
   ];

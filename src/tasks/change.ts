@@ -165,6 +165,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.spec !== after.spec) hash.value(after.spec);
   if (before?.last !== after.last) hash.value(after.last);
   if (before?.notes !== after.notes) hash.value(after.notes.at(-1));
+  if (before?.granted !== after.granted) hash.value({ granted: after.granted });
   foldWork(hash, before, after);
 }
 
@@ -211,7 +212,8 @@ export function forgetTask({ state, hash, events }: Change, id: string): boolean
 
 /** Stores a run, and notifies watchers if `changed` is given. */
 export function putRun({ state, hash, events }: Change, run: RunRecord, changed?: RunPhase | 'landed'): void {
-  const { plan, ...rest } = run;
+  const { granted, plan, ...rest } = run;
+  if (state.runs.get(run.id)?.granted !== granted) hash.value({ granted });
   if (state.runs.get(run.id)?.plan !== plan) hash.value(plan);
   hash.value(rest);
   state.runs.set(run.id, run);

@@ -1,6 +1,7 @@
 import { Packr } from 'msgpackr/pack';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
+import { GRANT_SCOPES, type Ungrantable } from './denial.ts';
 import { agentResult, checks, review, reviewSpec, testCounts } from './evidence-codec.ts';
 import { REJECTION_CODES, type Rejection, type RequestedWork, type Rewrite } from './queue-command.ts';
 import {
@@ -112,7 +113,8 @@ const work = record<WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
   { commit: text, diffstat, archived, checks },
 );
-const reported = { exitCode: integer, usage, result: agentResult, denied: texts };
+const ungrantable = list(record<Ungrantable>({ command: text, cause: text }));
+const reported = { exitCode: integer, usage, result: agentResult, denied: texts, ungrantable };
 const measured = { ...reported, work };
 const hold = record<command.AccountHold>({ code: oneOf('USAGE_LIMIT', 'LOGIN'), until: natural, reason: text });
 
@@ -171,6 +173,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   prioritize: [{ taskId: text, priority: oneOf(...PRIORITIES) }],
   comment: [{ taskId: text, by: text, text }],
   approve: [{ taskId: text, by: text }],
+  grant: [{ taskId: text, by: text, commands: texts, scope: oneOf(...GRANT_SCOPES) }],
   expire: [{ ...fenced, renewedAt: positive }],
   register: [
     { instanceId: text, agent: text, capabilities: texts, capacity: natural, life: text },

@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../protocol/errors.ts';
+import type { GrantScope, Ungrantable } from './denial.ts';
 import type { AgentResult } from './evidence.ts';
 import type { QueueCommandFields, QueueResultValues, RequestedWork, RequestId } from './queue-command.ts';
 import type { ReviewCommandFields, ReviewResultValues } from './review-record.ts';
@@ -88,6 +89,8 @@ export interface AttemptResult {
   readonly result?: AgentResult;
   /** The commands that the agent was not permitted to run. */
   readonly denied?: readonly string[];
+  /** Those of `denied` that a grant would not allow. */
+  readonly ungrantable?: readonly Ungrantable[];
 }
 
 /** Identifies one lease on a task. The fence is the log index of its assignment. */
@@ -222,6 +225,13 @@ export interface CommandFields extends QueueCommandFields, ReviewCommandFields {
    * be merged, once it is verified.
    */
   readonly approve: { readonly taskId: string; readonly by: string };
+  /** Allows exactly these commands, which the task's latest attempt was denied, and resumes the tasks that wait for them. */
+  readonly grant: {
+    readonly taskId: string;
+    readonly by: string;
+    readonly commands: readonly string[];
+    readonly scope: GrantScope;
+  };
   /** Proposed by the coordinator when a lease was not renewed in time. `renewedAt`: the latest renewal it has seen. */
   readonly expire: TaskFence & { readonly renewedAt: number };
   readonly register: {
@@ -378,6 +388,8 @@ export interface ResultValues extends QueueResultValues, ReviewResultValues {
   readonly prioritize: { readonly taskId: string };
   readonly comment: { readonly taskId: string };
   readonly approve: { readonly taskId: string };
+  /** The tasks that were resumed. */
+  readonly grant: { readonly taskIds: readonly string[] };
   readonly expire: TaskFence;
   readonly register: { readonly instanceId: string; readonly returned: readonly string[] };
   readonly unregister: { readonly instanceId: string; readonly returned: readonly string[] };

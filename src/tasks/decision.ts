@@ -1,12 +1,15 @@
 import type { CommandOf } from './command.ts';
+import { type DeniedCommands, type GrantScope, grantableCommands } from './denial.ts';
 import { waitsForSubmission } from './submission-gate.ts';
 import { isFinished, type TaskJson } from './task.ts';
 
 /** What a person can decide on a task that waits for one. */
-export type Choice = 'approve' | 'answer' | 'retry' | 'drop';
+export type Choice = 'approve' | 'grant' | 'answer' | 'retry' | 'drop';
 
 export type Decision =
-  | { readonly choice: Exclude<Choice, 'answer'> }
+  | { readonly choice: Exclude<Choice, 'answer' | 'grant'> }
+  /** Allows exactly these commands, which the agent was denied, and lets it continue. */
+  | { readonly choice: 'grant'; readonly commands: readonly string[]; readonly scope: GrantScope }
   /** Tells the agent something, and lets it continue. */
   | { readonly choice: 'answer'; readonly text: string };
 
@@ -28,16 +31,16 @@ export function waitsForPerson(
 export const HELD_BACK = 'held back: ';
 
 /** What the log accepts for a task that waits. */
-export function choicesOf({
-  attempts,
-  commit,
-  isPrompt,
-  state,
-}: Pick<TaskJson, 'attempts' | 'commit' | 'isPrompt' | 'state'>): readonly Choice[] {
-  if (state !== 'parked') return isPrompt ? ['answer', 'retry'] : ['retry'];
+export function choicesOf(
+  task: Pick<TaskJson, 'attempts' | 'commit' | 'isPrompt' | 'state'> & DeniedCommands,
+): readonly Choice[] {
+  const { attempts, commit, isPrompt, state } = task;
+  const grant = state === 'cancelled' || grantableCommands(task).length === 0 ? [] : (['grant'] as const);
+  if (state !== 'parked') return isPrompt ? [...grant, 'answer', 'retry'] : ['retry'];
   // Only a gate parks a task that was never tried.
   if (attempts === 0) return ['approve', 'drop'];
   return [
+    ...grant,
     ...(commit === null ? [] : (['approve'] as const)),
     ...(isPrompt ? (['answer'] as const) : []),
     ...(['retry', 'drop'] as const),
@@ -49,10 +52,12 @@ export function commandFor(
   taskId: string,
   decision: Decision,
   by: string,
-): CommandOf<'approve'> | CommandOf<'retry'> | CommandOf<'cancel'> {
+): CommandOf<'approve'> | CommandOf<'grant'> | CommandOf<'retry'> | CommandOf<'cancel'> {
   switch (decision.choice) {
     case 'approve':
       return { kind: 'approve', taskId, by };
+    case 'grant':
+      return { kind: 'grant', taskId, by, commands: decision.commands, scope: decision.scope };
     case 'answer':
       return { kind: 'retry', taskId, answer: { by, text: decision.text } };
     case 'retry':

@@ -38,6 +38,8 @@ export const agentResult = z.strictObject({
 
 export const deniedCommands = firstOf(paragraph);
 
+export const ungrantable = firstOf(z.strictObject({ command: paragraph, cause: line }));
+
 export const testCounts = z.strictObject({ passed: count, failed: count, skipped: count });
 
 const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));

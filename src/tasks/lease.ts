@@ -239,6 +239,7 @@ export function endLease(
     output: clip(result?.output ?? '', MAX_OUTPUT_CHARS),
     hooks: result?.hooks ?? [],
     ...present({ code, work: result?.work, result: result?.result, denied: result?.denied }),
+    ...present({ ungrantable: result?.ungrantable }),
   };
   const { stage: _ended, ...counted } = usage === undefined ? record : countUsage(change, record, { fence, usage });
   if (counted.merge?.status !== 'revising') return { ...counted, last };

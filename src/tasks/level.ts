@@ -32,6 +32,7 @@ const LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   revise: REVISE_LEVEL,
   prioritize: REVISE_LEVEL,
   comment: REVISE_LEVEL,
+  grant: RUN_LEVEL,
   'start-run': RUN_LEVEL,
   'close-run': RUN_LEVEL,
   'stop-run': RUN_LEVEL,
@@ -97,8 +98,8 @@ function usesHistoryFields(command: TaskCommand): boolean {
   if (command.kind === 'submit') return command.tasks.some(hasLaterFields);
   if (command.kind === 'revise') return hasLaterFields(command.task);
   if (command.kind !== 'complete' && command.kind !== 'fail') return false;
-  const { denied, result, work } = command;
-  return (denied ?? result ?? work?.diffstat ?? work?.archived ?? work?.checks) !== undefined;
+  const { denied, result, ungrantable, work } = command;
+  return (denied ?? ungrantable ?? result ?? work?.diffstat ?? work?.archived ?? work?.checks) !== undefined;
 }
 
 function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
@@ -107,9 +108,12 @@ function hasLaterFields({ continues, worktree }: TaskSpec): boolean {
 }
 
 /** The result as all members at `level` understand it. */
-export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'work'>>(level: number, reported: T): T {
+export function resultAt<T extends Pick<AttemptResult, 'denied' | 'result' | 'ungrantable' | 'work'>>(
+  level: number,
+  reported: T,
+): T {
   if (level >= RUN_LEVEL) return reported;
-  const { denied: _denied, result: _result, work, ...rest } = reported;
+  const { denied: _denied, result: _result, ungrantable: _ungrantable, work, ...rest } = reported;
   const { archived: _archived, checks: _checks, diffstat: _diffstat, ...known } = work ?? {};
   // Only optional fields are left out.
   return (work === undefined ? rest : { ...rest, work: known }) as T;

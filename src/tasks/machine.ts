@@ -4,6 +4,7 @@ import { accept, type Change, forgetOldest, refuse, type TaskEvent } from './cha
 import { decodeEnvelope } from './codec.ts';
 import type { AccountHold, CommandOf, Envelope, TaskCommand, TaskResult } from './command.ts';
 import { configure, exhaustionOf, pause, resume } from './controls.ts';
+import { grant } from './grant.ts';
 import { RunningHash } from './hash.ts';
 import { expire, renew } from './lease.ts';
 import { isKnownAt, raiseLevel } from './level.ts';
@@ -372,6 +373,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   prioritize,
   comment,
   approve,
+  grant,
   expire,
   register,
   unregister,

@@ -29,4 +29,6 @@ export interface RunRecord {
   /** The reason for the pause. */
   readonly paused?: string;
   readonly result?: RunResult;
+  /** The commands that a user has granted for all of its tasks. */
+  readonly granted?: readonly string[];
 }

@@ -42,6 +42,8 @@ export interface RunJson {
   readonly branch: string | null;
   /** Its merge queue, with bare task ids; null until a task has started in a worktree. Absent in archives of earlier releases. */
   readonly queue?: QueueJson | null;
+  /** The commands that a user has granted for all of its tasks. Absent if there are none. */
+  readonly grantedCommands?: readonly string[];
   /** The branch that the result is to be merged into. */
   readonly into: string | null;
   /** The outcome of the latest attempt to land; null if there was none. */
@@ -124,6 +126,7 @@ export function toRunJson(state: MachineState, run: RunRecord): RunJson {
     base: plan.base ?? null,
     branch: plan.base === undefined ? null : `raft/${run.id}/result`,
     queue: queue === undefined ? null : toQueueJson(state, queue, bareId),
+    ...present({ grantedCommands: run.granted }),
     into: plan.into ?? null,
     result: result === undefined ? null : resultJson(result),
     createdAt: run.createdAt,

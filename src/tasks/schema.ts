@@ -3,6 +3,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { ID_PATTERN } from '../protocol/ids.ts';
 import * as limits from '../protocol/limits.ts';
 import { type HookRecord, PRIORITIES, type TaskCommand } from './command.ts';
+import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from './denial.ts';
 import { isDirectoryPath } from './directory.ts';
 import {
   agentResult,
@@ -12,6 +13,7 @@ import {
   review,
   reviewSpec,
   testCounts,
+  ungrantable,
 } from './evidence-schema.ts';
 import { normalisePattern } from './glob.ts';
 import { LATEST_LEVEL } from './level.ts';
@@ -156,6 +158,7 @@ const attemptResult = {
   work: worktreeResult.exactOptional(),
   result: agentResult.exactOptional(),
   denied: deniedCommands.exactOptional(),
+  ungrantable: ungrantable.exactOptional(),
 };
 
 const accountHold = z.strictObject({
@@ -359,6 +362,13 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     text: z.string().min(1).max(limits.MAX_NOTE_CHARS),
   }),
   z.strictObject({ kind: z.literal('approve'), taskId, by: line.min(1) }),
+  z.strictObject({
+    kind: z.literal('grant'),
+    taskId,
+    by: line.min(1),
+    commands: z.array(z.string().min(1).max(MAX_GRANTED_CHARS)).min(1).max(MAX_DENIALS),
+    scope: z.enum(GRANT_SCOPES),
+  }),
   z.strictObject({ kind: z.literal('expire'), ...fenced, renewedAt: index }),
   z.strictObject({
     kind: z.literal('register'),

@@ -287,7 +287,8 @@ function charsOf(record: TaskRecord): number {
   const notes = record.notes.reduce((sum, note) => sum + note.text.length, 0);
   const { prompt = '', run = '' } = record.spec;
   const reviews = record.reviews === undefined ? 0 : JSON.stringify(record.reviews).length;
-  return (record.last?.output.length ?? 0) + hooks + notes + reviews + prompt.length + run.length;
+  const commands = [...(record.last?.denied ?? []), ...(record.granted ?? [])].join('').length;
+  return (record.last?.output.length ?? 0) + hooks + notes + reviews + commands + prompt.length + run.length;
 }
 
 function insert(sets: Map<string, Set<string>>, key: string, member: string): void {

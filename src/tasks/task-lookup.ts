@@ -36,7 +36,7 @@ export function ambiguousTask(name: string, candidates: readonly string[]): Refu
 }
 
 /** Commands that make a task run again. */
-const REQUEUEING: ReadonlySet<TaskCommand['kind']> = new Set(['retry', 'approve']);
+const REQUEUEING: ReadonlySet<TaskCommand['kind']> = new Set(['retry', 'approve', 'grant']);
 
 /** The command with full task ids, or why it cannot be applied to that task. Unknown ids are left to the command. */
 export function resolveTasks(state: MachineState, command: TaskCommand): TaskCommand | Refusal {

@@ -1,6 +1,7 @@
 import { MAX_EARLIER_ATTEMPTS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { BlobName, HookRecord, TaskSpec } from './command.ts';
+import type { Ungrantable } from './denial.ts';
 import type { AgentResult, Approval, Evidence, Review } from './evidence.ts';
 import { isDecided, isInQueue, type MergeRequest } from './queue-record.ts';
 import type { PendingReview, ReviewSpending } from './review-record.ts';
@@ -68,6 +69,7 @@ export interface Attempt {
   readonly result?: AgentResult;
   /** The commands that its agent was not permitted to run. */
   readonly denied?: readonly string[];
+  readonly ungrantable?: readonly Ungrantable[];
 }
 
 /** What the log keeps of an attempt after the next one has begun. */
@@ -142,6 +144,8 @@ export interface TaskRecord {
   readonly reviews?: readonly Review[];
   readonly pendingReview?: PendingReview;
   readonly reviewSpending?: ReviewSpending;
+  /** The commands that a user has granted for this task. */
+  readonly granted?: readonly string[];
   /** Absent: it belongs to no run. */
   readonly runId?: string;
   /** For a task of a run: the log index at which it entered its state. */
@@ -226,6 +230,10 @@ export interface TaskJson {
   readonly result?: AgentResult;
   /** The commands that the agent of the latest attempt was not permitted to run. Absent if there are none. */
   readonly deniedCommands?: readonly string[];
+  /** Those of `deniedCommands` that cannot be granted, with the cause. Absent if there are none. */
+  readonly ungrantable?: readonly Ungrantable[];
+  /** The commands that a user has granted for this task alone. Absent if there are none. */
+  readonly grantedCommands?: readonly string[];
   /** How its work was checked. Absent for a task without a worktree, and until there is something to report. */
   readonly evidence?: Evidence;
 }
@@ -383,6 +391,7 @@ export function toJson(record: TaskRecord): TaskJson {
     ...meterOf(record),
     code: last?.code ?? null,
     ...workOf(record, last),
+    ...present({ ungrantable: last?.ungrantable, grantedCommands: record.granted }),
     ...present({ result: last?.result, deniedCommands: last?.denied, evidence: evidenceOf(record, last) }),
   };
 }

@@ -1,4 +1,5 @@
 import type { Usage } from '../../tasks/usage.ts';
+import type { Denials } from '../denials.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';
 import type { Execution, ExecutorName, JsonSchema } from '../port.ts';
@@ -98,6 +99,8 @@ export interface Transcript {
   readonly end: ClientEnd | undefined;
   /** The result if the client exits with code 0 without reporting one. */
   readonly endAtExit?: ClientEnd;
+  /** The shell commands that the client has denied. Absent if it does not report them. */
+  readonly denials?: Denials;
   /** Reads a line of standard output. */
   parseLine(line: string): ParsedLine;
 }

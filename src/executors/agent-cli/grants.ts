@@ -1,4 +1,5 @@
 import type { ToolRules } from '../../agents/fields.ts';
+import { grantedCommands } from '../denials.ts';
 import type { Execution } from '../port.ts';
 import {
   asksBeforeEdits,
@@ -32,6 +33,8 @@ export interface Grants {
   readonly edits: 'allowed' | 'denied' | 'settings';
   /** Exact commands, or prefixes followed by ` *`. `settings` defers to the user's client settings. */
   readonly commands: 'all' | 'settings' | readonly string[];
+  /** Commands that the user has granted in addition. They are literal text, not patterns. */
+  readonly exact: readonly string[];
   readonly web: 'allowed' | 'denied' | 'settings';
   /** Tools that `tools` omits, or that are denied. */
   readonly withheld: readonly OfferedTool[];
@@ -44,7 +47,8 @@ export interface Grants {
  * user's settings, except in a worktree: there edits and `verify` are allowed, and anything else that would need
  * approval is denied.
  */
-export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktree'>): Grants {
+export function grantsOf(execution: Pick<Execution, 'agent' | 'granted' | 'worktree'>): Grants {
+  const { agent, worktree } = execution;
   const { allowed } = agent.tools;
   const denied = deniedRulesOf(agent);
   const verify = worktree?.verify === undefined ? [] : [worktree.verify, `${worktree.verify} *`];
@@ -56,6 +60,7 @@ export function grantsOf({ agent, worktree }: Pick<Execution, 'agent' | 'worktre
     // These clients create and change files with the same tool, so denying one of the two denies both.
     edits: covers(denied, 'Edit', 'Write') || editsOf({ allowed, denied }) === 'none' ? 'denied' : edits,
     commands: covers(denied, 'Bash') ? [] : granted.commands,
+    exact: grantedCommands(execution),
     web: covers(denied, 'WebFetch') ? 'denied' : granted.web,
     withheld: (Object.keys(OFFERED) as OfferedTool[]).filter(isWithheld),
     rules: { allowed, denied: agent.tools.denied },

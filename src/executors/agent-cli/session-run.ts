@@ -207,7 +207,11 @@ export class SessionRun {
     const usage = used === undefined ? {} : { usage: used };
     const errorText = `${verdict.reason}\n${run.stderr}`;
     const isUnknown = call.session.kind !== 'new' && transcript.turns === 0 && UNKNOWN_SESSION.test(errorText);
-    return { result: { ...verdict, ...answer, ...usage, durationMs: run.durationMs }, resetsAt, wasFound: !isUnknown };
+    return {
+      result: { ...verdict, ...answer, ...usage, ...transcript.denials?.report, durationMs: run.durationMs },
+      resetsAt,
+      wasFound: !isUnknown,
+    };
   }
 }
 

@@ -3,6 +3,7 @@ import { OutputTail } from '../../shell/output.ts';
 import { isBound } from '../../tasks/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { endingOf } from '../agent-result.ts';
+import type { DenialReport, Denials } from '../denials.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';
 import { nextTaskPrompt, resumePrompt, situationOf, systemPrompt, taskPrompt } from '../prompt.ts';
 import { invalidModeError } from '../restrictions.ts';
@@ -56,6 +57,7 @@ class Attempt {
   readonly #signal: AbortSignal;
   readonly #progress = new OutputTail();
   readonly #startedAt = performance.now();
+  #denials: Denials | undefined;
 
   constructor(execution: Execution, options: ClaudeOptions) {
     this.#execution = execution;
@@ -96,7 +98,8 @@ class Attempt {
     const execution = this.#execution;
     const earlier = await this.#loadConversation();
     const seen = new SeenFiles(earlier?.seen ?? {});
-    const { tools, missing } = await openToolbox(execution, seen);
+    const { tools, denials, missing } = await openToolbox(execution, seen);
+    this.#denials = denials;
     if (missing.length > 0) this.#notify(`tools not supported by this executor: ${missing.join(', ')}`);
     if (!hasPrice(this.#model))
       this.#notify(`no price is known for ${this.#model}; the cost of this task cannot be calculated`);
@@ -188,9 +191,9 @@ class Attempt {
     return { ...this.#end(), outcome: 'timed-out', reason: `timed out after ${timeoutMs} ms` };
   }
 
-  #end(): Pick<ExecutionResult, 'exitCode' | 'output' | 'durationMs'> {
+  #end(): Pick<ExecutionResult, 'exitCode' | 'output' | 'durationMs'> & DenialReport {
     const durationMs = Math.round(performance.now() - this.#startedAt);
-    return { exitCode: undefined, output: this.#progress.text, durationMs };
+    return { exitCode: undefined, output: this.#progress.text, durationMs, ...this.#denials?.report };
   }
 }
 

@@ -81,6 +81,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   prioritize: 'operate',
   comment: 'operate',
   approve: 'operate',
+  grant: 'operate',
   pause: 'operate',
   resume: 'operate',
   configure: 'operate',

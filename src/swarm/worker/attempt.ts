@@ -4,6 +4,7 @@ import { type HookPhase, type HookReport, type HookRun, runHook } from '../../ho
 import { hasCode, messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { AccountHold, AttemptResult, FailCommand, HookRecord } from '../../tasks/command.ts';
+import { grantsFor } from '../../tasks/grant.ts';
 import { spentByAgent } from '../../tasks/review.ts';
 import { budgetOver } from '../../tasks/run.ts';
 import type { RunRecord } from '../../tasks/run-record.ts';
@@ -24,6 +25,7 @@ import { ReviewerOnHold } from '../reviewer/task-reviewer.ts';
 import type { AttemptTrace, Measure } from '../telemetry/task-tracer.ts';
 import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
+import { AttemptDenials } from './attempt-denials.ts';
 import { AttemptHistory } from './attempt-history.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { reviewerOf } from './attempt-reviewer.ts';
@@ -87,6 +89,7 @@ class AttemptRun {
   readonly #options: AttemptOptions;
   readonly #attempt: Attempt;
   readonly #hooks: HookRecord[] = [];
+  readonly #denials = new AttemptDenials(() => this.#granted);
   readonly #trace: AttemptTrace | undefined;
   readonly #measure: Measure;
   #history: AttemptHistory | undefined;
@@ -299,7 +302,8 @@ class AttemptRun {
         const execution = { ...round, cwd: this.#cwd };
         return this.#measure(
           'work',
-          () => this.#history?.execute(executor, execution) ?? executor.execute(execution),
+          () =>
+            this.#denials.execute(execution, (one) => this.#history?.execute(executor, one) ?? executor.execute(one)),
           ({ reason: error, usage }) => ({ error, usage }),
         );
       },
@@ -310,12 +314,17 @@ class AttemptRun {
   #takeComments(): string | undefined {
     const comments = this.#newComments();
     this.#commentsUpTo = this.#notes.at(-1)?.index ?? this.#commentsUpTo;
-    return comments;
+    return comments ?? this.#denials.followUp;
   }
 
   #newComments(): string | undefined {
     const since = this.#notes.filter(({ index }) => index > this.#commentsUpTo);
     return isPrompt(this.#attempt.record.spec) ? commentsIn(since) : undefined;
+  }
+
+  get #granted(): readonly string[] {
+    const { machine } = this.#options;
+    return grantsFor(machine, machine.tasks.get(this.#attempt.record.id) ?? this.#attempt.record);
   }
 
   get #notes(): TaskRecord['notes'] {
@@ -416,7 +425,12 @@ class AttemptRun {
   }
 
   #result(output: string, { denied, exitCode, result, usage, work }: Partial<AttemptOutcome>): AttemptResult {
-    return { output, hooks: this.#hooks, ...present({ exitCode, usage, work, result, denied }) };
+    return {
+      output,
+      hooks: this.#hooks,
+      ...present({ exitCode, usage, work, result, denied }),
+      ...this.#denials.report,
+    };
   }
 }
 

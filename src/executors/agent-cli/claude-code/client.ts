@@ -1,4 +1,5 @@
 import { usdOf } from '../../../tasks/usage.ts';
+import { Denials, grantedCommands } from '../../denials.ts';
 import { systemPrompt } from '../../prompt.ts';
 import { covers } from '../../restrictions.ts';
 import {
@@ -13,7 +14,9 @@ import {
 import { promptOf } from '../prompt.ts';
 import { checkoutSettings } from './checkout-settings.ts';
 import { claudeAgentError, clientArguments, permissionModeOf } from './command-line.ts';
+import { addDenials, STILL_DENIED } from './denials.ts';
 import { entriesOf, readEvent, STRUCTURED_TOOL, Transcript } from './events.ts';
+import { withGrantHook } from './grant-hook.ts';
 import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf } from './outcome.ts';
 import { withParentSettings } from './parent-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
@@ -53,7 +56,9 @@ export const claudeCode: AgentClient = {
     });
     const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
-    const restrictions = await withParentSettings(await checkoutSettings(cwd), execution, environment);
+    const inherited = await withParentSettings(await checkoutSettings(cwd), execution, environment);
+    const isPlanning = (permissionMode ?? settings.defaultMode) === 'plan';
+    const restrictions = withGrantHook(inherited, isPlanning ? [] : grantedCommands(execution));
     return {
       args: [...args, ...(restrictions === undefined ? [] : [`--settings=${restrictions}`])],
       notices,
@@ -69,12 +74,14 @@ class ClaudeReport implements Report {
   readonly #transcript: Transcript;
   /** The hint shown to the user when an edit is denied. */
   readonly #remedy: string;
+  readonly denials: Denials;
   end: ClientEnd | undefined;
 
   constructor(call: ClientCall, { args }: ClientCommand) {
     const acceptsEdits = call.execution.worktree !== undefined && args.includes('--permission-mode=acceptEdits');
     this.#remedy = acceptsEdits ? BYPASS_HINT : ACCEPT_EDITS_HINT;
     this.#call = call;
+    this.denials = new Denials(call.execution, STILL_DENIED);
     this.#transcript = new Transcript(call.earlier.costMicros);
   }
 
@@ -99,6 +106,7 @@ class ClaudeReport implements Report {
     if (event === undefined) return IGNORED_LINE;
     const text = this.#transcript.add(event);
     if (event.type === 'result') {
+      addDenials(this.denials, event, this.#transcript);
       const answer = event.text.trim() || this.#transcript.lastText;
       this.end = endOf({ ...event, text: event.isError ? event.text : answer }, this.#transcript, {
         ...this.#call.execution,

@@ -11,6 +11,8 @@ export type ClaudeEvent =
   | AssistantEvent
   | ToolResultEvent
   | { readonly type: 'retrying'; readonly attempt: number; readonly status: number | undefined }
+  /** An ask rule of the user has denied the call `id`. */
+  | { readonly type: 'asked'; readonly id: string }
   /** `resetsAt` is Unix time in ms. */
   | { readonly type: 'limited'; readonly resetsAt: number }
   | ResultEvent;
@@ -62,6 +64,8 @@ const system = z.object({
   model: textSchema,
   attempt: count,
   error_status: maybeCount,
+  tool_use_id: textSchema,
+  decision_reason_type: textSchema,
 });
 
 /** The state of a plan's limits. `resetsAt` is in seconds. */
@@ -170,7 +174,14 @@ const result = z
         z.object({
           tool_name: textSchema,
           tool_use_id: textSchema,
-          tool_input: z.object({ file_path: maybeText, notebook_path: maybeText }).catch({}),
+          tool_input: z
+            .object({
+              file_path: maybeText,
+              notebook_path: maybeText,
+              command: maybeText,
+              dangerouslyDisableSandbox: z.unknown().optional(),
+            })
+            .catch({}),
         }),
       )
       .catch([]),
@@ -194,6 +205,8 @@ const result = z
       tool: tool_name,
       /** The target path, for tools that edit files. */
       file: tool_input.file_path ?? tool_input.notebook_path,
+      command: tool_input.command,
+      leavesSandbox: Boolean(tool_input.dangerouslyDisableSandbox),
     })),
   }));
 
@@ -227,6 +240,8 @@ function readLimits(value: object): ClaudeEvent | undefined {
 function readSystem(value: object): ClaudeEvent | undefined {
   const { data } = system.safeParse(value);
   if (data?.subtype === 'init') return { type: 'started', model: data.model };
+  if (data?.subtype === 'permission_denied' && data.decision_reason_type === 'rule')
+    return { type: 'asked', id: data.tool_use_id };
   if (data?.subtype !== 'api_retry') return undefined;
   return { type: 'retrying', attempt: data.attempt, status: data.error_status };
 }
@@ -278,6 +293,8 @@ export class Transcript {
   resetsAt: number | undefined;
   /** Ids of calls that a hook or a rule of the user denied. */
   readonly refused = new Set<string>();
+  /** Ids of calls that a rule of the user requires a prompt for. */
+  readonly asked = new Set<string>();
 
   constructor(earlierCostMicros = 0) {
     this.#earlierCostMicros = earlierCostMicros;
@@ -313,6 +330,9 @@ export class Transcript {
       case 'tool-result':
         for (const id of event.refused) this.refused.add(id);
         if (event.isReminder && !event.isSubagent) [this.remindedText, this.isEnding] = [this.lastText, true];
+        return '';
+      case 'asked':
+        this.asked.add(event.id);
         return '';
       case 'limited':
         this.resetsAt = event.resetsAt;

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { Denials } from '../../denials.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
@@ -14,6 +15,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
+import { commandIn, whyNotInGemini } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
@@ -85,12 +87,17 @@ const eventSchema = z.object({
   output: text,
   parameters: z.unknown().optional(),
   status: text,
-  error: z.object({ message: text }).optional().catch(undefined),
+  error: z.object({ type: text, message: text }).optional().catch(undefined),
   stats: z.object({ input_tokens: count, output_tokens: count, cached: count }).optional().catch(undefined),
 });
 
+const STILL_DENIED = 'it was granted, but a deny or ask rule in your Gemini CLI policies or settings takes precedence';
+
 class GeminiTranscript implements Transcript {
   readonly #id: string;
+  /** The commands of the shell calls that have no result yet, by id. */
+  readonly #commands = new Map<string, string>();
+  readonly denials: Denials;
   #answer = '';
   #tokens = NO_USAGE;
   sessionId: string | undefined;
@@ -98,7 +105,8 @@ class GeminiTranscript implements Transcript {
   turns = 0;
   end: ClientEnd | undefined;
 
-  constructor({ session }: Pick<ClientCall, 'session'>) {
+  constructor({ execution, session }: Pick<ClientCall, 'execution' | 'session'>) {
+    this.denials = new Denials(execution, STILL_DENIED);
     this.#id = session.id;
   }
 
@@ -123,10 +131,12 @@ class GeminiTranscript implements Transcript {
         const call = { type: 'tool-call', id: event.tool_id, name: event.tool_name, input: event.parameters } as const;
         const entries = [...textEntries('text', this.#answer), call];
         this.#answer = '';
+        if (call.name === 'run_shell_command') this.#commands.set(call.id, commandIn(call.input));
         return { text: `${separator}${callLine(call)}\n`, isTurn: false, entries };
       }
       case 'tool_result': {
         const { error, output, status, tool_id: id } = event;
+        this.#endCommand(id, error?.type);
         const result: WorkEntry = {
           type: 'tool-result',
           id,
@@ -143,6 +153,14 @@ class GeminiTranscript implements Transcript {
       default:
         return IGNORED_LINE;
     }
+  }
+
+  /** The client withdraws the shell if no command is allowed; a call then fails as one of an unknown tool. */
+  #endCommand(id: string, errorType: string | undefined): void {
+    const command = this.#commands.get(id) ?? '';
+    this.#commands.delete(id);
+    if (errorType !== 'policy_violation' && errorType !== 'tool_not_registered') return;
+    this.denials.add(command, whyNotInGemini(command));
   }
 
   #endTurn(output: string): ParsedLine {

@@ -3,6 +3,7 @@ import { stringify } from 'smol-toml';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { allowsServer, serverOf } from '../../restrictions.ts';
 import type { ClientCommand } from '../client.ts';
+import { geminiRegexOf, whyNotInGemini } from '../exact-command.ts';
 import type { Grants, OfferedTool } from '../grants.ts';
 import { type GeminiSettings, MAX_PRIORITY, type PolicyRule } from './settings.ts';
 
@@ -34,12 +35,13 @@ export function geminiPermissions(
   directory: string,
 ): Required<Pick<ClientCommand, 'args' | 'files' | 'notices'>> {
   const { isPlanning, policyPaths, restrictions } = settings;
-  const grants: Grants = isPlanning ? { ...requested, edits: 'denied', commands: [] } : requested;
+  const exact = isPlanning ? [] : requested.exact.filter((command) => whyNotInGemini(command) === undefined);
+  const grants: Grants = { ...requested, exact, ...(isPlanning && { edits: 'denied', commands: [] }) };
   const denied = denyRules(grants, settings);
   const allowed = isPlanning ? [] : allowRules(grants);
   // The client rejects a whole file for one invalid rule, so each rule from another source gets a separate file.
   const first = policyFiles('deny', [denied, ...restrictions.map((rule) => [rule])]);
-  const last = policyFiles('allow', [allowed]);
+  const last = policyFiles('allow', [allowed, ...exact.map((command) => [exactRule(command)])]);
   const files = { ...first, ...last };
   const pathsOf = (some: typeof files): readonly string[] => Object.keys(some).map((name) => join(directory, name));
   const paths = Object.keys(files).length === 0 ? [] : [...pathsOf(first), ...policyPaths, ...pathsOf(last)];
@@ -65,10 +67,10 @@ function policyFlag(path: string): string {
 }
 
 function denyRules(grants: Grants, settings: GeminiSettings): readonly PolicyRule[] {
-  const { commands, edits, web, withheld } = grants;
+  const { commands, edits, exact, web, withheld } = grants;
   const tools = [
     ...(edits === 'denied' ? ['write_file', 'replace'] : []),
-    ...(commands.length === 0 ? [SHELL] : []),
+    ...(commands.length + exact.length === 0 ? [SHELL] : []),
     ...(web === 'denied' ? ['web_fetch'] : []),
     ...withheld.flatMap((tool) => TOOLS[tool]),
   ];
@@ -94,6 +96,10 @@ function allowRules({ commands, web }: Grants): readonly PolicyRule[] {
     ...(web === 'allowed' ? [{ toolName: 'web_fetch' }] : []),
   ];
   return rules.map((rule) => ({ ...rule, decision: 'allow', priority: 0 }));
+}
+
+function exactRule(command: string): PolicyRule {
+  return { toolName: SHELL, commandRegex: geminiRegexOf(command), decision: 'allow', priority: 0 };
 }
 
 /** `commandRegex` is matched against the command as JSON text, so the closing quote marks its end. */

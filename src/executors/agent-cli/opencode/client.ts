@@ -2,9 +2,11 @@ import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
+import { Denials } from '../../denials.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import {
   type AgentClient,
+  type ClientCall,
   type ClientEnd,
   type ClientFailure,
   IGNORED_LINE,
@@ -12,6 +14,7 @@ import {
   type ParsedLine,
   type Transcript,
 } from '../client.ts';
+import { commandIn, whyNotInOpenCode } from '../exact-command.ts';
 import { grantsOf, unsupportedRuleError } from '../grants.ts';
 import { failureIn } from '../outcome.ts';
 import { promptWithRules } from '../prompt.ts';
@@ -50,7 +53,7 @@ export const openCode: AgentClient = {
       environment: { OPENCODE_DISABLE_AUTOUPDATE: '1', ...permissions },
     };
   },
-  createTranscript: () => new OpenCodeTranscript(),
+  createTranscript: (call) => new OpenCodeTranscript(call),
 };
 
 const text = z.string().catch('');
@@ -92,11 +95,24 @@ const eventSchema = z.object({
 
 type OpenCodeEvent = z.output<typeof eventSchema>;
 
+const BY_USER_RULE = 'a deny or ask rule in your OpenCode configuration forbids it';
+
+/** The errors of a call that a rule denies, and of one that would need approval. */
+const DENIAL = /^The user (?:has specified a rule which prevents you|rejected permission)/;
+
 class OpenCodeTranscript implements Transcript {
+  /** Without a list of allowed commands only the user's rules deny one. */
+  readonly #hasCommandList: boolean;
+  readonly denials: Denials;
   #answer = '';
   sessionId: string | undefined;
   usage: Usage = NO_USAGE;
   end: ClientEnd | undefined;
+
+  constructor({ execution }: Pick<ClientCall, 'execution'>) {
+    this.#hasCommandList = typeof grantsOf(execution).commands !== 'string';
+    this.denials = new Denials(execution, `it was granted, but ${BY_USER_RULE}`);
+  }
 
   get turns(): number {
     return this.usage.turns;
@@ -115,6 +131,7 @@ class OpenCodeTranscript implements Transcript {
         const { callID: id = '', state, tool: name = '' } = event.part ?? {};
         const refusal = state?.error ? `  ${state.error.split('\n')[0]}\n` : '';
         const call = { type: 'tool-call', id, name, input: state?.input } as const;
+        if (name === 'bash' && DENIAL.test(state?.error ?? '')) this.#deny(commandIn(call.input), state?.error ?? '');
         const output = state?.error || (state?.output ?? '');
         const result: WorkEntry = { type: 'tool-result', id, text: output, isError: refusal !== '' };
         return { text: `${callLine(call)}\n${refusal}`, isTurn: false, entries: [call, result] };
@@ -130,6 +147,16 @@ class OpenCodeTranscript implements Transcript {
       default:
         return IGNORED_LINE;
     }
+  }
+
+  /** `error` quotes the rules of the permission that was denied. */
+  #deny(command: string, error: string): void {
+    if (error.includes('"permission":"external_directory')) {
+      this.denials.add(
+        command,
+        'it uses a path outside the working directory, which OpenCode is not allowed to access',
+      );
+    } else this.denials.add(command, this.#hasCommandList ? whyNotInOpenCode(command) : BY_USER_RULE);
   }
 
   /** The client emits no final event, so the last step marks the end. */

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { allowsServer, matchesWildcard, restrictsServers } from '../../restrictions.ts';
 import type { ClientCall } from '../client.ts';
+import { whyNotInOpenCode } from '../exact-command.ts';
 import type { Grants, OfferedTool } from '../grants.ts';
 import { directoriesUpTo, table } from '../settings-files.ts';
 import { checkoutRules, type PermissionRule, permissionSchema, toolPrefixOf } from './settings.ts';
@@ -38,7 +39,9 @@ export async function openCodePermissions(
   grants: Grants,
   { environment, execution, query }: Pick<ClientCall, 'environment' | 'execution' | 'query'>,
 ): Promise<Readonly<Record<string, string>>> {
-  const { commands, edits, rules, web, withheld } = grants;
+  const { edits, rules, web, withheld } = grants;
+  const exact = grants.exact.filter((command) => whyNotInOpenCode(command) === undefined);
+  const commands = typeof grants.commands === 'string' ? grants.commands : [...grants.commands, ...exact];
   const isDefault = [commands, edits, web].every((grant) => grant === 'settings');
   const directories = directoriesUpTo(execution.cwd, execution.worktree?.root);
   const inherited = (await Promise.all(directories.map(checkoutRules))).flat();

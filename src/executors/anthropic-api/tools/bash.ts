@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { runBash } from '../../../shell/bash.ts';
 import { failureOf } from '../../../shell/program.ts';
+import type { Denials } from '../../denials.ts';
 import type { Permissions } from './permissions.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 import { matchesWords } from './wildcard.ts';
@@ -16,6 +17,10 @@ export interface ShellOptions {
   readonly environment: Readonly<Record<string, string>>;
   /** Checks commands of agents with a restricted shell. @throws SwarmError if a target file is not allowed. */
   checkNewNames(words: readonly string[]): Promise<void>;
+  /** Commands that the user has allowed, exactly as written. */
+  readonly granted: readonly string[];
+  /** Receives the commands that are not allowed. */
+  readonly denials: Pick<Denials, 'add'>;
 }
 
 /** Commands that an agent may run. */
@@ -46,7 +51,7 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
       description: z.string().optional().describe('short description of what the command does'),
     }),
     async run({ command, timeout = DEFAULT_TIMEOUT_MS }, { signal }) {
-      if (grant.kind === 'listed') await options.checkNewNames(checkedWords(grant, command));
+      if (grant.kind === 'listed') await checkCommand(grant, command, options);
       // Models write commands for a terminal, where a failure does not end the script.
       const script = `set +e +u +o pipefail\n${command}\n`;
       const { cwd, environment } = options;
@@ -62,12 +67,34 @@ export function bashTool(grant: ShellGrant, options: ShellOptions): AgentTool | 
 
 function restriction(grant: ShellGrant): string {
   return grant.kind === 'listed'
-    ? ` Run one simple command per call, without operators, variables or unquoted wildcards. Allowed commands: ${grant.allowed.join('; ')}.`
+    ? ` Run one simple command per call, without operators, variables or unquoted wildcards. Allowed commands: ${[...grant.allowed, 'those that the user grants'].join('; ')}.`
     : '';
 }
 
+type ListedGrant = Extract<ShellGrant, { kind: 'listed' }>;
+
+/** Records a denial. @throws SwarmError if the command is not allowed. */
+async function checkCommand(grant: ListedGrant, command: string, options: ShellOptions): Promise<void> {
+  const cause = whyForbidden(grant, command);
+  const isGrantedByUser = cause === undefined && options.granted.includes(command);
+  try {
+    await options.checkNewNames(isGrantedByUser ? (simpleCommand(command) ?? []) : checkedWords(grant, command));
+  } catch (error) {
+    options.denials.add(command, cause);
+    throw error;
+  }
+}
+
+/** Why the deny rules of the agent file exclude a grant of `command`; undefined if they do not. */
+function whyForbidden({ denied }: ListedGrant, command: string): string | undefined {
+  if (denied.length === 0) return undefined;
+  const words = simpleCommand(command);
+  if (words === undefined) return 'the deny rules of the agent file can be checked only for a single simple command';
+  return mayBeDenied(denied, words) ? 'a deny rule in the agent file forbids it' : undefined;
+}
+
 /** Returns the words of an allowed command. @throws SwarmError BAD_INPUT */
-function checkedWords(grant: Extract<ShellGrant, { kind: 'listed' }>, command: string): readonly string[] {
+function checkedWords(grant: ListedGrant, command: string): readonly string[] {
   // Without a wildcard a pattern is a whole command, whatever operators it has.
   const isExact = grant.allowed.some((pattern) => !pattern.includes('*') && pattern === command.trim());
   if (isExact && grant.denied.length === 0) return [];

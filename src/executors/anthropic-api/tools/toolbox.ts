@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { ToolRules } from '../../../agents/fields.ts';
 import { stateAround } from '../../../hooks/user-folder.ts';
+import { Denials, grantedCommands } from '../../denials.ts';
 import type { Execution } from '../../port.ts';
 import { asksBeforeEdits, deniedRulesOf } from '../../restrictions.ts';
 import { bashTool, shellGrant } from './bash.ts';
@@ -15,6 +16,8 @@ export interface Toolbox {
   readonly tools: readonly AgentTool[];
   /** Tools that the agent file asks for and this executor does not have. */
   readonly missing: readonly string[];
+  /** The commands that the shell has denied so far. */
+  readonly denials: Denials;
 }
 
 /**
@@ -55,20 +58,26 @@ export async function openToolbox(execution: Execution, seen: SeenFiles): Promis
   const gitDirectories = await GitDirectories.open(workspace);
   const access: FileAccess = { workspace, gitDirectories, permissions, seen, swarm, instanceId };
   const grant = shellGrant(permissions);
+  const denials = new Denials(execution, 'it was granted, but it names a file that the agent may not write');
   const shell = bashTool(grant, {
     cwd: workspace.cwd,
     environment,
+    granted: grantedCommands(execution),
+    denials,
     checkNewNames: (words) => checkNewNames(access, words),
   });
   const fileTools = FILE_TOOLS.filter(([name]) => permissions.grantOf(name).kind !== 'none').map(([, open]) =>
     open(access),
   );
-  const coordinationTools = swarmTools({ swarm, taskId, shell: grant.kind === 'all' ? 'unrestricted' : 'restricted' });
+  const coordinationTools =
+    execution.consultation === undefined
+      ? swarmTools({ swarm, taskId, shell: grant.kind === 'all' ? 'unrestricted' : 'restricted' })
+      : [];
   const tools = [
     ...fileTools,
     ...(shell === undefined ? [] : [shell]),
     ...coordinationTools.filter(({ name }) => !permissions.isDenied(name)),
   ];
   const names = new Set(tools.map(({ name }) => name));
-  return { tools, missing: permissions.requested.filter((name) => !names.has(name)) };
+  return { tools, denials, missing: permissions.requested.filter((name) => !names.has(name)) };
 }
