@@ -11,6 +11,8 @@ import type { Run, RunLanding, RunOutcome, RunProgress, RunRevert, RunStatus, Ru
 
 type Options<Method extends 'add' | 'events' | 'land' | 'result' | 'resume'> = NonNullable<Parameters<Run[Method]>[0]>;
 
+type GrantOptions = NonNullable<Parameters<Run['grant']>[2]>;
+
 export function summaryOf(run: RunJson): RunSummary {
   const { base, branch, budget, counts, createdAt, endedAt, file, id, into, paused, result, state, usage } = run;
   const { queue = null } = run;
@@ -61,6 +63,14 @@ export class RunHandle implements Run {
 
   approve(taskId: string): Promise<TaskDetail> {
     return this.#decide(taskId, { choice: 'approve' });
+  }
+
+  async grant(taskId: string, commands: readonly string[], options: GrantOptions = {}): Promise<TaskDetail> {
+    checkOptions('grant', options);
+    if (!Array.isArray(commands) || commands.some((command) => typeof command !== 'string')) {
+      throw new SwarmError('BAD_INPUT', 'grant: expected an array of commands');
+    }
+    return this.#decide(taskId, { choice: 'grant', commands, scope: options.scope ?? 'task' });
   }
 
   retry(taskId: string): Promise<TaskDetail> {

@@ -70,6 +70,7 @@ const SCHEMAS = {
     notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL without credentials'),
   }),
   resume: z.strictObject({ budget, signal }),
+  grant: z.strictObject({ scope: z.enum(['task', 'run']) }),
   revert: z.strictObject({ signal }),
   land: z.strictObject({ into: text, pr: z.boolean(), signal }),
 };

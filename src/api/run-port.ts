@@ -160,6 +160,17 @@ export interface Run {
   answer(taskId: string, text: string): Promise<TaskDetail>;
   /** Opens a gate, or allows changes that were parked for review. */
   approve(taskId: string): Promise<TaskDetail>;
+  /**
+   * Allows exactly these commands of the task's `deniedCommands`, and lets its agent continue. With the scope `run` they are
+   * allowed for all tasks of the run, and those that are parked for one of them continue too. Default: `task`.
+   *
+   * @throws SwarmError WRONG_STATE with the cause if a command cannot be granted; OWN_WORK if the caller is a task.
+   */
+  grant(
+    taskId: string,
+    commands: readonly string[],
+    options?: { readonly scope?: 'task' | 'run' },
+  ): Promise<TaskDetail>;
   retry(taskId: string): Promise<TaskDetail>;
   /** Cancels a parked task. The run finishes without it and its dependents. */
   drop(taskId: string): Promise<TaskDetail>;

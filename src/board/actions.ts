@@ -12,10 +12,11 @@ import { execute } from '../swarm/client/task-requests.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { TaskCommand } from '../tasks/command.ts';
 import { commandFor, type Decision, waitsForPerson } from '../tasks/decision.ts';
+import { GRANT_SCOPES } from '../tasks/denial.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { choicesFor } from './cards.ts';
 import { fullIdOf, notRunning, type ShownRun } from './run-view.ts';
-import type { Choice, TaskDefaults } from './wire.ts';
+import type { Decision as DecisionRequest, TaskDefaults } from './wire.ts';
 
 const priority = z.enum(['critical', 'high', 'medium', 'low']);
 const text = z.string().trim().min(1, 'must not be empty');
@@ -24,8 +25,10 @@ const SCHEMAS = {
   // The task file's parser validates the other keys.
   task: z.looseObject({ title: text.exactOptional(), prompt: text.exactOptional(), run: text.exactOptional() }),
   decision: z.strictObject({
-    choice: z.enum(['approve', 'answer', 'retry', 'cancel']),
+    choice: z.enum(['approve', 'grant', 'answer', 'retry', 'cancel']),
     text: text.exactOptional(),
+    commands: z.array(z.string()).min(1).exactOptional(),
+    scope: z.enum(GRANT_SCOPES).exactOptional(),
   }),
   comment: z.strictObject({
     text,
@@ -104,14 +107,15 @@ function idFor(title: string): string {
 /** A decision on a task that needs review resumes a stopped run. */
 export async function decide(actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {
   const { by, context } = actor;
-  const { choice, text: answer } = parseBody('decision', body);
+  const request = parseBody('decision', body);
+  const { choice } = request;
   const task = await run.detail(id);
   const choices = choicesFor(task);
   if (!choices.includes(choice)) {
     const others = choices.length === 0 ? 'no actions are available' : `available actions: ${choices.join(', ')}`;
     throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
-  const decision = decisionOf(choice, answer);
+  const decision = decisionOf(request);
   if (waitsForPerson(task, 'run')) await new RunService(context).decide(fullIdOf(run, id), decision, by);
   else await change(actor, run, commandFor(id, decision, by));
 }
@@ -129,7 +133,11 @@ async function change(
   await changeTask(context, request, (client) => execute(client, command));
 }
 
-function decisionOf(choice: Choice, answer: string | undefined): Decision {
+function decisionOf({ choice, commands, scope = 'task', text: answer }: DecisionRequest): Decision {
+  if (choice === 'grant') {
+    if (commands === undefined) throw new SwarmError('BAD_INPUT', 'a grant requires the exact commands');
+    return { choice, commands, scope };
+  }
   if (choice !== 'answer') return { choice: choice === 'cancel' ? 'drop' : choice };
   if (answer === undefined) throw new SwarmError('BAD_INPUT', 'an answer requires text');
   return { choice, text: answer };

@@ -2,11 +2,13 @@ import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
 import type { Notice, ReservationJson } from '../swarm/port.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/decision.ts';
+import { whyUngrantable } from '../tasks/denial.ts';
 import { evidenceLines } from '../tasks/evidence-text.ts';
 import { MERGE } from '../tasks/glob.ts';
 import { isMerging } from '../tasks/queue-text.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../tasks/task.ts';
 import { tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
+import { visibleCommand } from '../tasks/visible-command.ts';
 import { findWork } from '../workspace/task-work.ts';
 import { outputLines } from './output.ts';
 import type { Card, Choice, Column, OpenedTask } from './wire.ts';
@@ -38,6 +40,7 @@ export function columnOf(task: CachedTask, { hasMergeLock, kind }: Pick<CardCont
 
 const CHOICES: Readonly<Record<Decided, Choice>> = {
   approve: 'approve',
+  grant: 'grant',
   answer: 'answer',
   retry: 'retry',
   drop: 'cancel',
@@ -118,6 +121,9 @@ export async function openedTask(task: TaskDetail, card: Card, repository: strin
     history: historyOf(task),
     result: output === '' ? null : output,
     evidence: evidenceLines(task),
+    denied: (task.deniedCommands ?? []).map((command) => {
+      return { command, display: visibleCommand(command), cause: whyUngrantable(task, command) ?? null };
+    }),
     continueCommand: (isIdle && session != null && terminalCommand(session)) || null,
     folder: work?.folder ?? null,
     takesComments: isPrompt === true && state !== 'completed',

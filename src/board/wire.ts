@@ -47,7 +47,7 @@ export interface PageManifest {
 }
 
 export type Column = 'needs-you' | 'ready' | 'at-work' | 'merging' | 'done';
-export type Choice = 'approve' | 'answer' | 'retry' | 'cancel';
+export type Choice = 'approve' | 'grant' | 'answer' | 'retry' | 'cancel';
 export type Priority = 'critical' | 'high' | 'medium' | 'low';
 
 export interface Card {
@@ -156,6 +156,8 @@ export interface OpenedTask extends Card {
   readonly continueCommand: string | null;
   /** The agent's result, and how its work was checked. */
   readonly evidence: readonly { readonly label: string; readonly text: string; readonly isCode?: true }[];
+  /** The commands that its agent was denied. `display` has hidden characters escaped; `cause` is why it cannot be granted. */
+  readonly denied: readonly { readonly command: string; readonly display: string; readonly cause: string | null }[];
   /** The path of the task's worktree on this machine. */
   readonly folder: string | null;
   /** Whether the task accepts `POST …/comment`. */
@@ -246,10 +248,14 @@ export interface Landed {
   readonly lines: readonly string[];
 }
 
-/** `text` applies only to the choice `answer`. */
+/** `text` applies only to the choice `answer`; `commands` and `scope` only to `grant`. */
 export interface Decision {
   readonly choice: Choice;
   readonly text?: string;
+  /** Exactly as in `OpenedTask.denied`. */
+  readonly commands?: readonly string[];
+  /** Default: `task`. */
+  readonly scope?: 'task' | 'run';
 }
 
 /**

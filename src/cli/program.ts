@@ -25,7 +25,7 @@ const COMMANDS: Readonly<Record<string, ListedCommand>> = {
     load: async () => (await import('./commands/runs.ts')).defineRuns,
   },
   review: {
-    summary: 'approve, answer, retry or drop tasks that need review',
+    summary: 'approve, answer, grant, retry or drop tasks that need review',
     takes: '[options]',
     load: async () => (await import('./commands/review.ts')).defineReview,
   },

@@ -1,6 +1,8 @@
 /** The interactive loop of `review`. */
 import { type Choice, choicesOf, type Decision } from '../tasks/decision.ts';
+import { grantableCommands } from '../tasks/denial.ts';
 import type { TaskDetail } from '../tasks/task.ts';
+import { visibleCommand } from '../tasks/visible-command.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
 
 export interface ReviewTerminal {
@@ -43,6 +45,7 @@ type Action = Choice | 'skip' | 'quit' | 'view';
 const ACTIONS: Readonly<Record<Action, KeyOption>> = {
   view: { key: 'v', label: 'view', hint: 'show the task and its changes again' },
   approve: { key: 'a', label: 'approve', hint: 'accept the task; its changes are merged if they pass verification' },
+  grant: { key: 'g', label: 'grant', hint: 'allow a command that the agent was denied, and resume the task' },
   answer: { key: 'n', label: 'answer', hint: 'send a message to the agent and resume the task' },
   retry: { key: 'r', label: 'retry', hint: 'start another attempt' },
   drop: { key: 'd', label: 'drop', hint: 'cancel the task and keep its worktree' },
@@ -67,8 +70,13 @@ async function askForDecision(
       case 'view':
         show();
         break;
+      case 'grant': {
+        const grant = await askForGrant(terminal, task);
+        if (grant !== 'back') return grant;
+        break;
+      }
       case 'answer': {
-        const text = (await terminal.ask('Your answer'))?.trim() ?? '';
+        const text = (await terminal.ask(answerPrompt(task)))?.trim() ?? '';
         // An empty answer returns to the menu.
         if (text !== '') return { choice, text };
         break;
@@ -80,6 +88,40 @@ async function askForDecision(
         return { choice };
     }
   }
+}
+
+function answerPrompt(task: TaskDetail): string {
+  return choicesOf(task).includes('grant')
+    ? 'Your answer (it allows no command; choose grant for that)'
+    : 'Your answer';
+}
+
+// Enter selects the first option, so that one must not allow anything.
+const INCLUDE: readonly KeyOption[] = [
+  { key: 'n', label: 'no', hint: 'keep denying it' },
+  { key: 'y', label: 'yes', hint: 'allow exactly this command' },
+];
+const SCOPES: readonly KeyOption[] = [
+  { key: 'b', label: 'back', hint: 'allow nothing' },
+  { key: 't', label: 'task', hint: 'allow for this task' },
+  { key: 'r', label: 'run', hint: 'allow for all tasks of its run' },
+];
+
+/** Shows each command in full before asking about it. */
+async function askForGrant(terminal: ReviewTerminal, task: TaskDetail): Promise<Decision | 'back' | 'interrupted'> {
+  const candidates = grantableCommands(task);
+  const commands: string[] = [];
+  for (const command of candidates) {
+    terminal.print(['', `  ${visibleCommand(command)}`]);
+    const key = candidates.length === 1 ? 'y' : await terminal.choose('Allow this command?', INCLUDE);
+    if (key === undefined) return 'interrupted';
+    if (key === 'y') commands.push(command);
+  }
+  if (commands.length === 0) return 'back';
+  const message = `Allow ${commands.length === 1 ? 'this command' : `these ${commands.length} commands`} for`;
+  const key = await terminal.choose(message, task.runId == null ? SCOPES.slice(0, -1) : SCOPES);
+  if (key === undefined) return 'interrupted';
+  return key === 'b' ? 'back' : { choice: 'grant', commands, scope: key === 'r' ? 'run' : 'task' };
 }
 
 /** The terminal of this process. */

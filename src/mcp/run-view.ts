@@ -77,7 +77,8 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
   const { id, merged, output, reason, state, title, verified } = task;
   // The cut may split a character.
   const tail = output.slice(-MAX_OUTPUT_CHARS).replace(/^\p{Surrogate}/u, '');
-  const review = choices.length === 0 ? {} : { choices, output: tail };
+  const denials = present({ deniedCommands: task.deniedCommands, ungrantable: task.ungrantable });
+  const review = choices.length === 0 ? {} : { choices, output: tail, ...denials };
   const details = { title: clip(title, 200), reason: clip(reason, MAX_OUTPUT_CHARS), merged, verified };
   return {
     taskId: `${run.id}/${id}`,

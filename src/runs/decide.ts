@@ -1,4 +1,5 @@
 /** Applies a user's decision to a task, wherever its run is. */
+import type { Environment } from '../hooks/environment.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { withClient } from '../swarm/client/client.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
@@ -10,16 +11,18 @@ import {
   type Decisions,
   waitsForPerson,
 } from '../tasks/decision.ts';
+import { whyUngrantable } from '../tasks/denial.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
+import { visibleCommand } from '../tasks/visible-command.ts';
 import { type TaskEntry, withCatalog } from './catalog.ts';
 import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
 import { detachRun } from './detach.ts';
 import type { RunOptions } from './lifecycle.ts';
-import { checkApproval } from './own-work.ts';
+import { checkApproval, checkOutsideTask } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
 import { planResume } from './resume.ts';
 import type { Review } from './start.ts';
@@ -52,11 +55,12 @@ export async function decideTask(
   const find = (id: string): Promise<TaskEntry> => withCatalog(context, (catalog) => catalog.task(id));
   const entry = await find(name);
   const { folder, run, task } = entry;
-  if (decision.choice === 'approve') checkApproval(task, context.environment);
+  checkReviewer(task, decision.choice, context.environment);
   if (run !== undefined && hasEnded(run.state)) {
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.state}`);
   }
   checkChoice(task, decision.choice);
+  checkGrant(task, decision);
   const command = parseCommand(commandFor(task.id, decision, by));
   const done = async (resumed: boolean): Promise<Decided> => ({ task: (await find(task.id)).task, resumed });
   if (run === undefined) {
@@ -73,6 +77,28 @@ export async function decideTask(
   return done(now.state !== 'running' && !hasEnded(now.state) && (await resume(new Map())));
 }
 
+/** @throws SwarmError OWN_WORK if the caller is a task that would accept its own work or extend its own permissions. */
+export function checkReviewer(task: TaskJson, choice: Choice, environment: Environment): void {
+  if (choice === 'approve') checkApproval(task, environment);
+  if (choice === 'grant') checkOutsideTask(environment);
+}
+
+/** Checks a grant before its run is resumed for it. @throws SwarmError WRONG_STATE with the cause. */
+export function checkGrant(task: TaskJson, decision: Decision): void {
+  if (decision.choice !== 'grant') return;
+  if (decision.scope === 'run' && task.runId == null) {
+    throw new SwarmError('WRONG_STATE', `${task.id} belongs to no run; grant the command for the task`);
+  }
+  for (const command of decision.commands) {
+    const cause = whyUngrantable(task, command);
+    if (cause !== undefined) throw cannotGrant(task, command, cause);
+  }
+}
+
+function cannotGrant({ id }: TaskJson, command: string, cause: string): SwarmError {
+  return new SwarmError('WRONG_STATE', `cannot grant ${visibleCommand(command)} to ${id}: ${cause}`);
+}
+
 /** @throws SwarmError WRONG_STATE with the choices that apply. */
 export function checkChoice(task: TaskJson, choice: Choice): void {
   if (!waitsForPerson(task, 'run')) {
@@ -80,6 +106,8 @@ export function checkChoice(task: TaskJson, choice: Choice): void {
   }
   const choices = choicesOf(task);
   if (choices.includes(choice)) return;
+  const latest = task.ungrantable?.at(-1);
+  if (choice === 'grant' && latest !== undefined) throw cannotGrant(task, latest.command, latest.cause);
   throw new SwarmError(
     'WRONG_STATE',
     `cannot ${choice} ${task.id} in its current state; options: ${choices.join(', ')}`,

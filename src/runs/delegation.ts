@@ -69,11 +69,12 @@ export class DelegatedRuns {
     return this.#service.detach(planned, DETACHED);
   }
 
-  /** @throws SwarmError OWN_WORK if the session approves a task that it worked on. */
+  /** @throws SwarmError OWN_WORK if the session approves, or grants a command to, a task that it worked on. */
   async decide(name: string, decision: Decision): Promise<Decided> {
     const { names } = this.#delegate;
     const task = await this.#service.task(name);
     if (decision.choice === 'approve') checkNotWorker('approve', [task], names);
+    if (decision.choice === 'grant') checkNotWorker('grant commands for', [task], names);
     if (decision.choice !== 'drop') checkTaskBudget(task);
     const run = task.runId == null ? undefined : (await this.#service.get(task.runId)).run;
     if (run !== undefined && run.state !== 'running' && !hasEnded(run.state)) await this.#planResume(run);

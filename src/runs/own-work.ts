@@ -53,11 +53,25 @@ export function checkApproval(
 }
 
 /**
+ * Checks that the caller is no task of any run. Otherwise an agent could start another run whose task grants it a command.
+ *
+ * @throws SwarmError OWN_WORK
+ */
+export function checkOutsideTask(environment: Environment): void {
+  if (isInsideTask(environment))
+    throw new SwarmError('OWN_WORK', 'a task cannot grant commands; leave that to the user');
+}
+
+/**
  * Checks that none of `names` has worked on these tasks. A name also matches its member ids, `NAME.INDEX`.
  *
  * @throws SwarmError OWN_WORK
  */
-export function checkNotWorker(action: Acceptance, tasks: readonly TaskJson[], names: readonly string[]): void {
+export function checkNotWorker(
+  action: Acceptance | 'grant commands for',
+  tasks: readonly TaskJson[],
+  names: readonly string[],
+): void {
   const isOwn = (agent: string): boolean => names.includes(agent) || names.includes(agent.replace(/\.\d+$/, ''));
   const task = tasks.find(({ history = [] }) => history.some(({ agent }) => isOwn(agent)));
   if (task === undefined) return;

@@ -5,6 +5,7 @@ import { withBareIds } from '../swarm/client/run-view.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { type Choice, commandFor, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
+import { isParkedFor } from '../tasks/denial.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
@@ -14,8 +15,7 @@ import { findRepository } from '../workspace/check.ts';
 import { findWork, type ShownWork } from '../workspace/task-work.ts';
 import { type Catalog, type LogSource, type RunEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
-import { checkChoice, decideTask } from './decide.ts';
-import { checkApproval } from './own-work.ts';
+import { checkChoice, checkGrant, checkReviewer, decideTask } from './decide.ts';
 import { settingsOf } from './settings.ts';
 import { defaultRun, type TaskFilter } from './task-access.ts';
 
@@ -99,7 +99,7 @@ export class ReviewQueue {
       throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
     }
     const item = await this.#itemOf(found, pending);
-    this.#checkReviewer(item, choice);
+    checkReviewer(item.task, choice, this.#environment);
     checkChoice(item.task, choice);
     return item;
   }
@@ -111,7 +111,8 @@ export class ReviewQueue {
    * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ source, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
-    this.#checkReviewer({ task }, decision.choice);
+    checkReviewer(task, decision.choice, this.#environment);
+    checkGrant(task, decision);
     parseCommand(commandFor(task.id, decision, by));
     const dependents = dependentsOf(task.id, await source.tasks());
     if (source.run === undefined || source.isRunning) await source.decide(task.id, decision, by);
@@ -119,14 +120,17 @@ export class ReviewQueue {
     return dependents;
   }
 
-  #checkReviewer({ task }: Pick<ReviewItem, 'task'>, choice: Choice): void {
-    if (choice === 'approve') checkApproval(task, this.#environment);
+  /** The commands that deferred decisions grant for the whole run. Tasks that are parked for them need no decision. */
+  #grantedIn({ run }: ReviewSource): readonly string[] {
+    const decisions = [...((run && this.deferred.get(run.id))?.values() ?? [])];
+    return decisions.flatMap((one) => (one.choice === 'grant' && one.scope === 'run' ? one.commands : []));
   }
 
   async #pending(): Promise<readonly Pending[]> {
     const pending: Pending[] = [];
     for (const source of this.#sources) {
-      for (const id of await pendingIn(source)) pending.push({ source, id, fullId: fullIdOf(source, id) });
+      const ids = await pendingIn(source, this.#grantedIn(source));
+      for (const id of ids) pending.push({ source, id, fullId: fullIdOf(source, id) });
     }
     return pending;
   }
@@ -187,9 +191,11 @@ function fullIdOf({ run }: ReviewSource, id: string): string {
   return run === undefined ? id : qualifiedId(run.id, id);
 }
 
-async function pendingIn(source: ReviewSource): Promise<readonly string[]> {
+async function pendingIn(source: ReviewSource, granted: readonly string[]): Promise<readonly string[]> {
   const place = source.run === undefined ? 'service' : 'run';
-  return (await source.tasks()).filter((task) => waitsForPerson(task, place)).map(({ id }) => id);
+  return (await source.tasks())
+    .filter((task) => waitsForPerson(task, place) && !isParkedFor(task, granted))
+    .map(({ id }) => id);
 }
 
 async function detailIn({ log }: LogSource, id: string): Promise<TaskDetail> {

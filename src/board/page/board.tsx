@@ -301,14 +301,15 @@ function Time({ card: { column, endedAt, since, startedAt } }: { card: Card }): 
 
 const CHOICES: Readonly<Record<Choice, string>> = {
   approve: 'Approve',
+  grant: 'Grant…',
   answer: 'Answer',
   retry: 'Retry',
   cancel: 'Cancel',
 };
 
-/** The action buttons of a task. `without` omits an action that is offered elsewhere. */
-export function Decisions({ card, without }: { card: Card; without?: Choice }): JSX.Element | null {
-  const choices = card.choices.filter((choice) => choice !== without);
+/** The action buttons of a task. `without` omits actions that are offered elsewhere. */
+export function Decisions({ card, without = [] }: { card: Card; without?: readonly Choice[] }): JSX.Element | null {
+  const choices = card.choices.filter((choice) => !without.includes(choice));
   if (choices.length === 0) return null;
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset cannot be laid out in a row everywhere

@@ -19,7 +19,13 @@ import {
   takesTasks,
 } from './state.ts';
 
-export const CHOICE_KEYS: Readonly<Record<Choice, string>> = { approve: 'a', answer: 'n', retry: 'r', cancel: 'c' };
+export const CHOICE_KEYS: Readonly<Record<Choice, string>> = {
+  approve: 'a',
+  grant: 'g',
+  answer: 'n',
+  retry: 'r',
+  cancel: 'c',
+};
 
 /** The entries of the help dialog that `?` opens. */
 export const HELP: readonly { readonly keys: readonly string[]; readonly description: string }[] = [
@@ -29,6 +35,7 @@ export const HELP: readonly { readonly keys: readonly string[]; readonly descrip
   { keys: ['Esc'], description: 'close the panel or dialog' },
   { keys: ['1', '2', '3'], description: 'show the Task, Output or Changes tab' },
   { keys: ['a'], description: 'approve' },
+  { keys: ['g'], description: 'show the denied commands, to grant them' },
   { keys: ['n'], description: 'answer' },
   { keys: ['r'], description: 'retry' },
   { keys: ['c'], description: 'cancel' },
@@ -152,7 +159,14 @@ export function choose(card: Card, choice: Choice): void {
   if (!card.choices.includes(choice) && !hasField) return;
   if (choice === 'cancel') dialog.value = { kind: 'cancel', card };
   else if (choice === 'answer') answer(card);
+  else if (choice === 'grant') showGrant(card);
   else void decide(card, choice);
+}
+
+/** Allows nothing by itself: the user must see the commands first. */
+function showGrant(card: Card): void {
+  open(card.id, 'about');
+  afterRender(() => document.getElementById('grant')?.focus());
 }
 
 function answer(card: Card): void {

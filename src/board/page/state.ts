@@ -7,6 +7,7 @@ import type {
   Choice,
   Column,
   Comment,
+  Decision,
   Foot,
   Landed,
   LandRequest,
@@ -291,6 +292,7 @@ export function close(): void {
 
 const DECIDED: Readonly<Record<Choice, string>> = {
   approve: 'Approved',
+  grant: 'Granted',
   answer: 'Answered',
   retry: 'Queued for retry',
   cancel: 'Cancelled',
@@ -299,6 +301,10 @@ const DECIDED: Readonly<Record<Choice, string>> = {
 /** Resolves to false if the request fails. */
 export function decide(card: Card, choice: Choice, text?: string): Promise<boolean> {
   return change(card, '/decide', text === undefined ? { choice } : { choice, text }, DECIDED[choice]);
+}
+
+export function grant(card: Card, body: Required<Pick<Decision, 'commands' | 'scope'>>): Promise<boolean> {
+  return change(card, '/decide', { choice: 'grant', ...body } satisfies Decision, DECIDED.grant);
 }
 
 export function comment(card: Card, body: Comment): Promise<boolean> {

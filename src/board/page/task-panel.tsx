@@ -6,6 +6,7 @@ import { PRIORITIES } from './arrange.ts';
 import { Decisions, Facts } from './board.tsx';
 import { ChangesView } from './changes.tsx';
 import { clock, cost, statusText, visible } from './format.ts';
+import { GrantForm } from './grant.tsx';
 import { focusPanel, focusSelected } from './keys.ts';
 import { OutputView } from './output.tsx';
 import { type FetchState, useFetch } from './requests.ts';
@@ -66,7 +67,7 @@ function Panel({ id, view }: { id: string; view: View }): JSX.Element {
           ×
         </button>
       </header>
-      {card !== undefined && <Summary card={card} takesComments={detail.value?.takesComments === true} />}
+      {card !== undefined && <Summary card={card} task={detail.value} />}
       <div class="views" role="tablist" aria-label="Views">
         {VIEWS.map((one, index) => (
           <button
@@ -96,7 +97,7 @@ function Panel({ id, view }: { id: string; view: View }): JSX.Element {
 }
 
 /** The status of a task and the available actions. */
-function Summary({ card, takesComments }: { card: Card; takesComments: boolean }): JSX.Element {
+function Summary({ card, task }: { card: Card; task: OpenedTask | undefined }): JSX.Element {
   // The Output tab already shows the agent's activity.
   const status = statusText({ ...card, activity: null }, now.peek());
   return (
@@ -109,8 +110,9 @@ function Summary({ card, takesComments }: { card: Card; takesComments: boolean }
           {visible(status)}
         </p>
       )}
-      <Decisions card={card} without="answer" />
-      <Reply card={card} takesComments={takesComments} />
+      <GrantForm key={card.id} card={card} denied={task?.denied ?? []} />
+      <Decisions card={card} without={['answer', 'grant']} />
+      <Reply card={card} takesComments={task?.takesComments === true} />
     </div>
   );
 }

@@ -1,7 +1,8 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { hasCode } from '../../protocol/errors.ts';
 import { type ReviewItem, type ReviewQueue, withReviewQueue } from '../../runs/review.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/decision.ts';
+import { GRANT_SCOPES, type GrantScope, grantableCommands } from '../../tasks/denial.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
 import { reportError } from '../exit.ts';
@@ -43,6 +44,7 @@ to decide.`,
         await decideOn([id], { choice: 'answer', text: await textOf(given) }, command.optsWithGlobals());
       }),
   );
+  review.addCommand(grantCommand());
   review.addCommand(decideCommand('retry', 'retry tasks'));
   review.addCommand(decideCommand('drop', 'cancel tasks and keep their worktrees'));
 }
@@ -52,7 +54,7 @@ function withFlags(command: Command, ...examples: readonly string[]): Command {
   return withReach(command.addOption(detachOption('resume a stopped run in the background')), ...examples);
 }
 
-function decideCommand(choice: Exclude<Choice, 'answer'>, description: string): Command {
+function decideCommand(choice: Exclude<Choice, 'answer' | 'grant'>, description: string): Command {
   return withFlags(
     new Command(choice).argument('<ids...>', 'task ids, or RUN/TASK'),
     `raft-manager review ${choice} parser`,
@@ -61,6 +63,27 @@ function decideCommand(choice: Exclude<Choice, 'answer'>, description: string): 
     .action((ids: readonly string[], _options: unknown, command: Command) =>
       decideOn(ids, { choice }, command.optsWithGlobals()),
     );
+}
+
+function grantCommand(): Command {
+  const command = new Command('grant')
+    .argument('<id>', TASK_NAME)
+    .argument('[commands...]', 'denied commands, each as one argument (default: all that can be granted)')
+    .addOption(
+      new Option('--for <scope>', 'allow them for this task or its whole run').choices(GRANT_SCOPES).default('task'),
+    );
+  return withFlags(
+    command,
+    'raft-manager review grant parser',
+    'raft-manager review grant parser "npm install ajv" --for run',
+  )
+    .description("allow exactly the commands that a task's agent was denied, and resume the task")
+    .action((id: string, given: readonly string[], { for: scope }: { readonly for: GrantScope }) => {
+      const grant = (task: TaskDetail): Decision => {
+        return { choice: 'grant', scope, commands: given.length === 0 ? grantableCommands(task) : given };
+      };
+      return decideEach([id], { choice: 'grant', decisionOn: grant }, command.optsWithGlobals());
+    });
 }
 
 function withQueue<T>(options: ReviewOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
@@ -134,16 +157,24 @@ function jsonOf({ name, source, task, work }: ReviewItem): unknown {
   };
 }
 
-/** Applies one decision to each task, after checking that it applies to all of them. */
-async function decideOn(ids: readonly string[], decision: Decision, options: ReviewOptions): Promise<void> {
+function decideOn(ids: readonly string[], decision: Decision, options: ReviewOptions): Promise<void> {
+  return decideEach(ids, { choice: decision.choice, decisionOn: () => decision }, options);
+}
+
+/** Decides on each task, after checking that `choice` applies to all of them. */
+async function decideEach(
+  ids: readonly string[],
+  { choice, decisionOn }: { readonly choice: Choice; decisionOn(task: TaskDetail): Decision },
+  options: ReviewOptions,
+): Promise<void> {
   const deferred = await withQueue(options, async (queue) => {
     const items = new Map<string, ReviewItem>();
     for (const id of ids) {
-      const item = await queue.find(id, decision.choice);
+      const item = await queue.find(id, choice);
       items.set(item.name, item);
     }
     for (const item of items.values()) {
-      const lines = await decide(queue, item, decision);
+      const lines = await decide(queue, item, decisionOn(item.task));
       if (!options.json) for (const line of lines) printLine(line);
       else if (item.source.isRunning) printJson(named({ ...item, task: await item.source.detail(item.task.id) }));
     }

@@ -2,11 +2,15 @@
 
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { choicesOf, type Decision, HELD_BACK } from '../../tasks/decision.ts';
+import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../tasks/decision.ts';
+import { grantableCommands, whyUngrantable } from '../../tasks/denial.ts';
+import { evidenceLines } from '../../tasks/evidence-text.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
+import { visibleCommand } from '../../tasks/visible-command.ts';
 import type { TaskChanges } from '../../workspace/task-diff.ts';
 import type { ShownWork } from '../../workspace/task-work.ts';
+import { labelledLines } from './evidence.ts';
 import { lastLines, noColours, type Paint } from './table.ts';
 import { section } from './task-record.ts';
 
@@ -29,15 +33,28 @@ export function headerLines(task: TaskDetail, remaining: number, paint: Paint = 
     ...(runId == null || id !== bareId(id) ? [] : [`in run ${plain(runId)}`]),
     ...section('task', [...work, ...(source === null ? [] : [`(from ${plain(source)})`])]),
     ...section(code === null ? 'needs review' : `needs review: ${plain(code)}`, [reasonOf(task)]),
+    ...section('denied commands', deniedLines(task)),
+    ...section('evidence', labelledLines(evidenceLines({ ...task, deniedCommands: [] }))),
+    ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
     ...section('last note', plainLines(notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '')),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
   ];
 }
 
+/** Each command in full, followed by the cause if it cannot be granted. */
+function deniedLines(task: TaskDetail): readonly string[] {
+  return (task.deniedCommands ?? []).flatMap((command) => {
+    const cause = whyUngrantable(task, command);
+    return [`$ ${visibleCommand(command)}`, ...(cause === undefined ? [] : [`  cannot be granted: ${plain(cause)}`])];
+  });
+}
+
+const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND...] [--for run]' };
+
 /** A task with its changes and the commands that decide on it, for output without a terminal. */
 export function listedLines(task: TaskDetail, changes: TaskChanges | undefined): readonly string[] {
   const commands = choicesOf(task).map(
-    (choice) => `raft-manager review ${choice} ${task.id}${choice === 'answer' ? ' TEXT' : ''}`,
+    (choice) => `raft-manager review ${choice} ${task.id}${ARGUMENTS[choice] ?? ''}`,
   );
   // This output often ends up in a log.
   const shown = changes && task.reason.startsWith(HELD_BACK) ? { ...changes, text: undefined } : changes;
@@ -66,15 +83,23 @@ export function reasonOf({ reason, state }: TaskDetail): string {
 
 /** The effects of a decision. `dependents`: the ids of the tasks that depend on this one. */
 export function decidedLines(
-  { branch, commit, id }: TaskDetail,
-  { choice }: Decision,
+  task: TaskDetail,
+  decision: Decision,
   { dependents, work }: { readonly dependents: readonly string[]; readonly work: ShownWork | undefined },
 ): readonly string[] {
-  switch (choice) {
+  const { branch, commit, id } = task;
+  switch (decision.choice) {
     case 'approve':
       return [`approved ${id}; ${commit === null ? 'it can now run' : 'it will be merged if it passes verification'}`];
-    case 'answer':
-      return [`resuming ${id} with your answer`];
+    case 'grant': {
+      const { commands, scope } = decision;
+      const others = scope === 'run' ? ', and the other tasks that are parked for the same command' : '';
+      return [...commands.map((one) => `allowed for this ${scope}: ${visibleCommand(one)}`), `resuming ${id}${others}`];
+    }
+    case 'answer': {
+      const hint = 'an answer allows no command; if one is denied again, use "raft-manager review grant"';
+      return [`resuming ${id} with your answer`, ...(grantableCommands(task).length === 0 ? [] : [hint])];
+    }
     case 'retry':
       return [`retrying ${id}`];
     case 'drop': {

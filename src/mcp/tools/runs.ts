@@ -77,12 +77,12 @@ export const runControlTools: readonly Tool[] = [
     name: 'task_review',
     title: 'Review a task',
     description:
-      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is), drop or revert (undo a merged task) only if the user says so.',
+      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is), grant (allow a denied command; grant-run: for the whole run), drop or revert (undo a merged task) only if the user says so.',
     annotations: STARTS_WORK,
     input: z.strictObject({
       taskId: taskIdSchema,
-      action: z.enum(['answer', 'retry', 'approve', 'drop', 'revert']),
-      text: z.string().optional().describe('the answer'),
+      action: z.enum(['answer', 'retry', 'approve', 'grant', 'grant-run', 'drop', 'revert']),
+      text: z.string().optional().describe('the answer, or the exact command to grant'),
     }),
     output: z.object({ taskId: z.string(), state: z.string(), next: z.string() }),
     async run({ action, taskId, text }, call) {
@@ -177,8 +177,12 @@ async function showRun(
 }
 
 /** @throws SwarmError BAD_INPUT */
-function decisionOf(choice: Decision['choice'], text: string | undefined): Decision {
+function decisionOf(choice: Decision['choice'] | 'grant-run', text: string | undefined): Decision {
+  if (choice === 'grant' || choice === 'grant-run') {
+    if (text === undefined) throw new SwarmError('BAD_INPUT', 'text: required; pass the exact command that was denied');
+    return { choice: 'grant', commands: [text], scope: choice === 'grant' ? 'task' : 'run' };
+  }
   if (choice === 'answer' && text !== undefined) return { choice, text };
   if (choice !== 'answer' && text === undefined) return { choice };
-  throw new SwarmError('BAD_INPUT', 'text: required with the answer action, and not valid with other actions');
+  throw new SwarmError('BAD_INPUT', 'text: required with the answer action, and valid only with answer and grant');
 }

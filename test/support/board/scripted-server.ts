@@ -182,12 +182,14 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
 
 const AFTER = {
   approve: { column: 'merging', state: 'queued', reason: 'is verified and merged', choices: ['cancel'] },
+  grant: { column: 'at-work', state: 'running', reason: '', choices: ['cancel'] },
   answer: { column: 'at-work', state: 'running', reason: '', choices: ['cancel'] },
   retry: { column: 'ready', state: 'queued', reason: '', choices: ['cancel'] },
   cancel: { column: 'done', state: 'cancelled', reason: 'cancelled by you', choices: ['retry'] },
 } as const;
 
 const NOTHING = {
+  denied: [],
   prompt: null,
   run: null,
   notes: [],

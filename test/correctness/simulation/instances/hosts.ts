@@ -240,7 +240,7 @@ export class Host {
     if (client.runId === undefined) return;
     for (const task of await client.query({ kind: 'tasks' })) {
       if (!waitsForPerson(task, 'run')) continue;
-      const choice = chance.pick(choicesOf(task));
+      const choice = chance.pick(choicesOf(task).filter((one) => one !== 'grant'));
       await client.execute(commandFor(task.id, choice === 'answer' ? { choice, text: 'yes' } : { choice }, name));
     }
   }
