@@ -5,6 +5,7 @@ import type { AgentResult, Checks, Hold } from '../../tasks/evidence.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip } from '../../tasks/text.ts';
+import type { Usage } from '../../tasks/usage.ts';
 import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
 import type { DeliveryOptions } from './delivery.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
@@ -19,6 +20,8 @@ export interface GateOrder {
   /** Why content of the commit is held back. */
   readonly held: string | undefined;
   readonly output: string;
+  /** What the task's agent has used in this attempt. */
+  readonly usage?: Usage | undefined;
   readonly result?: AgentResult | undefined;
 }
 
@@ -54,7 +57,7 @@ interface Findings {
  */
 export async function passGate(options: DeliveryOptions, order: GateOrder): Promise<GateVerdict> {
   const { reviewer, spec, task, worktree } = options;
-  const { approved, commit, held, output, result, start } = order;
+  const { approved, commit, held, output, result, start, usage } = order;
   const isRequested = (await options.isRequested?.(commit)) === true;
   const accepted = acceptedKinds(task.approvals, approved);
   const { details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(options, order);
@@ -76,7 +79,7 @@ export async function passGate(options: DeliveryOptions, order: GateOrder): Prom
   if (reviewer === undefined || accepted.has('review')) {
     return holds.every(({ kind }) => accepted.has(kind)) ? pass(spec.review && approved) : hold();
   }
-  const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result });
+  const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result, usage });
   if (outcome.kind === 'approved') return pass(outcome.review.diff);
   return outcome.kind === 'changes' ? outcome : hold(holdOf('review', outcome.reason));
 }
