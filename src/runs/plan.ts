@@ -20,6 +20,7 @@ import {
 import type { TaskSpec } from '../tasks/command.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { RunContext } from './context.ts';
+import { checkReviews } from './review-preflight.ts';
 import type { RunSettings } from './settings.ts';
 import { planWorktrees, runName, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
 
@@ -88,6 +89,7 @@ export async function planRun(source: PlanSource, options: PlanOptions, context:
   const retentionMs = chooseRetention(options, { ...roster, isNew: true }, environment);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
   const settings = { roster, besides, defaults: parsed.defaults, ...present({ isEmbedded, merging, worktrees }) };
+  await checkReviews(taskFile.tasks, settings, environment);
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
 }
 

@@ -19,6 +19,7 @@ import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { type Catalog, type RunEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
+import { checkReviews } from './review-preflight.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
 import { checkDirectories } from './task-directories.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
@@ -66,9 +67,18 @@ export async function planResume(
       `run ${run.id} stopped before its tasks were submitted; delete it, and start a new run`,
     );
   }
-  const { review } = options;
+  const resumed = await withOptions(planned, { review: options.review, workforce }, context);
+  if (workforce !== undefined) await checkReviews(resumed.tasks, resumed.settings, environment);
+  return resumed;
+}
+
+async function withOptions(
+  planned: PlannedRun,
+  { review, workforce }: { readonly review: ResumeOptions['review']; readonly workforce: Workforce | undefined },
+  context: RunContext,
+): Promise<PlannedRun> {
   if (review === undefined) return withEdits(planned, workforce, context);
-  if (review && settings.worktrees === undefined) throw flagNeedsWorktrees('review');
+  if (review && planned.settings.worktrees === undefined) throw flagNeedsWorktrees('review');
   // The file is read with the new option. Tasks that it no longer has get the option directly.
   const reviewed = await withEdits(withReview(planned, review), workforce, context);
   return { ...reviewed, changed: compareTasks(planned.tasks, reviewed.tasks).changed };

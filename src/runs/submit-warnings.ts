@@ -1,7 +1,7 @@
 /** Explains why submitted tasks will not start, and what to do about it. */
 import { join } from 'node:path';
 import { PACKAGE_AGENTS } from '../agents/places.ts';
-import { ifSwarmError } from '../protocol/errors.ts';
+import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import { supervisorOf } from '../swarm/cluster/launch.ts';
 import { loneRunOf } from '../swarm/data-dir/discovery.ts';
@@ -13,6 +13,7 @@ import type { RunJson } from '../tasks/run.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '../tasks/task.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
+import { checkReviews } from './review-preflight.ts';
 import { settingsOf } from './settings.ts';
 import type { SubmitContext, Target } from './submit-target.ts';
 
@@ -45,7 +46,24 @@ export async function warningsAbout(
   // The tasks are in the log, so a swarm that has become unreachable must not fail the submission.
   const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
   const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
-  return [secretWarning(tasks) ?? [], stopped, reasons].flat();
+  return [secretWarning(tasks) ?? [], stopped, reasons, await reviewWarnings(tasks, target, context)].flat();
+}
+
+/** Not an error, because the reviewer runs in the environment of a worker or claimant, which may differ from this one. */
+async function reviewWarnings(
+  tasks: readonly TaskSpec[],
+  { folder, run }: Target,
+  { environment, project }: SubmitContext,
+): Promise<readonly string[]> {
+  if (tasks.every(({ worktree }) => worktree?.review === undefined)) return [];
+  try {
+    const settings = run === undefined ? { roster: loadRoster(folder) } : settingsOf(project, run);
+    await checkReviews(tasks, settings, environment);
+    return [];
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    return [error.message];
+  }
 }
 
 function howToResume(run: RunJson, context: SubmitContext): string {

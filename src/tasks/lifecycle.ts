@@ -12,18 +12,11 @@ import { blocksDependents, queueTask, updateDependents } from './dependencies.ts
 import { endLease, failLease, finishTask, renewed, returnLease } from './lease.ts';
 import { returnForComments, whyDecided } from './merge-request.ts';
 import { isDecided, isInQueue } from './queue-record.ts';
+import { withReviewsFor } from './review.ts';
 import { RUN_LEVEL } from './run.ts';
 import { grantedBefore, grantNext } from './scheduler.ts';
 import type { MachineState } from './state.ts';
-import {
-  type Attempt,
-  isPrompt,
-  leaseOf,
-  type SavedState,
-  type TaskRecord,
-  withoutPendingReview,
-  withoutRequest,
-} from './task.ts';
+import { type Attempt, isPrompt, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import { clip } from './text.ts';
 import type { WorktreeResult } from './worktree.ts';
 
@@ -210,10 +203,9 @@ export function revise(change: Change, { task }: CommandOf<'revise'>): TaskResul
   }
   const lease = leaseOf(record);
   if (lease !== undefined) returnLease(change, { ok: true, record, lease }, 'its work was changed');
-  // The conversation about the former work is dropped, and so are the verdicts on it.
-  const former = withoutPendingReview(withoutRequest(change.state.tasks.get(task.id) ?? record));
-  const { reviews: _verdicts, saved: _dropped, ...rest } = former;
-  const revised = { ...rest, spec: task };
+  // A conversation about the former work is dropped.
+  const { saved: _dropped, ...rest } = withoutRequest(change.state.tasks.get(task.id) ?? record);
+  const revised = { ...withReviewsFor(task, rest), spec: task };
   const { phase } = revised;
   const isWaiting = phase.state === 'queued' || (phase.state === 'parked' && phase.cause === 'gate');
   if (isWaiting) queueTask(change, revised, { notBefore: 'notBefore' in phase ? phase.notBefore : 0, reason: '' });

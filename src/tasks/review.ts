@@ -2,7 +2,7 @@
 import { MAX_EVIDENCE_ITEMS, MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { accept, type Change, findHeld, type Held, putTask, refuse } from './change.ts';
-import type { CommandOf, Refusal, TaskResult } from './command.ts';
+import type { CommandOf, Refusal, TaskResult, TaskSpec } from './command.ts';
 import { addToTotals, countUsage } from './controls.ts';
 import { renewed } from './lease.ts';
 import type { RequestedWork } from './queue-command.ts';
@@ -70,6 +70,16 @@ export function whyUnreviewed(record: TaskRecord, { commit, reviewed, start }: R
   if (reviews.findLast(({ diff }) => diff === reviewed)?.verdict === 'approve') return undefined;
   if (approvals.some((approval) => approval.commit === commit || approval.commit === reviewed)) return undefined;
   return refuse('WRONG_STATE', `${id} requires a review, and commit ${commit.slice(0, 12)} was not approved`);
+}
+
+/** Keeps finished work unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
+export function withReviewsFor(revised: TaskSpec, record: TaskRecord): TaskRecord {
+  const { reviews: _dropped, ...unreviewed } = record;
+  const { prompt, run, worktree } = record.spec;
+  if (prompt !== revised.prompt || run !== revised.run) return withoutPendingReview(unreviewed);
+  const [before, after] = [worktree?.review, revised.worktree?.review];
+  const isSame = (['agent', 'executor', 'model'] as const).every((key) => before?.[key] === after?.[key]);
+  return after === undefined || isSame ? record : unreviewed;
 }
 
 function spentBy({ usage = NO_USAGE, usageBefore = NO_USAGE }: TaskRecord): Usage {

@@ -57,7 +57,9 @@ export async function checkReviewers(tasks: readonly TaskSpec[], workers: readon
     const key = JSON.stringify([worktree?.review, worktree?.directory, run === undefined]);
     if (worktree?.review === undefined || checked.has(key)) continue;
     checked.add(key);
-    for (const worker of workers.filter(({ executor }) => run !== undefined || executor !== 'command')) {
+    // A worker that runs only commands takes no prompt. If there is no other, a claimant has its executor.
+    const others = workers.filter(({ executor }) => executor !== 'command');
+    for (const worker of run === undefined && others.length > 0 ? others : workers) {
       await chooseReviewer(worktree, worker).catch((error: unknown) => {
         if (!hasCode(error, 'BAD_INPUT')) throw error;
         throw new SwarmError('BAD_INPUT', `cannot review task ${id}: ${error.message}`);

@@ -58,6 +58,22 @@ describe('a claimed task in a worktree', () => {
     expect((await client.task('top'))?.worktree).not.toHaveProperty('directory');
   });
 
+  test('is completed only when its reviewer approves', async () => {
+    const verdict = (name: string, comments: string): string =>
+      `echo "VERDICT $RAFT_REVIEW_ID:" '{"verdict":"${name}","summary":"read","comments":[${comments}]}'`;
+    const request = verdict('request-changes', '{"file":"a.txt","line":1,"text":"say good"}');
+    const { client, repository, start } = await openProject({});
+    const script = `if grep -q good a.txt; then ${verdict('approve', '')}; else ${request}; fi`;
+    const base = repository.commit({ 'review.sh': script });
+    const claim = await start('t', { worktree: { run: 'r1', base, review: { executor: 'exec: sh review.sh' } } });
+    write(claim.path, { 'a.txt': 'bad\n', 'review.sh': verdict('approve', '') });
+    await expect(client.complete(claim)).rejects.toThrow('a.txt:1: say good');
+    write(claim.path, { 'a.txt': 'good\n' });
+    await client.complete(claim);
+    const reviews = [{ verdict: 'request-changes' }, { verdict: 'approve' }];
+    expect(await client.task('t')).toMatchObject({ state: 'completed', merged: true, evidence: { reviews } });
+  });
+
   test('is completed only when its changes pass verify, and is then merged', async () => {
     const verify = 'grep -q "$WANTED $TASK_ID" a.txt || { echo "a.txt is wrong"; exit 1; }';
     const { client, repository, start } = await openProject({ setup: 'echo ready > installed', verify });

@@ -9,6 +9,7 @@ import { mergeSettingsOf } from '../../../../src/swarm/worker/queue-workspace.ts
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/command.ts';
+import type { ReviewSpec } from '../../../../src/tasks/evidence.ts';
 import { parseCommand } from '../../../../src/tasks/schema.ts';
 import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
@@ -26,6 +27,7 @@ interface Plan {
   readonly agents?: number;
   readonly history?: 'linear' | 'merge';
   readonly batch?: number;
+  readonly review?: ReviewSpec;
   readonly verifyJobs?: number;
   /** Of the log. Default: 6. */
   readonly level?: number;
@@ -40,7 +42,7 @@ export class WorktreeSwarm {
   /** What each agent was told, by task. */
   readonly told = new Map<string, (string | undefined)[]>();
   readonly #workers = new Map<string, Worker>();
-  readonly #spec: Readonly<Record<string, string | number>>;
+  readonly #spec: Readonly<Record<string, unknown>>;
   readonly #verifyJobs: number | undefined;
   /** The tasks in the order in which agents were called for them. */
   readonly calls: string[] = [];
