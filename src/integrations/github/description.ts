@@ -148,7 +148,7 @@ function code(text: string): string {
     .replace(/<(?=!--)/g, BREAK);
   const longest = Math.max(0, ...(line.match(/`+/g) ?? []).map(({ length }) => length));
   const [fence, space] = ['`'.repeat(longest + 1), longest === 0 ? '' : ' '];
-  return `${fence}${space}${line}${space}${fence}`;
+  return `${fence}${space}${line || ' '}${space}${fence}`;
 }
 
 function oneLine(text: string): string {
