@@ -93,7 +93,7 @@ function taskRow(run: RunJson, task: TaskJson, choices: readonly string[]) {
 
 /** Only the test counts and what is notable. `task_list` has all of it. */
 function evidenceRow(task: TaskJson): readonly string[] | undefined {
-  const lines = evidenceLines(task)
+  const lines = evidenceLines({ ...task, deniedCommands: [] })
     .filter(({ isNotable, label }) => isNotable || label === 'tests')
     .map(
       ({ label, text }) =>

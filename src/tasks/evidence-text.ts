@@ -2,9 +2,10 @@
  * Describes how the work of one task was checked, for every surface. The texts contain the words of agents and tests, so a
  * surface must escape them.
  */
+import { whyUngrantable } from './denial.ts';
 import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from './evidence.ts';
 import type { TaskJson } from './task.ts';
-import { asData } from './text.ts';
+import { visibleCommand } from './visible-command.ts';
 
 export interface EvidenceLine {
   /** Fixed wording in lower case, such as `tests`. Several lines may have the same label. */
@@ -19,7 +20,15 @@ export interface EvidenceLine {
 
 export type CheckedTask = Pick<
   TaskJson,
-  'branch' | 'deniedCommands' | 'evidence' | 'merged' | 'result' | 'state' | 'verified'
+  | 'branch'
+  | 'deniedCommands'
+  | 'evidence'
+  | 'grantedCommands'
+  | 'ungrantable'
+  | 'merged'
+  | 'result'
+  | 'state'
+  | 'verified'
 >;
 
 const NOTABLE = { isNotable: true } as const;
@@ -34,6 +43,7 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const waived = new Set(approvals.flatMap((approval) => approval.holds.map(({ text }) => text)));
   return [
     ...endingLines(task),
+    ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
     ...holds.filter(({ text }) => !waived.has(text)).map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
@@ -46,19 +56,26 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
 const RESULT_LABELS = { done: 'done', 'no-change': 'no change needed', blocked: 'blocked', question: 'question' };
 
 /** The agent's result, and the commands that it was denied. */
-export function endingLines({ deniedCommands = [], result }: CheckedTask): readonly EvidenceLine[] {
-  const denied = deniedCommands.map(
-    (command): EvidenceLine => ({ label: 'denied', text: exactly(command), isCode: true, ...NOTABLE }),
-  );
+export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
+  const { deniedCommands = [], result, state } = task;
+  const denied = deniedCommands.flatMap((command): readonly EvidenceLine[] => {
+    const cause = state === 'completed' ? undefined : whyUngrantable(task, command);
+    const line = commandLine('denied', command);
+    return cause === undefined ? [line] : [line, { label: 'not grantable', text: cause, ...NOTABLE }];
+  });
   if (result === undefined) return denied;
   const { status, summary } = result;
   if (status === 'done') return summary.trim() === '' ? denied : [{ label: 'done', text: summary }, ...denied];
   return [{ label: RESULT_LABELS[status], text: summary.trim() || 'no reason given', ...NOTABLE }, ...denied];
 }
 
-/** The command itself, or a JSON string if it has line breaks or characters that a display would hide. */
-export function exactly(command: string): string {
-  return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(command.trimEnd()) ? asData(command) : command.trimEnd();
+function commandLine(label: string, command: string): EvidenceLine {
+  return { label, text: visibleCommand(command), isCode: true, ...NOTABLE };
+}
+
+/** A `verify` command on one line. A block in a task file ends with a line break, which is no reason to quote it. */
+export function verifyText(command: string): string {
+  return visibleCommand(command.trim());
 }
 
 /** A task that passed `verify` under an earlier release has no details, and gets no line. */
@@ -76,11 +93,11 @@ function verificationLines(verification: Verification): readonly EvidenceLine[] 
   const { batchSize, command, flaky, parentTests, tests, tree } = verification;
   const isLoss = tests !== undefined && (tests.passed === 0 || tests.passed < (parentTests?.passed ?? 0));
   return [
-    { label: 'verify', text: exactly(command), isCode: true },
+    { label: 'verify', text: verifyText(command), isCode: true },
     { label: 'tree', text: tree, isCode: true },
     { label: 'batch', text: batchSize === 1 ? 'verified alone' : `verified in a batch of ${batchSize} tasks` },
     { label: 'tests', text: testsText(tests, parentTests), ...(isLoss && NOTABLE) },
-    ...(flaky === undefined ? [] : [{ label: 'flaky', text: `passed on a second run; first: ${flaky}`, ...NOTABLE }]),
+    ...(flaky === undefined ? [] : [{ label: 'flaky', text: `${flaky}, then passed on the same files`, ...NOTABLE }]),
   ];
 }
 

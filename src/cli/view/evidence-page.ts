@@ -1,6 +1,6 @@
 /** The evidence of tasks, for the HTML report. */
 import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, exactly } from '../../tasks/evidence-text.ts';
+import { type EvidenceLine, evidenceLines, verifyText } from '../../tasks/evidence-text.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { html, type Markup } from './html-page.ts';
 
@@ -24,7 +24,7 @@ export function evidenceSection(tasks: readonly TaskJson[]): Markup | undefined 
   const common = [
     ...verified.map(
       ({ command, tasks: count, tests, tree }) =>
-        html`<li>Verified ${count} with <code>${exactly(command)}</code>. Tree <code>${tree.slice(0, 12)}</code>: ${tests}</li>`,
+        html`<li>Verified ${count} with <code>${verifyText(command)}</code>. Tree <code>${tree.slice(0, 12)}</code>: ${tests}</li>`,
     ),
     ...totals.map((text) => html`<li>${text}</li>`),
   ];

@@ -1,7 +1,7 @@
 /** The evidence of tasks, for a terminal. */
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, exactly, namesText } from '../../tasks/evidence-text.ts';
+import { type EvidenceLine, namesText, verifyText } from '../../tasks/evidence-text.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { clip } from '../../tasks/text.ts';
 
@@ -26,7 +26,7 @@ export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly strin
     ...verified
       .slice(0, MAX_COMMANDS)
       .flatMap(({ command, tasks: count, tests, tree }) => [
-        `verified ${count}: ${shortened(exactly(command))}`,
+        `verified ${count}: ${shortened(verifyText(command))}`,
         `  tree ${tree.slice(0, 12)}: ${tests}`,
       ]),
     ...totals,

@@ -107,14 +107,19 @@ function periodText({ from, to }: Span): string {
 
 const numbers = new Intl.NumberFormat('en');
 
-/** Lists the tasks that failed or need review, and the answers that users gave to agents. */
+/** Lists the tasks that failed or need review, and the answers and approvals of users. */
 function reviewSection(tasks: readonly TaskJson[]): Markup {
   const items = tasks.flatMap((task): readonly Markup[] => {
     const answers = task.notes.filter(({ isAnswer }) => isAnswer === true);
-    const answerItems = answers.map(
-      ({ agent, text }) =>
-        html`<li><strong>${task.id}</strong>: ${agent} answered<blockquote>${text}</blockquote></li>`,
-    );
+    const answerItems = [
+      ...answers.map(
+        ({ agent, text }) =>
+          html`<li><strong>${task.id}</strong>: ${agent} answered<blockquote>${text}</blockquote></li>`,
+      ),
+      ...(task.evidence?.approvals ?? []).map(
+        ({ by }) => html`<li><strong>${task.id}</strong>: ${by} approved it</li>`,
+      ),
+    ];
     if (task.state === 'failed')
       return [
         ...answerItems,

@@ -1,9 +1,11 @@
 import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { allCompleted, canProgress } from '../../tasks/completion.ts';
+import { choicesOf, waitsForPerson } from '../../tasks/decision.ts';
 import { endingLines } from '../../tasks/evidence-text.ts';
 import { isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
 import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
+import { visibleCommand } from '../../tasks/visible-command.ts';
 import { evidenceSummaryLines, labelledLines } from './evidence.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';
@@ -54,9 +56,10 @@ export function reportLines(report: RunReport, options: ReportOptions): string[]
     `${paint(isDone ? 'green' : 'red', summaryOf(report))} (${coordinatorText})`,
     ...usageLines(report, options),
     ...evidenceSummaryLines(tasks),
+    ...(run.grantedCommands ?? []).map((command) => `granted for the run: ${visibleCommand(command)}`),
     ...(report.landing?.lines ?? []),
     ...failureLines(tasks, options),
-    ...(run.state === 'cancelled' ? ['', `run ${run.id} was cancelled`] : nextLines(tasks, options)),
+    ...(run.state === 'cancelled' ? ['', `run ${run.id} was cancelled`] : nextLines(report, options)),
   ];
 }
 
@@ -128,7 +131,7 @@ function hookErrors({ hooks }: TaskJson): readonly string[] {
 }
 
 function nextLines(
-  tasks: readonly TaskJson[],
+  { run, tasks }: RunReport,
   { columns = Number.POSITIVE_INFINITY, resume, paint = noColours }: ReportOptions,
 ): string[] {
   const parked = tasks.filter(({ state }) => state === 'parked');
@@ -140,6 +143,11 @@ function nextLines(
     return [`${arrow} ${heading}`, ...endingOf(task, heading)];
   });
   const hints: string[] = [];
+  const [denied, ...others] = tasks.filter((task) => waitsForPerson(task, 'run') && choicesOf(task).includes('grant'));
+  if (denied !== undefined) {
+    const name = `${run.id}/${others.length === 0 ? denied.id : 'TASK'}`;
+    hints.push(`to allow the denied commands: raft-manager review grant ${name} [--for run]`);
+  }
   if (parked.length > 0) hints.push('to review and resume: raft-manager review');
   if (hasFailed) hints.push(`fix the cause, then resume: ${resume}`);
   else if (hasUnfinished && parked.length === 0) hints.push(`to resume: ${resume}`);

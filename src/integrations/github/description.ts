@@ -1,7 +1,7 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 import { plain } from '../../shell/plain-text.ts';
 import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, exactly, namesText } from '../../tasks/evidence-text.ts';
+import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../tasks/evidence-text.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { clip } from '../../tasks/text.ts';
 import { keyIn } from '../import/source.ts';
@@ -69,9 +69,11 @@ function generatedLines({ tasks, verify }: Work, path: string, room: Room): read
   const common = [
     ...verified.map(
       ({ command, tasks: count, tests, tree }) =>
-        `- Verified ${count} with ${code(exactly(command))}. Tree ${code(tree.slice(0, 12))}: ${tests}`,
+        `- Verified ${count} with ${code(verifyText(command))}. Tree ${code(tree.slice(0, 12))}: ${tests}`,
     ),
-    ...verify.filter((one) => !detailed.has(one)).map((one) => `- Passed on the merged result: ${code(exactly(one))}`),
+    ...verify
+      .filter((one) => !detailed.has(one))
+      .map((one) => `- Passed on the merged result: ${code(verifyText(one))}`),
   ];
   const summary = [...totals.map((text) => `- ${text}`), ...common];
   const evidence = [

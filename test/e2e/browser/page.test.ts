@@ -70,6 +70,10 @@ test('text of users and models is shown as text, wherever it stands', async () =
       result: MARKUP,
       folder: MARKUP,
       continueCommand: MARKUP,
+      evidence: [
+        { label: 'question', text: MARKUP },
+        { label: 'verify', text: MARKUP, isCode: true },
+      ],
       notes: [{ at: 0, by: MARKUP, text: MARKUP, isAnswer: false }],
       history: [{ at: 0, index: 1, text: MARKUP }],
       output: [{ n: 0, kind: 'tool', text: MARKUP }],
@@ -79,7 +83,7 @@ test('text of users and models is shown as text, wherever it stands', async () =
   const page = await open(server.url);
   await cardOf(page, 'odd').getByText(SHOWN).first().waitFor();
   for (const { times, view } of [
-    { view: 'Task', times: 9 },
+    { view: 'Task', times: 11 },
     { view: 'Output', times: 1 },
     { view: 'Changes', times: 1 },
   ]) {

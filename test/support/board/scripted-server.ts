@@ -190,6 +190,7 @@ const AFTER = {
 
 const NOTHING = {
   denied: [],
+  evidence: [],
   prompt: null,
   run: null,
   notes: [],

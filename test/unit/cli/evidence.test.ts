@@ -37,7 +37,7 @@ test('a task shows what verified it, what was found, and who accepted that', () 
     `tree            ${VERIFICATION.tree}`,
     'batch           verified in a batch of 3 tasks',
     'tests           12 passed, 1 skipped (before: 10 passed)',
-    'flaky           passed on a second run; first: exit code 1',
+    'flaky           exit code 1, then passed on the same files',
     'earlier tests   failed in sum.test.js: adds',
     'agent on tests  Sums are rounded now.',
     'reviewer        escalated cccccccccccc (reviewer, codex, gpt): Unsure.',
@@ -87,7 +87,7 @@ test('the report says once what 200 tasks have in common', () => {
     '  tree eeeeeeeeeeee: not a recognized test runner; judged by exit code',
     '1 task not verified: no verify command was set',
     '200 tasks approved by the reviewer',
-    't6, t5, t4, t3, t2 and 2 more: flaky: passed on a second run; first: exit code 1',
+    't6, t5, t4, t3, t2 and 2 more: flaky: exit code 1, then passed on the same files',
     'idle: no change needed: Fixed already.',
   ]);
 });
@@ -101,12 +101,15 @@ test('the exceptions of many tasks are limited, and counted', () => {
 test('a narrow terminal has the whole question and the exact denied commands', () => {
   const summary = 'Should the parser accept trailing commas, or reject them as before?';
   const deniedCommands = ['npm install --save-dev a-package-with-a-long-name', 'ls\rrm -r src\u001B[2K'];
+  const ungrantable = [{ command: deniedCommands[1] ?? '', cause: 'the agent file forbids it' }];
   const result = { status: 'question', summary } as const;
-  const task = { ...TASK, state: 'parked', reason: `asks: ${summary}`, result, deniedCommands } as const;
-  expect(reportOf([task], 40).slice(-4, -1)).toEqual([
-    `  question  ${summary}`,
-    `  denied    ${deniedCommands[0]}`,
-    '  denied    "ls\\rrm -r src\\u001b[2K"',
+  const task = { ...TASK, state: 'parked', reason: `asks: ${summary}`, result, deniedCommands, ungrantable } as const;
+  expect(reportOf([task], 40).slice(-6, -1)).toEqual([
+    `  question       ${summary}`,
+    `  denied         ${deniedCommands[0]}`,
+    "  denied         $'ls\\rrm -r src\\u001b[2K'",
+    '  not grantable  the agent file forbids it',
+    `→ to allow the denied commands: raft-manager review grant ${RUN.id}/pack [--for run]`,
   ]);
   expect(reportOf([task]).filter((line) => line.includes(summary))).toHaveLength(1);
 });
