@@ -141,6 +141,8 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   COMMIT_REFUSED: COMPLETE_AGAIN,
   NEW_COMMENTS: COMPLETE_AGAIN,
   SETUP_FAILED: `If the task is still claimed: ${COMPLETE_AGAIN} Otherwise tell the user that its setup command fails.`,
+  BLOCKED: 'Stop working on the task, and tell the user what blocks it.',
+  QUESTION: 'Stop working on the task, and tell the user that it waits for an answer.',
   NEEDS_APPROVAL: 'Stop working on the task, and tell the user that it needs review.',
   BAD_INPUT: 'Fix the arguments and retry; nothing was changed.',
 };

@@ -53,6 +53,9 @@ export const RETRY_SAFETY = {
   // Work in a worktree
   SETUP_FAILED: 'useless',
   NO_CHANGES: 'useless',
+  BLOCKED: 'useless',
+  QUESTION: 'useless',
+  PERMISSION_DENIED: 'useless',
   COMMIT_REFUSED: 'useless',
   VERIFY_FAILED: 'useless',
   BASE_FAILING: 'useless',

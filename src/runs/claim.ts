@@ -10,13 +10,13 @@ import { execute, recordOf } from '../swarm/client/task-requests.ts';
 import { followUpOf } from '../swarm/worker/comments.ts';
 import { Delivery, type Verdict } from '../swarm/worker/delivery.ts';
 import { WorktreeAttempt } from '../swarm/worker/worktree-attempt.ts';
+import { isUnfinished } from '../swarm/worker/worktree-ending.ts';
 import { conflictText, setupText } from '../swarm/worker/worktree-feedback.ts';
 import type { AttemptResult, FailCommand, ResultValues, TaskFence } from '../tasks/command.ts';
 import { resultAt } from '../tasks/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
-import type { WorktreeResult } from '../tasks/worktree.ts';
 import { closeWorktree } from '../workspace/clean-up.ts';
 import { enterDirectory, whyNoDirectory } from '../workspace/directory.ts';
 import { commitOf } from '../workspace/place.ts';
@@ -90,7 +90,7 @@ async function firstFollowUp(
 ): Promise<string | undefined> {
   const { worktree } = options;
   const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
-  const isApproved = tip !== undefined && tip === task.approvedCommit;
+  const isApproved = tip !== undefined && tip === task.approvedCommit && !(await isUnfinished(worktree));
   const isMissing = task.approvedCommit !== undefined && !(await commitOf(worktree.place, task.approvedCommit));
   return joined(
     followUpOf(task).followUp,
@@ -108,8 +108,8 @@ async function firstFollowUp(
  * the claim is renewed. Repeatable with the same fence.
  *
  * @throws SwarmError that says what to fix, after which the task stays claimed: VERIFY_FAILED, MERGE_CONFLICT,
- *   NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL, BASE_FAILING or MERGE_FAILED if the
- *   task was parked.
+ *   NO_CHANGES, COMMIT_REFUSED, SETUP_FAILED, RESERVED, NEW_COMMENTS. NEEDS_APPROVAL, BASE_FAILING, MERGE_FAILED,
+ *   BLOCKED or QUESTION if the task was parked.
  *   Otherwise as `withClaimAttempt`.
  */
 export async function completeClaim(context: ClaimContext, given: TaskFence, result: ClaimResult): Promise<void> {
@@ -155,13 +155,14 @@ async function tryToComplete(
   const { path } = attempt.options.worktree;
   const delivery = deliveryOf(attempt);
   const verdict = await deliver(attempt, delivery, result);
+  const reported = { ...result, ...present({ result: delivery.result }) };
   if (verdict.kind === 'done') {
-    await finish(context, { attempt, claim }, { ...result, work: verdict.work });
+    await finish(context, { attempt, claim }, { ...reported, work: verdict.work });
     return undefined;
   }
   if (verdict.kind === 'needs-review' && verdict.code !== 'RESERVED') {
     const { code, reason, work } = verdict;
-    await fail(context, claim, { ...result, code, reason, next: 'park', ...present({ work }) });
+    await fail(context, claim, { ...reported, code, reason, next: 'park', ...present({ work }) });
     const remedy = 'A user decides with "raft-manager review"';
     return new SwarmError(code, lines(`${claim.taskId} is parked and needs review: ${reason}\n${remedy}`), { path });
   }
@@ -221,9 +222,13 @@ export function workOnClaim(
       comments = undefined;
       return round({ worktree: assignedWorktree(attempt), ...present({ followUp }) }, attempt.options.signal);
     };
-    const end = await new WorktreeAttempt({ ...attempt.options, lastOutput: '', runAgent }).run();
+    const end = await new WorktreeAttempt({
+      ...attempt.options,
+      last: { output: '', ...present({ result: task.result }) },
+      runAgent,
+    }).run();
     const { code, next = 'retry', outcome, output, reason = outcome, usage, work } = end;
-    const result = { output, ...present({ usage, work }) };
+    const result = { output, ...present({ usage, work, result: end.result }) };
     if (outcome === 'completed') {
       await finish(context, { attempt, claim }, result);
       return { outcome, output };
@@ -261,7 +266,7 @@ function assignedWorktree({ options }: ClaimAttempt): AssignedWorktree {
   return { path: worktree.path, verify: spec.verify, ...present({ cwd }) };
 }
 
-type Recorded = ClaimResult & { readonly work?: WorktreeResult };
+type Recorded = ClaimResult & Pick<AttemptResult, 'result' | 'work'>;
 
 /** Records the completion, and then removes the worktree if its work was merged. */
 async function finish(context: ClaimContext, { attempt, claim }: OpenAttempt, result: Recorded): Promise<void> {
@@ -275,7 +280,7 @@ async function finish(context: ClaimContext, { attempt, claim }: OpenAttempt, re
 }
 
 async function record({ swarm }: ClaimContext, claim: TaskFence, result: Recorded): Promise<void> {
-  await execute(swarm, { kind: 'complete', ...claim, ...result, ...(await knownWork(swarm, result)), hooks: [] });
+  await execute(swarm, { kind: 'complete', ...claim, ...(await known(swarm, result)), hooks: [] });
 }
 
 async function fail(
@@ -284,13 +289,13 @@ async function fail(
   failure: Recorded & Pick<FailCommand, 'code' | 'next' | 'reason'>,
 ): Promise<ResultValues['fail']['state']> {
   const reason = clip(failure.reason, MAX_LINE_CHARS);
-  const work = await knownWork(swarm, failure);
-  return (await execute(swarm, { kind: 'fail', ...claim, ...failure, ...work, reason, hooks: [] })).state;
+  return (await execute(swarm, { kind: 'fail', ...claim, ...(await known(swarm, failure)), reason, hooks: [] })).state;
 }
 
 /** Without the fields that a member of an earlier release does not know. */
-async function knownWork(swarm: ClaimSwarm, { work }: Recorded): Promise<Pick<Recorded, 'work'>> {
-  return work === undefined ? {} : resultAt((await swarm.query({ kind: 'overview' })).level, { work });
+async function known<T extends Recorded>(swarm: ClaimSwarm, recorded: T): Promise<T> {
+  if (recorded.work === undefined && recorded.result === undefined) return recorded;
+  return resultAt((await swarm.query({ kind: 'overview' })).level, recorded);
 }
 
 /** Without the colours and control characters of a test runner. */

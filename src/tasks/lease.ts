@@ -176,7 +176,7 @@ export function failLease(
  */
 function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']): 'queued' | 'parked' {
   const { last, spec } = parked;
-  const isUnchanged = last?.work?.commit === request?.work.commit && last?.code === request?.rejection?.code;
+  const isUnchanged = last?.work?.commit === request?.result.work.commit && last?.code === request?.rejection?.code;
   if (request?.rejection?.isBaseRed !== true || !isUnchanged) {
     putTask(change, parked);
     return 'parked';

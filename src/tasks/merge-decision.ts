@@ -74,10 +74,12 @@ function decide(change: Change, { commit, taskId }: Decide['tasks'][0], command:
   const { result, work } = record.merge;
   const verification = verificationOf(record, command);
   const checks = verification === undefined ? result.work.checks : { ...result.work.checks, verification };
+  // A task without changes was only verified.
+  const landed = result.work.commit === undefined ? {} : { commit, merged: true };
   const merge = {
     ...record.merge,
     status: 'decided',
-    result: { ...result, work: { ...result.work, commit, merged: true, verified, ...present({ checks }) } },
+    result: { ...result, work: { ...result.work, ...landed, verified, ...present({ checks }) } },
     ...present({ output: output === undefined ? undefined : clip(output, MAX_NOTE_CHARS) }),
   } as const;
   const phase = record.phase.state === 'parked' ? ({ state: 'queued', notBefore: 0 } as const) : record.phase;

@@ -18,7 +18,7 @@ export interface RequestId {
 export interface RequestedWork {
   /** The tip of its branch. */
   readonly commit: string;
-  /** Its own change is the difference between this commit and `commit`. */
+  /** Its own change is the difference between this commit and `commit`. A task without changes names one twice. */
   readonly start: string;
   /** A commit of the user that the result lacks and `commit` contains. The result moves onto it. */
   readonly onto?: string;

@@ -36,6 +36,8 @@ export interface CommitOptions extends Pick<ReconcileOptions, 'onCorrected'> {
   readonly task: CommitSubject;
   /** The agent's final message. */
   readonly output: string;
+  /** The commit message of the agent's structured result. */
+  readonly commitMessage?: string | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Variables for the user's git hooks: `raft-manager guard` needs `RAFT_MANAGER_DIR` and `AGENT_ID`. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -65,13 +67,14 @@ const MAX_QUOTED_MESSAGE_CHARS = 500;
  * message: clean, with the task's trailer, and accepted by the user's hooks. Never prompts. Returns the same commit
  * until the files or the proposed message change.
  *
- * The message is the first of: the `COMMIT:` line of `output`; its last line after a commit-msg hook has rejected a
- * message; the message of an earlier round; those of the agent's commits; the title; the start of the prompt; the id.
+ * The message is the first of: the `COMMIT:` line of `output`; `commitMessage`; the last line of `output` after a
+ * commit-msg hook has rejected a message; the message of an earlier round; those of the agent's commits; the title; the
+ * start of the prompt; the id.
  *
  * @throws SwarmError as `runGit` does.
  */
 export async function commitTask(worktree: TaskWorktree, options: CommitOptions): Promise<CommitOutcome> {
-  await noteProposal(worktree, options.output);
+  await noteProposal(worktree, options);
   const staged = await stageAll(worktree, options);
   if ('refused' in staged) return staged;
   const outcome = await commitStaged(worktree, staged, options);
@@ -158,9 +161,9 @@ export async function recentSubjects(worktree: Worktree): Promise<readonly strin
 }
 
 /** Stores a new proposal before anything can fail, because the agent's next answer need not repeat it. */
-async function noteProposal(worktree: Worktree, output: string): Promise<void> {
+async function noteProposal(worktree: Worktree, { commitMessage, output }: CommitOptions): Promise<void> {
   const state = (await readRecord(worktree.record))?.message ?? {};
-  const proposal = proposedMessage(output) ?? (state.isRejected ? lastLine(output) : undefined);
+  const proposal = proposedMessage(output, commitMessage) ?? (state.isRejected ? lastLine(output) : undefined);
   if (proposal === undefined) return;
   const message = { ...state, isRejected: false, pending: proposal === state.accepted ? undefined : proposal };
   await changeRecord(worktree.record, { message });

@@ -46,6 +46,8 @@ const recordSchema = z.object({
       told: z.string().optional(),
     })
     .optional(),
+  /** True if the agent has stopped without declaring its changes done. See `recordResult`. */
+  isUnfinished: z.boolean().optional(),
   /** The subjects of each warning about held-back content. See `holdBack`. */
   warnings: z.array(z.array(z.string())).optional(),
   /** The files that the merge queue last rejected with TESTS_LOST. See `recordLostTests`. */

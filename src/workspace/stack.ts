@@ -9,7 +9,7 @@ export interface Work {
   /** Without the run. */
   readonly taskId: string;
   readonly commit: string;
-  /** The task's own change is the difference between `start` and `commit`. */
+  /** The task's own change is the difference between `start` and `commit`. If they are equal, it adds no commit. */
   readonly start: string;
   /** A commit of the user that `commit` contains, and that the result must contain afterwards. */
   readonly onto?: string | undefined;
@@ -113,6 +113,7 @@ function remap({ rewritten, stacked }: Pick<Stack, 'rewritten' | 'stacked'>, res
 async function stackOne(context: Context, tip: Tip, submission: Submission): Promise<Step> {
   const { history, merger } = context;
   const { commit, start } = submission;
+  if (commit.id === start) return { tip, commit: commit.id };
   const isApplied = history !== 'merge' && commit.parents.join() !== tip.id;
   const merged = await (isApplied ? merger.apply(tip, start, commit) : merger.merge(tip, commit));
   if (merged === undefined) return { tip, commit: commit.id };
@@ -125,16 +126,19 @@ async function stackOnto(context: Context, tip: Tip, submission: Submission, ont
   const merged = (await merger.merge(tip, submission.commit)) ?? { tree: tip.tree };
   if ('conflicts' in merged) return merged;
   const { tree } = merged;
+  const addWork = async (parent: Tip): ReturnType<typeof commitWork> =>
+    submission.commit.id === submission.start && parent.tree === tree
+      ? { tip: parent, commit: submission.start }
+      : commitWork(context, submission, { tree, parents: [parent.id] });
   const commits = await commitsToReplay(context, tip, onto);
   const replayed = commits && (await replay(merger, commits, { onto, resolved: tree }));
   if (replayed !== undefined && !replayed.isMisattributed) {
     const { rewritten, tip: moved } = replayed;
-    return { ...(await commitWork(context, submission, { tree, parents: [moved.id] })), rewritten };
+    return { ...(await addWork(moved)), rewritten };
   }
   const update = await merger.merge(tip, onto);
   if (update !== undefined && 'tree' in update) {
-    const merge = await commitUpdate(context, { tip, onto, tree: update.tree });
-    return commitWork(context, submission, { tree, parents: [merge.id] });
+    return addWork(await commitUpdate(context, { tip, onto, tree: update.tree }));
   }
   // The merge commit of a task contains `onto` through the submitted commit.
   return commitWork(context, submission, { tree, parents: history === 'merge' ? [tip.id] : [tip.id, onto.id] });

@@ -1,5 +1,11 @@
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { lastParagraph } from '../../tasks/final-message.ts';
+import { asData, withoutMiddle } from '../../tasks/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
+
+/** Room for the line that reports omitted output. */
+const MAX_NOTICE_CHARS = 64;
 
 /**
  * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
@@ -35,13 +41,24 @@ export class AgentRounds {
    * the total usage of all calls.
    */
   async run(message?: string): Promise<ExecutionResult> {
-    let result = await this.#call(message);
+    let result = await this.#round(message);
     while (result.outcome === 'completed') {
       const comments = this.takeComments();
       if (comments === undefined) break;
-      result = await this.#call(comments);
+      result = await this.#round(comments);
     }
     return result;
+  }
+
+  /** An agent that reports no result and may be waiting for a user is asked for its result, once. */
+  async #round(message: string | undefined): Promise<ExecutionResult> {
+    const first = await this.#call(message);
+    if (first.outcome !== 'completed' || first.doubt === undefined) return first;
+    // A comment may be the answer.
+    const comments = this.takeComments();
+    if (comments !== undefined) return this.#round(comments);
+    const second = await this.#call(resultRequest(first.output));
+    return second.outcome === 'completed' ? combined(first, second) : second;
   }
 
   async #call(message: string | undefined): Promise<ExecutionResult> {
@@ -79,4 +96,25 @@ export class AgentRounds {
       },
     };
   }
+}
+
+function resultRequest(output: string): string {
+  return [
+    `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`,
+    'If you need an answer from the user, end with the line "QUESTION: " followed by the question. If you cannot complete the task, end with "BLOCKED: " followed by the reason.',
+    'Otherwise finish what is left, and report your result as instructed, or with the line "DONE".',
+  ].join('\n');
+}
+
+/** One result for an answer and the reply to `resultRequest`. A question that still has no result counts as asked. */
+function combined(first: ExecutionResult, second: ExecutionResult): ExecutionResult {
+  const { result } = second;
+  const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
+  const both = withoutMiddle(`${first.output}\n\n${second.output}`, MAX_OUTPUT_CHARS - MAX_NOTICE_CHARS);
+  const output = addsNothing ? first.output : both;
+  if (result !== undefined) {
+    return { ...second, output, result: { ...result, summary: result.summary || lastParagraph(first.output) } };
+  }
+  const asked = [second, first].find(({ doubt }) => doubt === 'question');
+  return { ...second, output, ...(asked && { result: { status: 'question', summary: lastParagraph(asked.output) } }) };
 }

@@ -31,6 +31,7 @@ import type { AttemptOptions } from './attempt-options.ts';
 import { reviewerOf } from './attempt-reviewer.ts';
 import { commentsIn, followUpOf } from './comments.ts';
 import { instanceVariables, workspaceOf } from './queue-workspace.ts';
+import { parkIfStopped } from './stops.ts';
 import { taskEnvironment } from './task-environment.ts';
 import { type AttemptOutcome, openTaskWorktree, WorktreeAttempt } from './worktree-attempt.ts';
 import { missingIncludeText } from './worktree-feedback.ts';
@@ -249,7 +250,10 @@ class AttemptRun {
       const agent = new AgentRounds(this.#executor, execution, () => this.#takeComments());
       const { context, record, signal } = this.#attempt;
       const { worktree: spec } = record.spec;
-      if (this.#worktree === undefined || this.#merger === undefined || spec === undefined) return await agent.run();
+      const note = (text: string): Promise<void> => context.swarm.note(text);
+      if (this.#worktree === undefined || this.#merger === undefined || spec === undefined) {
+        return await parkIfStopped(await agent.run(), { note, taskId: record.id });
+      }
       const shared = {
         measure: this.#measure,
         commentsUpTo: () => this.#commentsUpTo,
@@ -272,7 +276,7 @@ class AttemptRun {
           pendingReview: pendingReviewOf(record),
           answer: followUpOf(record).followUp,
         },
-        lastOutput: (record.merge?.result ?? record.last)?.output ?? '',
+        last: record.merge?.result ?? record.last,
         runAgent: (message) => agent.run(message),
         takeComments: async () => agent.takeComments(),
         signal,
@@ -284,7 +288,7 @@ class AttemptRun {
         hooks: this.#hooks,
         record: (text) => this.#history?.record({ type: 'check', text }),
         mergeLock: context.mergeLock,
-        note: (text) => context.swarm.note(text),
+        note,
       }).run();
     } catch (error) {
       if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return 'over';

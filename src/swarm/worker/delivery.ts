@@ -4,7 +4,8 @@ import type { Millis } from '../../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { HookRecord } from '../../tasks/command.ts';
-import type { Approval } from '../../tasks/evidence.ts';
+import type { AgentResult, Approval } from '../../tasks/evidence.ts';
+import { isStop } from '../../tasks/final-message.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
 import type { PendingReview } from '../../tasks/review-record.ts';
@@ -34,7 +35,16 @@ import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
 import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import type { MergeLock } from './merge-lock.ts';
+import { noteStop, stopOf } from './stops.ts';
 import { prepareForUpdate, withArchive } from './worktree-archive.ts';
+import {
+  emptyRequest,
+  recordResult,
+  resultIn,
+  resultOfCommit,
+  UNDECLARED_CHANGES,
+  unverifiedNoChange,
+} from './worktree-ending.ts';
 import {
   conflictText,
   firstLine,
@@ -124,7 +134,7 @@ export interface Retry extends CheckFailure {
 }
 
 type RoundResult = Pick<ExecutionResult, 'output'> &
-  Partial<Pick<ExecutionResult, 'denied' | 'exitCode' | 'result' | 'usage'>>;
+  Partial<Pick<ExecutionResult, 'commitMessage' | 'denied' | 'exitCode' | 'result' | 'ungrantable' | 'usage'>>;
 
 /** Conflicts in a row that are resolved without the agent, such as those in lock files. */
 const MAX_AUTOMATIC_MERGES = 20;
@@ -139,9 +149,17 @@ export class Delivery {
   #noted = '';
   /** The latest decision of the gate that let work pass. */
   #passed: Pass | undefined;
+  #result: AgentResult | undefined;
+  /** The result of the latest round that had a commit. */
+  #submitted: AgentResult | undefined;
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
+  }
+
+  /** What the agent has reported about the work of the latest `deliver`. */
+  get result(): AgentResult | undefined {
+    return this.#result;
   }
 
   /** Brings a new worktree to the task's base. Returns the conflicts that its agent must resolve first. */
@@ -175,21 +193,40 @@ export class Delivery {
     return verdict && this.#judge(verdict);
   }
 
-  /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. */
-  async deliver(result: RoundResult): Promise<Verdict> {
+  /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. Partial work stays. */
+  async deliver(round: RoundResult): Promise<Verdict> {
+    const { note, task, worktree } = this.#options;
+    this.#result = task.prompt === undefined ? undefined : resultIn(round);
+    const reported = { ...round, ...present({ result: this.#result }) };
+    const isDeclared = await recordResult(worktree, reported.result);
+    const stop = stopOf(reported, task.id);
+    if (stop === undefined || !isStop(reported.result)) return this.#deliverWork(reported, isDeclared);
+    await noteStop(reported, note);
+    return { kind: 'needs-review', ...stop };
+  }
+
+  /** `isDeclared`: the agent stands behind its changes, if there are any. */
+  async #deliverWork(round: RoundResult, isDeclared: boolean): Promise<Verdict> {
     const { task } = this.#options;
     let passed: Pass | undefined;
     for (let merges = 0; ; merges += 1) {
-      const commit = await this.#commit(result.output);
+      const commit = await this.#commit(round);
       await this.noteSharedState();
-      if (typeof commit !== 'string') return commit;
-      let verdict = await this.#submit(commit, result, passed);
-      if (await this.#isExplainedLoss(verdict, result)) verdict = await this.#submit(commit, result);
+      if (typeof commit === 'object') return commit;
+      if (commit === undefined || !isDeclared) return this.#withoutChange(round, commit);
+      const verdict = await this.#submitRound(commit, round, passed);
       const isConflict = verdict.kind === 'retry' && verdict.about === 'conflict' && task.prompt !== undefined;
       if (!isConflict || merges === MAX_AUTOMATIC_MERGES || (await this.#catchUp())?.length !== 0) return verdict;
       // An automatic merge adds nothing that was not checked or approved before.
       passed = this.#passed;
     }
+  }
+
+  async #submitRound(commit: string, round: RoundResult, passed: Pass | undefined): Promise<Verdict> {
+    this.#result = this.#submitted = resultOfCommit(round.result, this.#submitted);
+    const result = { ...round, ...present({ result: this.#result }) };
+    const verdict = await this.#submit(commit, result, passed);
+    return (await this.#isExplainedLoss(verdict, result)) ? this.#submit(commit, result) : verdict;
   }
 
   /** True if tests were lost and there is nothing to ask the agent, so that the gate must decide. */
@@ -237,8 +274,8 @@ export class Delivery {
     if (texts.length > 0) await note(clip(texts.join('\n'), MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));
   }
 
-  /** The commit, or why there is none. */
-  async #commit(output: string): Promise<string | Verdict> {
+  /** The commit, or why it was refused. Undefined if nothing has changed. */
+  async #commit({ commitMessage, output }: RoundResult): Promise<string | Verdict | undefined> {
     const { environment, report: onOutput, signal, task, worktree } = this.#options;
     await this.#refresh();
     const refuse = (reason: string, said: string): Retry => {
@@ -256,7 +293,7 @@ export class Delivery {
     };
     const subject = { ...task, id: bareId(task.id) };
     const committed = await guardCommit(worktree, () =>
-      commitTask(worktree, { task: subject, output, environment, signal, beforeStaging, onCorrected }),
+      commitTask(worktree, { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected }),
     );
     if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
     if ('refused' in committed) {
@@ -266,7 +303,7 @@ export class Delivery {
       if (reason !== undefined) return { kind: 'needs-review', code: 'COMMIT_REFUSED', reason };
       return { ...refuse(committed.refused, committed.refused), ...present({ onTold: committed.onTold }) };
     }
-    return committed.commit ?? this.#withoutChange(output);
+    return committed.commit;
   }
 
   /** `known`: the decision of the gate, if it still applies. */
@@ -332,7 +369,14 @@ export class Delivery {
     const { rejection } = verdict;
     if (rejection.code === 'MERGE_FAILED') return { kind: 'needs-review', ...rejection, work };
     if (rejection.code === 'TESTS_LOST') return this.#askAboutLoss(rejection, work);
-    if (rejection.code !== 'NEW_COMMENTS') return { ...(await this.#explain(rejection, work)), work };
+    if (rejection.code !== 'NEW_COMMENTS') {
+      const isEmpty = work.commit === undefined && rejection.code !== 'MERGE_CONFLICT';
+      return {
+        ...(await this.#explain(rejection, work)),
+        ...(isEmpty && unverifiedNoChange(rejection, this.#result)),
+        work,
+      };
+    }
     await merger.untilResumed(worktree.place);
     return { kind: 'commented', message: await takeComments() };
   }
@@ -372,12 +416,18 @@ export class Delivery {
     };
   }
 
-  /** A command may make no changes; a model must give a reason. */
-  async #withoutChange(output: string): Promise<Verdict> {
-    const { task, worktree } = this.#options;
+  /** A command may make no changes. A model must give a reason, and `verify` must pass. `leftover`: its commit. */
+  async #withoutChange(round: RoundResult, leftover: string | undefined): Promise<Verdict> {
+    const { isRequested, spec, task, worktree } = this.#options;
+    const denial = stopOf(round, task.id);
+    if (denial !== undefined) return { kind: 'needs-review', ...denial };
+    if (leftover !== undefined) return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...UNDECLARED_CHANGES };
     const work = { branch: worktree.branch, merged: false, verified: false };
-    if (task.prompt === undefined || /^\W*NO CHANGES\W*:\W*\w/m.test(output))
+    if (task.prompt === undefined || round.result?.status === 'no-change') {
+      const isChecked = task.prompt !== undefined && spec.verify !== undefined && !(await isRequested?.('HEAD'));
+      if (isChecked) return this.#merge(await emptyRequest(worktree, spec), { ...round, work });
       return { kind: 'done', work: await withArchive(work, this.#options) };
+    }
     const ignored = await uncommittedWork(worktree);
     await this.#noteIgnored(ignored);
     return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };

@@ -2,6 +2,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { isStop } from '../../tasks/final-message.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
@@ -20,6 +21,7 @@ import { type CheckFailure, Delivery, type DeliveryOptions, type Retry, type Ver
 import { missingApproval } from './hold-back.ts';
 import { RevertRounds } from './revert-rounds.ts';
 import { Revisions } from './revisions.ts';
+import { isUnfinished, resultIn } from './worktree-ending.ts';
 import { conflictText } from './worktree-feedback.ts';
 
 /** The result of an executor, and what became of its commit. */
@@ -30,8 +32,8 @@ const RESERVED_TIMEOUT_MS: Millis = 10 * 60_000;
 const MAX_LISTED_CHANGES = 5;
 
 export interface WorktreeAttemptOptions extends Omit<DeliveryOptions, 'isRequested' | 'reservedTimeoutMs'> {
-  /** Output of the previous attempt, which is kept if no agent has to work in this one. */
-  readonly lastOutput: string;
+  /** What the previous attempt reported, which is kept if no agent has to work in this one. */
+  readonly last: Pick<ExecutionResult, 'denied' | 'output' | 'result'> | undefined;
   /** Lets the agent work. `message` is feedback on its work so far. */
   runAgent(message: string | undefined): Promise<ExecutionResult>;
 }
@@ -84,20 +86,22 @@ export class WorktreeAttempt {
   }
 
   async run(): Promise<AttemptOutcome> {
-    const { lastOutput: output, task, worktree } = this.#options;
+    const { last, task, worktree } = this.#options;
     const taskId = bareId(task.id);
     const startedAt = performance.now();
-    const unchanged = { outcome: 'completed', exitCode: 0, reason: undefined, output, durationMs: 0 } as const;
+    const output = last?.output ?? '';
+    const blank = { outcome: 'completed', exitCode: 0, reason: undefined, output, durationMs: 0 } as const;
+    const unchanged = { ...blank, ...present({ denied: last?.denied, result: last?.result }) };
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
     // An attempt below log level 6 can end between its merge and its record.
     if (tip !== undefined && !worktree.isNew && (await hasMergeOf(worktree.place, { commit: tip, taskId }))) {
       return this.#untilMerged(unchanged, await this.#delivery.recover(tip, unchanged));
     }
-    if (tip !== undefined && task.approvedCommit === tip) {
+    if (tip !== undefined && task.approvedCommit === tip && !(await this.#hasStopped(unchanged))) {
       await this.#delivery.prepare();
       return this.#untilMerged(unchanged);
     }
-    if (tip !== undefined && task.pendingReview?.commit === tip) {
+    if (tip !== undefined && task.pendingReview?.commit === tip && !(await this.#hasStopped(unchanged))) {
       const { output: said, result } = task.pendingReview;
       await this.#delivery.prepare();
       return this.#untilMerged({ ...unchanged, output: said, ...present({ result }) });
@@ -109,7 +113,7 @@ export class WorktreeAttempt {
     const missing = earlier === undefined ? await whyNoDirectory(worktree, this.#options.spec.directory) : undefined;
     if (missing !== undefined) {
       return {
-        ...unchanged,
+        ...blank,
         outcome: 'failed',
         exitCode: undefined,
         reason: missing,
@@ -124,7 +128,7 @@ export class WorktreeAttempt {
     if (failure === undefined) return this.#untilMerged(await this.#runAgent());
     const { code, reason } = failure;
     return {
-      ...unchanged,
+      ...blank,
       outcome: 'failed',
       reason,
       code,
@@ -133,12 +137,19 @@ export class WorktreeAttempt {
     };
   }
 
+  /** Whether the worktree may have partial work, which an earlier approval or review does not cover. */
+  async #hasStopped(last: ExecutionResult): Promise<boolean> {
+    const { task, worktree } = this.#options;
+    return task.prompt !== undefined && (isStop(resultIn(last)) || isUnfinished(worktree));
+  }
+
   /** Lets the agent fix its work until it is merged or needs review. `known`: the verdict on `first`. */
   async #untilMerged(first: ExecutionResult, known?: Verdict): Promise<AttemptOutcome> {
     const revisions = new Revisions(this.#options.task.prompt === undefined ? 'command' : 'agent');
     let result = first;
     for (let given = known; result.outcome === 'completed'; given = undefined) {
       const verdict = given ?? (await this.#delivery.deliver(result));
+      result = { ...result, ...present({ result: this.#delivery.result }) };
       if (verdict.kind === 'done') return { ...result, work: verdict.work };
       if (verdict.kind === 'commented') {
         result = await this.#runAgent(await this.#delivery.feedback(verdict));

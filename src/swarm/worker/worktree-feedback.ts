@@ -59,7 +59,7 @@ function whatFailed({ code, hasOtherWork, isBaseRed, reason }: Described): strin
   const merged = hasOtherWork ? 'Other tasks have been merged, and their changes are now in your worktree. ' : '';
   const failed = `${merged}In a clean checkout with your commit, ${reason}.`;
   if (code === 'BASE_FAILING') {
-    return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing: your work is merged once other tasks have fixed it. ${rule}`;
+    return `${failed} It fails in the same way without your changes. If this failure is part of your task, fix it. Otherwise change nothing and report the task as done: your work is merged once other tasks have fixed it. ${rule}`;
   }
   const base = isBaseRed
     ? ' It also fails without your changes, but differently. Fix the failures that belong to your task.'

@@ -1,0 +1,77 @@
+/** Parks a task whose agent is blocked, has a question, or was denied a command that it needs. */
+import type { ExecutionResult } from '../../executors/port.ts';
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { plain } from '../../shell/plain-text.ts';
+import { grantableCommands } from '../../tasks/denial.ts';
+import { isStop } from '../../tasks/final-message.ts';
+import { clip } from '../../tasks/text.ts';
+import { visibleCommand } from '../../tasks/visible-command.ts';
+
+export interface Stop {
+  readonly code: 'BLOCKED' | 'QUESTION' | 'PERMISSION_DENIED';
+  /** One line. */
+  readonly reason: string;
+}
+
+type Reported = Pick<ExecutionResult, 'denied' | 'result' | 'ungrantable'>;
+
+/** In a reason, which also has the agent's words and the remedy. `TaskJson.deniedCommands` has the whole commands. */
+const MAX_COMMAND_CHARS = 200;
+
+/**
+ * Why the task must wait for a user; undefined if the agent has neither stopped nor been denied a command. Call it only
+ * for an agent that has stopped or changed nothing.
+ */
+export function stopOf(reported: Reported, taskId: string): Stop | undefined {
+  const { denied = [], result, ungrantable = [] } = reported;
+  const command = denied.at(-1);
+  if (command === undefined) {
+    if (!isStop(result)) return undefined;
+    return {
+      code: result?.status === 'question' ? 'QUESTION' : 'BLOCKED',
+      reason: shortened(wordsOf(reported), MAX_LINE_CHARS),
+    };
+  }
+  const more = denied.length > 1 ? ` and ${denied.length - 1} more` : '';
+  const denial = `permission denied: ${shortened(visibleCommand(command), MAX_COMMAND_CHARS)}${more}`;
+  const isGrantable = grantableCommands({ deniedCommands: denied, ungrantable }).length > 0;
+  const cause = isGrantable ? undefined : ungrantable.at(-1)?.cause;
+  const remedy =
+    cause === undefined ? `to allow it, run "raft-manager review grant ${taskId}"` : `it cannot be granted: ${cause}`;
+  const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
+  return { code: 'PERMISSION_DENIED', reason: clip(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
+}
+
+/**
+ * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
+ * saved conversation learns from the note what an answer refers to.
+ */
+export async function noteStop({ result }: Reported, note: (text: string) => Promise<void>): Promise<void> {
+  if (result !== undefined && isStop(result)) await note(clip(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
+}
+
+/** The end of a task without a worktree, where only the agent can tell whether it has changed anything. */
+export async function parkIfStopped(
+  end: ExecutionResult,
+  { note, taskId }: { readonly taskId: string; note(text: string): Promise<void> },
+): Promise<ExecutionResult> {
+  const isDone = end.outcome !== 'completed' || (end.result?.status ?? 'done') === 'done';
+  const stop = isDone ? undefined : stopOf(end, taskId);
+  if (stop === undefined) return end;
+  await noteStop(end, note);
+  return { ...end, ...stop, outcome: 'failed', next: 'park' };
+}
+
+/** What the agent has reported, as one line. */
+export function wordsOf({ result }: Reported): string {
+  const said = plain(result?.summary ?? '')
+    .replaceAll(/ {2,}/g, ' ')
+    .trim();
+  const label = isStop(result) ? result?.status : 'the agent made no changes';
+  return said === '' ? `${label}` : `${label}: ${said}`;
+}
+
+/** `text` in at most `limit` UTF-16 code units, with an ellipsis if it is cut. */
+export function shortened(text: string, limit: number): string {
+  return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
+}
