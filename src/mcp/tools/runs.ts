@@ -77,12 +77,12 @@ export const runControlTools: readonly Tool[] = [
     name: 'task_review',
     title: 'Review a task',
     description:
-      'Decide on a parked or failed task, and continue its run: answer its agent, or retry it. Use approve (accept it as it is), grant (allow a denied command; grant-run: for the whole run), drop or revert (undo a merged task) only if the user says so.',
+      'Decide on a parked or failed task: answer its agent, or retry it. Use approve (accept it as it is), grant or grant-run (allow a command), drop or revert (undo a merged task) only if the user says so.',
     annotations: STARTS_WORK,
     input: z.strictObject({
       taskId: taskIdSchema,
       action: z.enum(['answer', 'retry', 'approve', 'grant', 'grant-run', 'drop', 'revert']),
-      text: z.string().optional().describe('the answer, or the exact command to grant'),
+      text: z.string().optional().describe('the answer or denied command'),
     }),
     output: z.object({ taskId: z.string(), state: z.string(), next: z.string() }),
     async run({ action, taskId, text }, call) {

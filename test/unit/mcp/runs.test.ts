@@ -87,6 +87,29 @@ test("a session neither approves its own work nor renews a task's budget", async
   expect(await mcp.call('task_review', { taskId: 'costly', action: 'drop' })).toMatchObject({ state: 'cancelled' });
 });
 
+test('a session grants exactly a denied command, unless it has worked on that task', async () => {
+  const play = openPlayground();
+  const { client } = await startSwarm(play);
+  const mcp = await connectClient(play, { sessionId: 'author' });
+  await mcp.call('task_submit', { tasks: ['own', 'other'].map((id) => ({ id, prompt: 'p' })) });
+  for (const [taskId, id] of Object.entries({ own: 'claude-author', other: 'coder' })) {
+    const { fence } = await client.execute({
+      kind: 'claim',
+      requestId: id,
+      taskId,
+      claimant: { id, capabilities: [] },
+    });
+    const end = { reason: 'denied', next: 'park', output: '', hooks: [], denied: ['npm ci'] } as const;
+    await client.execute({ kind: 'fail', taskId, fence, ...end });
+  }
+  const grant = { taskId: 'other', action: 'grant', text: 'npm ci' };
+  expect(await mcp.refusal('task_review', { ...grant, taskId: 'own' })).toBe('OWN_WORK');
+  expect(await errorOf(mcp, 'task_review', { ...grant, text: 'npm *' })).toContain('not denied exactly');
+  expect(await errorOf(mcp, 'task_review', { ...grant, action: 'grant-run' })).toContain('belongs to no run');
+  expect(await mcp.call('task_review', grant)).toMatchObject({ state: 'queued' });
+  expect(await client.query({ kind: 'task', id: 'other' })).toMatchObject({ grantedCommands: ['npm ci'] });
+});
+
 describe('the workers of a run', () => {
   test.each([
     { why: 'prompts', plan: { tasks: [{ prompt: 'p' }] }, executor: 'claude-code', isInWorktree: true },

@@ -65,6 +65,7 @@ const COMMANDS = [
   { kind: 'revise', task: { id: 'a', title: 'a', requires: [], priority: 'normal', dependsOn: [], env: {} } },
   { kind: 'prioritize', taskId: 'a', priority: 'low' },
   { kind: 'comment', taskId: 'a', by: 'ann', text: 'well done' },
+  { kind: 'grant', taskId: 'a', by: 'ann', commands: ['npm ci'], scope: 'run' },
   { kind: 'raise-level', level: 2 },
   { kind: 'checkpoint', full: true },
   { kind: 'start-run', key: 'k', name: 'r', plan: { settings: '' } },
