@@ -92,12 +92,13 @@ function hasTimedOut({ reason }: Failure): boolean {
   return /failed: timed out after /.test(reason);
 }
 
-/** Some runners exit with 0 then, and others fail. */
+/** Printed by the runners that fail if they find no test. Their counts are also zero if a test file does not load. */
+const NO_TESTS = /\bNo (?:tests|test files) found\b|\bno tests ran\b|^Ran 0 tests|\b\d+ deselected in /m;
+
 function foundNoTests(trial: Trial): boolean {
   const { failure, tests } = trial;
-  return (
-    !hasRunTests(trial) && (failure === undefined ? tests !== undefined : / failed: no tests ran/.test(failure.reason))
-  );
+  if (tests === undefined || hasRunTests(trial)) return false;
+  return failure === undefined || NO_TESTS.test(stripVTControlCharacters(failure.output));
 }
 
 /** Reports of tools that check the form of tests or their coverage, which the task's own tests have to satisfy. */

@@ -11,6 +11,8 @@ function ran(passed: number, failed: readonly string[] = [], output?: string): T
 
 const broken = (output: string, cause = reason): Trial => ({ tests: undefined, failure: { reason: cause, output } });
 const COVERAGE = 'ERROR: Coverage for lines (80%) does not meet global threshold (90%)';
+const empty = ran(0, [], 'No test files found, exiting with code 1');
+const unloaded = ran(0, [], 'FAIL a.test.js\nTests  no tests');
 const [green, redA, redB] = [ran(2), ran(1, ['a']), ran(1, ['b'])];
 
 /** `trials`: the runs that must happen, in order. */
@@ -126,6 +128,23 @@ const ROWS: readonly { why: string; trials: readonly (readonly [Subject, Trial])
       ['base', ran(0)],
     ],
     expected: { kind: 'no-tests' },
+  },
+  {
+    why: 'the runner fails for lack of tests',
+    trials: [
+      ['earlier', empty],
+      ['base', empty],
+    ],
+    expected: { kind: 'no-tests' },
+  },
+  {
+    why: 'the edit repairs a file that does not load',
+    trials: [
+      ['earlier', unloaded],
+      ['own', green],
+      ['earlier', unloaded],
+    ],
+    expected: { kind: 'failed' },
   },
   {
     why: 'they are no longer selected',
