@@ -4,7 +4,7 @@ import { executorOf, type Roster } from '../swarm/data-dir/roster.ts';
 import { chooseReviewer } from '../swarm/reviewer/choice.ts';
 import type { Reviewer } from '../swarm/reviewer/port.ts';
 import { TaskReviewer } from '../swarm/reviewer/task-reviewer.ts';
-import type { DeliveryOptions } from '../swarm/worker/delivery.ts';
+import type { DeliveryOptions } from '../swarm/worker/delivery-options.ts';
 import { taskEnvironment } from '../swarm/worker/task-environment.ts';
 import type { TaskFence, TaskSpec } from '../tasks/command.ts';
 import type { TaskDetail } from '../tasks/task.ts';
@@ -28,7 +28,12 @@ export function claimReviewer(
   if (spec.review === undefined) return undefined;
   const { place } = worktree;
   const executor = roster.nodes.map((node) => executorOf(roster, node)).find((name) => name !== 'command');
-  const worker = { environment, executor: executor ?? roster.executor, model: roster.model, repository: place.repository };
+  const worker = {
+    environment,
+    executor: executor ?? roster.executor,
+    model: roster.model,
+    repository: place.repository,
+  };
   return new TaskReviewer({
     claim,
     commentsUpTo,

@@ -11,7 +11,7 @@ import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
 import { Merger } from '../swarm/merge-queue/merger.ts';
 import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
 import { commentsIn, followUpOf } from '../swarm/worker/comments.ts';
-import type { DeliveryOptions } from '../swarm/worker/delivery.ts';
+import type { DeliveryOptions } from '../swarm/worker/delivery-options.ts';
 import { ProgressFeed } from '../swarm/worker/progress-feed.ts';
 import { taskEnvironment } from '../swarm/worker/task-environment.ts';
 import { openTaskWorktree } from '../swarm/worker/worktree-attempt.ts';

@@ -1,17 +1,14 @@
 import type { ExecutionResult } from '../../executors/port.ts';
-import { type ErrorCode, ifCode, SwarmError } from '../../protocol/errors.ts';
-import type { Millis } from '../../protocol/ids.ts';
+import { ifCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { HookRecord } from '../../tasks/command.ts';
-import type { AgentResult, Approval } from '../../tasks/evidence.ts';
+import type { AgentResult } from '../../tasks/evidence.ts';
 import { isStop } from '../../tasks/final-message.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
-import type { PendingReview } from '../../tasks/review-record.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import { clip } from '../../tasks/text.ts';
-import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
+import type { WorktreeResult } from '../../tasks/worktree.ts';
 import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../workspace/catch-up.ts';
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
@@ -25,17 +22,15 @@ import { applyDecisions } from '../../workspace/resolution.ts';
 import { guardCommit, takeSharedStateNotes } from '../../workspace/shared-state/guard.ts';
 import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
 import { ownStart } from '../../workspace/task-start.ts';
-import type { TaskWorktree } from '../../workspace/worktree.ts';
 import { checkSetup } from '../merge-queue/check.ts';
 import type { Merger, MergeVerdict } from '../merge-queue/merger.ts';
-import type { Reviewer } from '../reviewer/port.ts';
-import type { Measure } from '../telemetry/task-tracer.ts';
+import type { DeliveryOptions } from './delivery-options.ts';
 import { type GateVerdict, type Pass, passGate } from './gate.ts';
 import { holdBack } from './hold-back.ts';
 import { HookFailures } from './hook-failures.ts';
 import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
-import type { MergeLock } from './merge-lock.ts';
 import { noteStop, stopOf } from './stops.ts';
+import type { Retry, Verdict } from './verdict.ts';
 import { prepareForUpdate, withArchive } from './worktree-archive.ts';
 import {
   emptyRequest,
@@ -56,82 +51,6 @@ import {
   rejectionText,
   setupText,
 } from './worktree-feedback.ts';
-
-export interface DeliveryOptions {
-  readonly task: {
-    readonly id: string;
-    readonly title: string;
-    /** Undefined for a command. */
-    readonly prompt: string | undefined;
-    /** The commit that a user has approved for merging. */
-    readonly approvedCommit: string | undefined;
-    readonly approvals: readonly Approval[];
-    /** Work of an earlier attempt that is finished, and was waiting for its review. */
-    readonly pendingReview?: PendingReview | undefined;
-    /** The comments of users since the last attempt, whose `KEEP` lines decide conflicts. */
-    readonly answer?: string | undefined;
-  };
-  readonly spec: WorktreeSpec;
-  readonly worktree: TaskWorktree;
-  readonly merger: Merger;
-  /** Present if `spec.review` is. */
-  readonly reviewer?: Reviewer | undefined;
-  readonly mergeLock: Pick<MergeLock, 'waitForFiles'>;
-  /** How long to wait for files that another agent has reserved. */
-  readonly reservedTimeoutMs: Millis;
-  /** Environment of `setup` and of git hooks. */
-  readonly environment: Readonly<Record<string, string>>;
-  /** Maximum concurrent runs of `verify` on this machine. Default: 1. */
-  readonly verifyJobs?: number | undefined;
-  /** The hooks that have run in this attempt so far. */
-  readonly hooks: readonly HookRecord[];
-  /** Reports how long `setup` and `merge` take. */
-  readonly measure: Measure;
-  readonly signal: AbortSignal;
-  /** Whether the user asked for exactly this change, so that the tests it removes need no approval. */
-  isRequested?(commit: string): Promise<boolean>;
-  /** User comments that the agent has not received yet. */
-  takeComments(): Promise<string | undefined>;
-  /** The log index up to which the agent has received comments. */
-  commentsUpTo(): number;
-  /** Writes progress output. */
-  report(text: string): void;
-  /** Writes to the transcript only, for output that watchers have received from the merge queue. */
-  record(text: string): void;
-  /** Adds a note to the task. */
-  note(text: string): Promise<void>;
-}
-
-/** The outcome of checking one round of work. */
-export type Verdict =
-  | { readonly kind: 'done'; readonly work: WorktreeResult }
-  /** A user commented before the work was merged. No `message`: the comments are from before this attempt. */
-  | { readonly kind: 'commented'; readonly message: string | undefined }
-  | Retry
-  | (CheckFailure & { readonly kind: 'needs-review' });
-
-export interface CheckFailure {
-  readonly code: ErrorCode;
-  /** For the user. */
-  readonly reason: string;
-  readonly work?: WorktreeResult;
-}
-
-/** The agent can fix it, after `feedback`. */
-export interface Retry extends CheckFailure {
-  readonly kind: 'retry';
-  /**
-   * `combination`: it fails together with work that was merged after it started. `base`: the base fails alike.
-   * `held`: it has content that must not land, or the reviewer has requested changes.
-   */
-  readonly about: 'check' | 'combination' | 'conflict' | 'base' | 'held';
-  /** For the agent. */
-  readonly message: string;
-  /** Present if the merge queue has returned it. */
-  readonly rejection?: Rejection;
-  /** Must be called when the agent has received `message`. Until then, a later attempt sends it again. */
-  onTold?(): Promise<void>;
-}
 
 type RoundResult = Pick<ExecutionResult, 'output'> &
   Partial<Pick<ExecutionResult, 'commitMessage' | 'denied' | 'exitCode' | 'result' | 'ungrantable' | 'usage'>>;

@@ -18,7 +18,7 @@ import { gitIn, type Worktree } from '../../workspace/place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../workspace/record.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
 import { checkSetup, checkVerify } from '../merge-queue/check.ts';
-import type { DeliveryOptions } from './delivery.ts';
+import type { DeliveryOptions } from './delivery-options.ts';
 import { outputTail } from './worktree-feedback.ts';
 
 export type EarlierTestsCheck =

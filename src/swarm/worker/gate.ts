@@ -7,7 +7,7 @@ import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip } from '../../tasks/text.ts';
 import type { Usage } from '../../tasks/usage.ts';
 import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
-import type { DeliveryOptions } from './delivery.ts';
+import type { DeliveryOptions } from './delivery-options.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';
 import { forgetLostTests, lostTestsOf } from './lost-tests.ts';

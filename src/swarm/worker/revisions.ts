@@ -1,6 +1,6 @@
 import type { Rejection } from '../../tasks/queue-command.ts';
 import { failsAlike } from '../../workspace/failure-signature.ts';
-import type { Retry } from './delivery.ts';
+import type { Retry } from './verdict.ts';
 
 /** Each conflict means that other work was merged first, so the limit allows for as many agents as a run has. */
 const MAX_CONFLICTS = 20;

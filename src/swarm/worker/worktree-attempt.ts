@@ -17,10 +17,12 @@ import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import { hasMergeOf } from '../../workspace/task-start.ts';
 import { type OpenTaskOptions, openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
 import type { Merger } from '../merge-queue/merger.ts';
-import { type CheckFailure, Delivery, type DeliveryOptions, type Retry, type Verdict } from './delivery.ts';
+import { Delivery } from './delivery.ts';
+import type { DeliveryOptions } from './delivery-options.ts';
 import { missingApproval } from './hold-back.ts';
 import { RevertRounds } from './revert-rounds.ts';
 import { Revisions } from './revisions.ts';
+import type { CheckFailure, Retry, Verdict } from './verdict.ts';
 import { isUnfinished, resultIn } from './worktree-ending.ts';
 import { conflictText } from './worktree-feedback.ts';
 
