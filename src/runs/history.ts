@@ -9,15 +9,15 @@ import { costUsdOf } from './cost-rows.ts';
 /** A task with its results. */
 export interface TaskHistoryJson extends TaskJson {
   /**
-   * One printable line of at most 300 characters: the start of the agent's final message, or the last line that a command
-   * printed. For a task that is not completed, the reason for its state. May be empty.
+   * One printable line of at most 300 characters: the start of the agent's summary or final message, or the last line that
+   * a command printed. For a task that is not completed, the reason for its state. May be empty.
    */
   readonly summary: string;
   /** Of the changes up to `commit`; null without a commit, or if an earlier release made it. */
   readonly diffstat: Diffstat | null;
   /** Of all attempts; null if no usage was reported or a price is unknown. */
   readonly costUsd: number | null;
-  /** In the latest attempt; null if there is no `verify` command, no change to verify, or no final result yet. */
+  /** In the latest attempt; null if nothing was verified, or there is no final result yet. */
   readonly verify: 'passed' | 'failed' | null;
 }
 
@@ -43,13 +43,13 @@ export function describeRun({
 }
 
 export function describeTask(task: TaskJson): TaskHistoryJson {
-  const { code, diffstat = null, usage, verified } = task;
+  const { code, diffstat = null, evidence, usage, verified } = task;
   return {
     ...task,
     summary: summaryOf(task),
     diffstat,
     costUsd: usage === null ? null : costUsdOf(usage),
-    verify: verified ? 'passed' : code === 'VERIFY_FAILED' ? 'failed' : null,
+    verify: verified || evidence?.verification !== undefined ? 'passed' : code === 'VERIFY_FAILED' ? 'failed' : null,
   };
 }
 
@@ -58,8 +58,8 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
   return `${files} ${files === 1 ? 'file' : 'files'} +${insertions} -${deletions}`;
 }
 
-function summaryOf({ isPrompt, output, reason, state }: TaskJson): string {
-  const lines = plainLines(state === 'completed' ? output : reason);
+function summaryOf({ isPrompt, output, reason, result, state }: TaskJson): string {
+  const lines = plainLines(state === 'completed' ? result?.summary || output : reason);
   const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
   const line = text.replaceAll(/\s+/g, ' ').trim();
   return line.length <= MAX_SUMMARY_CHARS ? line : `${clip(line, MAX_SUMMARY_CHARS - 1)}…`;

@@ -6,7 +6,7 @@ import type { TaskJson } from './task.ts';
 type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
 
 /** The tasks that passed one `verify` command. */
-export interface VerifiedGroup {
+interface VerifiedGroup {
   readonly command: string;
   /** The tree that passed last. */
   readonly tree: string;

@@ -20,15 +20,7 @@ export interface EvidenceLine {
 
 export type CheckedTask = Pick<
   TaskJson,
-  | 'branch'
-  | 'deniedCommands'
-  | 'evidence'
-  | 'grantedCommands'
-  | 'ungrantable'
-  | 'merged'
-  | 'result'
-  | 'state'
-  | 'verified'
+  'deniedCommands' | 'evidence' | 'grantedCommands' | 'ungrantable' | 'merged' | 'result' | 'state' | 'verified'
 >;
 
 const NOTABLE = { isNotable: true } as const;
@@ -83,9 +75,9 @@ function unverifiedLines(task: CheckedTask): readonly EvidenceLine[] {
   return isUnverified(task) ? [{ label: 'verify', text: 'none; no verify command was set' }] : [];
 }
 
-/** Whether a task in a worktree was merged, or completed as needing no change, although nothing verified that. */
-export function isUnverified({ branch, evidence, merged, result, state, verified }: CheckedTask): boolean {
-  const isAccepted = merged || (branch !== null && state === 'completed' && result?.status === 'no-change');
+/** Whether a task was merged, or completed as needing no change, although nothing verified that. */
+export function isUnverified({ evidence, merged, result, state, verified }: CheckedTask): boolean {
+  const isAccepted = merged || (state === 'completed' && result?.status === 'no-change');
   return isAccepted && !verified && evidence?.verification === undefined;
 }
 

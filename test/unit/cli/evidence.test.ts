@@ -3,6 +3,7 @@ import { evidenceSummaryLines, labelledLines } from '../../../src/cli/view/evide
 import { runPage } from '../../../src/cli/view/run-page.ts';
 import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { runAnswer } from '../../../src/mcp/run-view.ts';
+import { describeTask } from '../../../src/runs/history.ts';
 import { evidenceLines } from '../../../src/tasks/evidence-text.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { RUN, TASK } from '../../support/tasks/ended-task.ts';
@@ -50,6 +51,11 @@ test.each([
   { why: 'a command that is no test runner', task: mergedTask('a', { verification: UNCOUNTED }), says: 'by exit code' },
   { why: 'no verify', task: UNVERIFIED, says: 'no verify command was set' },
   {
+    why: 'an unverified claim that no change is needed',
+    task: { ...TASK, result: { status: 'no-change', summary: 'Fixed already.' } as const },
+    says: 'no verify command was set',
+  },
+  {
     why: 'a waiver',
     task: mergedTask('a', { earlierTests: { outcome: 'waived', files: ['a.test.js'], failing: [] } }),
     says: 'not run (testChanges: allow): a.test.js',
@@ -68,6 +74,12 @@ test.each([
 test('a shell command in the shared checkout, and a task that an earlier release verified, have no evidence', () => {
   const tasks = [TASK, { ...UNVERIFIED, verified: true }];
   expect([...tasks.flatMap(linesOf), ...evidenceSummaryLines(tasks)]).toEqual([]);
+});
+
+test('the history has the summary and the verification of a task that needed no change', () => {
+  const result = { status: 'no-change', summary: 'Fixed already.' } as const;
+  const task = mergedTask('a', {}, { merged: false, verified: false, output: 'NO CHANGES: Fixed already.', result });
+  expect(describeTask(task)).toMatchObject({ summary: 'Fixed already.', verify: 'passed' });
 });
 
 test('the report says once what 200 tasks have in common', () => {

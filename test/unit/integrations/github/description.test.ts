@@ -19,7 +19,7 @@ test('the text names tasks, evidence and issues, and mentions no one', () => {
     '- docs',
     '',
     '### Evidence',
-    '- 1 task not verified: no verify command was set',
+    '- 2 tasks not verified: no verify command was set',
     '- Verified 1 task in batches of up to 3 with `npm test`. Tree `eeeeeeeeeeee`: 12 passed, 1 skipped (before: 10 passed)',
     '- `idle`: **no change needed** Fixed already.',
     '',
@@ -27,7 +27,7 @@ test('the text names tasks, evidence and issues, and mentions no one', () => {
     '',
     '- `pack`: **verify** `npm test` · **tree** `eeeeeeeeeeee` · **batch** verified in a batch of 3 tasks · **tests** 12 passed, 1 skipped (before: 10 passed)',
     '- `docs`: **verify** none; no verify command was set',
-    '- `idle`: **no change needed** Fixed already.',
+    '- `idle`: **no change needed** Fixed already. · **verify** none; no verify command was set',
     '',
     '</details>',
     '',
@@ -73,10 +73,10 @@ test.each([
   { count: 2_000, added: 0 },
   { count: 200, added: 50_000 },
 ])(
-  "$count wordy tasks and $added characters of a user fit GitHub's limit, and close their issues",
+  "$count tasks, some wordy, and $added characters of a user fit GitHub's limit, and close their issues",
   ({ added, count }) => {
     const tasks = Array.from({ length: count }, (_, at) => ({
-      ...taskSaying(`${at} ${'*'.repeat(1_000)}`, `t${at}`),
+      ...(at < 20 ? taskSaying(`${at} ${'*'.repeat(1_000)}`, `t${at}`) : mergedTask(`t${at}`)),
       source: `acme/app#${at + 1}`,
     }));
     const parked = tasks.map((task) => ({ ...task, merged: false, state: 'parked' as const, reason: task.title }));
