@@ -1,27 +1,20 @@
-import type { WorktreeSpec } from '../../tasks/command.ts';
-import { readChanges } from '../changes.ts';
+import { baselineOf } from '../baseline.ts';
 import type { Worktree } from '../place.ts';
-import { changedStart } from '../verify-start.ts';
-import { weakenedTests } from '../weakened-tests.ts';
+import type { Verification, Weakening } from './compare.ts';
+import { compareTrees } from './trees.ts';
 
-export interface Weakening {
-  /** `testChanges: allow` waives findings about tests, and `checkChanges: allow` those about checks. */
-  readonly about: 'tests' | 'checks';
-  /** One line that starts with the file. */
-  readonly text: string;
-}
-
-/** Finds changes up to `commit` that weaken how the task is verified. */
+/**
+ * Finds changes up to `commit` that weaken how the task is verified: its scripts, the settings of its tools, file-wide
+ * suppressions, and skipped tests. Nothing from the repository is executed.
+ *
+ * @throws SwarmError BAD_INPUT if git cannot read the commit.
+ */
 export async function findWeakenedChecks(
   worktree: Worktree,
-  { commit, spec }: { readonly commit: string; readonly spec: Pick<WorktreeSpec, 'verify' | 'directory'> },
+  { commit, spec }: { readonly commit: string; readonly spec: Verification },
 ): Promise<readonly Weakening[]> {
-  const { verify, directory } = spec;
-  const changes = await readChanges(worktree, commit, directory);
-  const tests = await weakenedTests({ verify: undefined, changes });
-  const checks = verify === undefined ? [] : changedStart(verify, changes, directory);
-  return [
-    ...tests.map((text) => ({ about: 'tests' as const, text })),
-    ...checks.map((text) => ({ about: 'checks' as const, text })),
-  ];
+  const comparison = await compareTrees(worktree.place, { from: await baselineOf(worktree, commit), to: commit });
+  // The parsers would slow down the start of every instance.
+  const { compareChecks } = await import('./compare.ts');
+  return compareChecks(comparison, spec);
 }

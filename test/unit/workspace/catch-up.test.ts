@@ -1,13 +1,15 @@
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { baselineOf } from '../../../src/workspace/baseline.ts';
 import { beginAgain, catchUpWithHead, openConflicts } from '../../../src/workspace/catch-up.ts';
-import { readChanges } from '../../../src/workspace/changes.ts';
 import { readDiffstat } from '../../../src/workspace/diffstat.ts';
 import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
+import type { Worktree } from '../../../src/workspace/place.ts';
 import { changeRecord, recordFile } from '../../../src/workspace/record.ts';
 import { stackWork } from '../../../src/workspace/stack.ts';
 import { ownStart } from '../../../src/workspace/task-start.ts';
+import { compareTrees } from '../../../src/workspace/weakened/trees.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
 import { commitIn, land, restack } from '../../support/workspace/landing.ts';
 import { committed, read, startedRun, write } from '../../support/workspace/repository.ts';
@@ -154,6 +156,11 @@ test('a base beside the head is merged into the start, also when the head moves 
   expect(await ownPaths(later)).toEqual(['own.txt']);
 });
 
+async function readChanges(worktree: Worktree, commit: string) {
+  const comparison = await compareTrees(worktree.place, { from: await baselineOf(worktree, commit), to: commit });
+  return comparison.changes(() => true);
+}
+
 test("the agent resolves a conflict between head and base, and the user's changes are not its own", async () => {
   const { repository, head, worktree, commit } = await runningTask();
   const user = LINES.replace('one', 'user').replace('three', 'user');
@@ -163,7 +170,7 @@ test("the agent resolves a conflict between head and base, and the user's change
   });
   const resolved = commit({ 'a.txt': user.replace('user', 'both') });
   expect(await readChanges(worktree, resolved)).toEqual([
-    { path: 'a.txt', before: user.trimEnd(), after: user.replace('user', 'both').trimEnd() },
+    { path: 'a.txt', before: user, after: user.replace('user', 'both') },
   ]);
 
   const later = (await land(repository, 'later', { 'b.txt': 'b\n' })).head;
@@ -171,7 +178,7 @@ test("the agent resolves a conflict between head and base, and the user's change
   const edited = commit({ 'user.txt': 'edited\n' });
   expect(await readChanges(at(worktree, later), edited)).toMatchObject([
     { path: 'a.txt' },
-    { path: 'user.txt', before: 'u', after: 'edited' },
+    { path: 'user.txt', before: 'u\n', after: 'edited\n' },
   ]);
 });
 

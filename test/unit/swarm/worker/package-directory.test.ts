@@ -46,7 +46,10 @@ test('a change of a script that verify reaches through the package.json of the d
     },
     { a: inside('packages/web') },
   );
-  expect(a).toMatchObject({ state: 'parked', reason: 'packages/web/check.sh, which verify runs, has changed.' });
+  expect(a).toMatchObject({
+    state: 'parked',
+    reason: 'packages/web/check.sh:1: verify no longer runs "test -e installed".',
+  });
 });
 
 test('a task that deletes its directory is told so, and continues in it', async () => {

@@ -1,0 +1,93 @@
+import { posix } from 'node:path';
+import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { countedFiles, invocationOf, roleOf } from './programs.ts';
+import { findRunnerSettings } from './runner-settings.ts';
+import { findWeakenedSteps, type Steps } from './scripts.ts';
+import { findLoosenedSettings } from './settings.ts';
+import { type Step, stepsOf } from './steps.ts';
+import { findSuppressions, maySuppress } from './suppressions.ts';
+import { mayHaveTests } from './test-cases.ts';
+import { findWeakenedTests } from './tests.ts';
+import type { Comparison, Tree } from './trees.ts';
+
+export interface Weakening {
+  /** `testChanges: allow` waives findings about tests, and `checkChanges: allow` those about checks. */
+  readonly about: 'tests' | 'checks';
+  /** One line: `FILE:LINE: MESSAGE.` */
+  readonly text: string;
+}
+
+export type Verification = Pick<WorktreeSpec, 'verify' | 'directory' | 'testReport'>;
+
+/** Of each kind. The rest are counted. */
+const MAX_FINDINGS = 20;
+
+/** Finds the differences between two trees that weaken how the second is verified. */
+export async function compareChecks(comparison: Comparison, verification: Verification): Promise<readonly Weakening[]> {
+  if (comparison.changed.size === 0) return [];
+  const { verify = '', directory = '.', testReport } = verification;
+  const [was, is] = [
+    await stepsOf(comparison.before, verify, directory),
+    await stepsOf(comparison.after, verify, directory),
+  ];
+  const counted = was.filter((step) => countedFiles(step) !== undefined && !step.isRedirected);
+  const hasReport = verify !== '' && testReport !== undefined;
+  const isCounted = (path: string): boolean => hasReport || counted.some((step) => countedFiles(step)?.test(path));
+  const steps: Steps = {
+    was: await withMentioned(comparison.before, was),
+    is: await withMentioned(comparison.after, is),
+  };
+  const sources = await comparison.changes((path) => mayHaveTests(path) || maySuppress(path));
+  const checks = [
+    ...(await findWeakenedSteps(comparison, { was, is })),
+    ...(await findLoosenedSettings(comparison, steps)),
+    ...(await findRunnerSettings(
+      comparison,
+      (runner) => !hasReport && !counted.some(runs(runner)) && mayRun(steps.was, runner),
+    )),
+    ...(await findSuppressions(sources)),
+  ];
+  return [...limited('tests', await findWeakenedTests(sources, isCounted)), ...limited('checks', checks)];
+}
+
+function runs(runner: string): (step: Step) => boolean {
+  return ({ program }) => program.replace(/ .*|(?<=mvn|gradle)w$/, '') === runner;
+}
+
+/** If no step is a known test runner, an unknown program may start any of them. */
+function mayRun(steps: readonly Step[], runner: string): boolean {
+  const roles = new Set(steps.map(roleOf));
+  return steps.some(runs(runner)) || (roles.has('unknown') && !roles.has('runner'));
+}
+
+/** Task runners that are not followed, and the files that have their commands. */
+const TASK_FILES: ReadonlyMap<string, readonly string[]> = new Map([
+  ['tox', ['tox.ini', 'tox.toml']],
+  ['nox', ['noxfile.py']],
+  ['pre-commit', ['.pre-commit-config.yaml']],
+  ['task', ['Taskfile.yml', 'Taskfile.yaml']],
+]);
+
+const MENTIONS =
+  /\b(?:tsc|eslint|biome|ruff|flake8|pylint|mypy|pyright|golangci-lint|pytest|jest|vitest|mocha|cargo \w+)\b/g;
+
+/** Adds a step for each tool that is named in a script that cannot be followed. */
+async function withMentioned(tree: Tree, steps: readonly Step[]): Promise<readonly Step[]> {
+  const all = [...steps];
+  for (const step of steps) {
+    const files = TASK_FILES.get(step.program)?.map((name) => posix.join(step.directory, name)) ?? [];
+    for (const file of step.script === undefined ? files : [step.script]) {
+      for (const name of new Set((await tree.read(file))?.match(MENTIONS)))
+        all.push({ ...step, ...invocationOf(name.split(' ')) });
+    }
+  }
+  return all;
+}
+
+function limited(about: Weakening['about'], texts: readonly string[]): readonly Weakening[] {
+  const distinct = [...new Set(texts)];
+  const rest = distinct.length - MAX_FINDINGS;
+  const last = (text: string, at: number) =>
+    rest > 0 && at === MAX_FINDINGS - 1 ? `${text} (${rest} more not shown)` : text;
+  return distinct.slice(0, MAX_FINDINGS).map((text, at) => ({ about, text: last(text, at) }));
+}

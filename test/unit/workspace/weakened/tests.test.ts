@@ -1,0 +1,113 @@
+import { describe, expect, test } from 'vitest';
+import { findings, testEdits } from './findings.ts';
+
+const JS = `import { test } from 'vitest';\ntest('adds', () => {\n  expect(1 + 1).toBe(2);\n});\n\ntest('subtracts', () => {\n  expect(2 - 1).toBe(1);\n});\n`;
+
+/** One test in the syntax of each runner, and the same one skipped. */
+const RUNNERS: readonly (readonly [runner: string, path: string, one: string, skipped: string])[] = [
+  ['vitest', 'a.test.ts', "it('x', () => {})", "it.skip('x', () => {})"],
+  ['jest', 'a.test.js', "  test('x', () => {})", "  xtest('x', () => {})"],
+  ['jest tables', 'a.test.js', "test.each([[1]])('x %s', () => {})", "test.skip.each([[1]])('x %s', () => {})"],
+  ['mocha', 'a.spec.js', "it('x', function () {})", "it('x', function () { this.skip() })"],
+  ['node:test', 'a.test.mjs', "test('x', () => {})", "test('x', { skip: true }, () => {})"],
+  ['playwright', 'a.spec.ts', "test('x', async ({ page }) => {})", "test.fixme('x', async ({ page }) => {})"],
+  ['pytest', 'test_a.py', 'def test_x():\n    pass', '@pytest.mark.skip\ndef test_x():\n    pass'],
+  ['pytest files', 'test_a.py', 'def test_x():\n    pass', 'pytestmark = pytest.mark.skip\ndef test_x():\n    pass'],
+  ['unittest', 'test_a.py', '    def test_x(self):\n        pass', '    def test_x(self):\n        self.skipTest("")'],
+  ['go', 'a_test.go', 'func TestX(t *testing.T) {\n}', 'func TestX(t *testing.T) {\n\tt.Skip()\n}'],
+  ['cargo', 'src/a.rs', '#[test]\nfn x() {}', '#[test]\n#[ignore]\nfn x() {}'],
+  ['JUnit', 'ATest.java', '  @Test\n  void x() {}', '  @Test\n  @Disabled\n  void x() {}'],
+  ['Kotlin', 'ATest.kt', '  @Test fun `x y`() {}', '  @Disabled\n  @Test fun `x y`() {}'],
+  ['xUnit', 'ATest.cs', '  [Fact]\n  public void X() {}', '  [Fact(Skip = "later")]\n  public void X() {}'],
+  ['RSpec', 'a_spec.rb', 'it "x" do\nend', 'xit "x" do\nend'],
+  ['minitest', 'a_test.rb', 'def test_x\nend', 'def test_x\n  skip\nend'],
+  ['PHPUnit', 'ATest.php', '  public function testX() {}', '  public function testX() { $this->markTestSkipped(); }'],
+  ['XCTest', 'A.swift', '  func testX() {}', '  func testX() { throw XCTSkip() }'],
+  ['ExUnit', 'a_test.exs', 'test "x" do\nend', '@tag :skip\ntest "x" do\nend'],
+  ['GoogleTest', 'a.cc', 'TEST(A, X) {}', 'TEST(A, X) { GTEST_SKIP(); }'],
+  ['bats', 'a.bats', '@test "x" {\n}', '@test "x" {\n  skip\n}'],
+];
+
+describe.each(RUNNERS)('%s', (_, path, one, skipped) => {
+  const found = (before: string | undefined, after: string | undefined) =>
+    findings({ [path]: before }, { [path]: after });
+
+  test('without counts, a removed or skipped test is found, and an added one is not', async () => {
+    expect(await found(one, '')).toEqual([expect.stringMatching(/:\d: the test ".*" is removed\.$/)]);
+    expect(await found(one, undefined)).toEqual([expect.stringContaining('removed with the file')]);
+    expect(await found(one, skipped)).toEqual([
+      expect.stringMatching(/:\d: .* (?:now skipped|skipped unconditionally)\.$/),
+    ]);
+    expect(await found(undefined, one)).toEqual([]);
+    expect(await found(skipped, one)).toEqual([]);
+  });
+
+  test('a skipped test is found if it is new, but not if its file was moved', async () => {
+    expect(await found(undefined, skipped)).toEqual([expect.stringContaining('skipped unconditionally')]);
+    expect(await findings({ [path]: skipped }, { [path]: undefined, [`moved/${path}`]: skipped })).toEqual([]);
+  });
+});
+
+describe('existing tests, without counts', () => {
+  testEdits({ files: { 'a.test.ts': JS } }, 'a.test.ts', [
+    [JS.replace('adds', 'sums')],
+    [JS.replace('adds', 'sums').replace('toBe(2)', 'toEqual(2)')],
+    [
+      JS.replace("'adds'", "'works'").replace('1 + 1).toBe(2)', 'version).toBeDefined()'),
+      ':2: the test "adds" is removed',
+    ],
+    [JS.replace("test('adds", "// test('adds"), '"adds" is removed'],
+    [JS.replace("test('adds", "test.skipIf(isCi)('adds"), '"adds" is now skipped'],
+    [`describe.skip('g', () => {\n${JS}});`, ':1: the new test "g" is skipped unconditionally'],
+    [JS.replace("test('adds", "test.only('adds"), '"adds" is focused'],
+  ]);
+
+  test('a test that was moved and skipped is found', async () => {
+    const edits = { 'a.test.ts': undefined, 'b.test.ts': JS.replace("test('adds", "test.skip('adds") };
+    expect(await findings({ 'a.test.ts': JS }, edits)).toEqual(['b.test.ts:2: the test "adds" is now skipped.']);
+  });
+});
+
+test.each([
+  { why: 'a counted runner', spec: { verify: 'npx vitest run' }, isFound: false },
+  { why: 'a report', spec: { verify: 'run-tests', testReport: 'junit.xml' }, isFound: false },
+  { why: 'an unknown runner', spec: { verify: 'run-tests' }, isFound: true },
+  { why: 'a runner for another language', spec: { verify: 'pytest' }, isFound: true },
+  { why: 'discarded output', spec: { verify: 'vitest run >/dev/null' }, isFound: true },
+  { why: 'an unknown reporter', spec: { verify: 'vitest run --reporter=junit' }, isFound: true },
+])('a deleted test is left to the test counts only where they exist: $why', async ({ spec, isFound }) => {
+  expect(await findings({ 'a.test.ts': JS }, { 'a.test.ts': undefined }, spec)).toHaveLength(isFound ? 1 : 0);
+});
+
+describe('new tests', () => {
+  const project = { verify: 'vitest; pytest; go test -v ./...; cargo test', files: {} };
+  const SKIPPED = 'is skipped unconditionally';
+  testEdits(project, 'a.test.ts', [
+    ["test.skipIf(isWindows)('x', () => {});"],
+    ["test('x', { skip: process.platform === 'win32' }, () => {});"],
+    ["test('x', (t) => {\n  if (!hasDocker) {\n    t.skip('no docker');\n  }\n});"],
+    ["test('x', (t) => {\n  if (!hasDocker) return t.skip();\n});"],
+    ["test('x', async () => {\n  test.skip(isMobile, 'no hover');\n});"],
+    ["test('x', () => {\n  list({ skip: true, only: true }).skip(1);\n});"],
+    ["test('x', () => {\n  lint(`\ntest.skip('y', () => {});\n`);\n});"],
+    ["test.skipIf(true)('x', () => {});", SKIPPED],
+    ["test('x', { skip: 'later' }, () => {});", SKIPPED],
+    ["test('x', (t) => {\n  t.skip('later');\n});", `:2: the new test "x" ${SKIPPED}`],
+    ["test.todo('x');", SKIPPED],
+  ]);
+  testEdits(project, 'test_a.py', [
+    ['@pytest.mark.skipif(\n    sys.platform == "win32", reason="x"\n)\ndef test_x():\n    pass'],
+    ['@pytest.mark.xfail(IS_PYPY, reason="x")\ndef test_x():\n    pass'],
+    ['def test_x():\n    if not ssl:\n        pytest.skip("x")'],
+    [
+      'def test_w():\n    pass\n\n@pytest.mark.skip(\n    reason="x"\n)\ndef test_x():\n    pass',
+      `:4: the new test "test_x" ${SKIPPED}`,
+    ],
+    ['@pytest.mark.xfail(reason="x")\ndef test_x():\n    pass', SKIPPED],
+  ]);
+  testEdits(project, 'a_test.go', [['func TestX(t *testing.T) {\n\tif testing.Short() {\n\t\tt.Skip()\n\t}\n}']]);
+  testEdits(project, 'a.rs', [
+    ['#[test]\n#[cfg_attr(miri, ignore)]\nfn x() {}'],
+    ['#[ignore]\n#[test]\nfn x() {}', SKIPPED],
+  ]);
+});
