@@ -74,7 +74,8 @@ export function callReviewer(setting: CallSetting, call: ReviewCall): Promise<Ex
   const request = { commit: order.commit, base: spec.base, trusted: filesNamedIn(agent.executor.name, spec), signal };
   return withReviewCheckout(place, request, async ({ checkout, restored }) => {
     const cwd = enterDirectory(checkout, spec.directory);
-    const file = join(cwd, `review-${id}.diff`);
+    // Not `.diff`, which many projects ignore: some clients refuse to read ignored files.
+    const file = join(cwd, `review-${id}-diff.txt`);
     const diff = await readDiff(place, order, { file, maxChars: MAX_DIFF_CHARS });
     const message = reviewMessage({ ...call, diff, restored, paths: { checkout: checkout.path, diff: file } });
     const execution = executionOf(setting, call, { checkout, cwd, message });
