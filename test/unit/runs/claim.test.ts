@@ -141,10 +141,22 @@ describe('a claimed task in a worktree', () => {
     expect(repository.merges().tasks).toEqual(['t']);
   });
 
-  test('needs no changes if its output gives a reason', async () => {
-    const { client, start } = await openProject({ verify: 'false' });
-    await client.complete(await start('t'), { output: 'NO CHANGES: it works already' });
-    expect(await client.task('t')).toMatchObject({ state: 'completed', branch: null, merged: false });
+  test('needs no changes if its output gives a reason and verify passes', async () => {
+    const { client, gate, start } = await openProject({ verify: 'test -e "$HOME/green"' });
+    const [claim, output] = [await start('t'), 'NO CHANGES: it works already'];
+    await expect(client.complete(claim, { output })).rejects.toMatchObject(rejection('VERIFY_FAILED', 'no changes'));
+    writeFileSync(gate('green'), '');
+    await client.complete(claim, { output });
+    const result = { status: 'no-change', summary: 'it works already' };
+    expect(await client.task('t')).toMatchObject({ state: 'completed', branch: null, merged: false, result });
+  });
+
+  test('is parked if its output ends with a question', async () => {
+    const { client, start } = await openProject({});
+    const claim = await start('t');
+    write(claim.path, { half: 'h' });
+    await expect(client.complete(claim, { output: 'QUESTION: throw?' })).rejects.toMatchObject({ code: 'QUESTION' });
+    expect(await client.task('t')).toMatchObject({ state: 'parked', commit: null, result: { status: 'question' } });
   });
 
   test('keeps its lease while verify runs', async () => {

@@ -18,7 +18,9 @@ import { Log } from '../../../support/tasks/log.ts';
 import { TestRepository } from '../../../support/workspace/repository.ts';
 
 /** What an agent does when it is asked for the n-th time, counted from 1. Returns its answer, or a whole result. */
-export type Script = (execution: Execution, round: number) => string | Partial<ExecutionResult>;
+export type Script = (execution: Execution, round: number) => Answer | Promise<Answer>;
+
+type Answer = string | Partial<ExecutionResult>;
 
 interface Plan {
   readonly files?: Readonly<Record<string, string>>;
@@ -168,7 +170,7 @@ export class WorktreeSwarm {
       this.told.set(execution.taskId, told);
       this.calls.push(execution.taskId);
       told.push(execution.followUp);
-      const answer = this.scripts.get(execution.taskId)?.(execution, told.length) ?? '';
+      const answer = (await this.scripts.get(execution.taskId)?.(execution, told.length)) ?? '';
       const done = { outcome: 'completed', exitCode: 0, reason: undefined, durationMs: 0, output: '' } as const;
       return typeof answer === 'string' ? { ...done, output: answer } : { ...done, ...answer };
     },
