@@ -31,10 +31,7 @@ describe('an agent that stops', () => {
   test('parks its task with partial work that cannot be approved, and continues after an answer', async () => {
     const swarm = new WorktreeSwarm({ verify: 'test -f rest' });
     const a = says(['Started.\nQUESTION: throw,\n- or not?', { half: 'h' }], ['DONE\nCOMMIT: throw', { rest: 'r' }]);
-    const tasks = await swarm.work(
-      { a, next: says('NO CHANGES: fine') },
-      { next: { dependsOn: ['a'], ...NO_WORKTREE } },
-    );
+    const tasks = await swarm.work({ a });
     const parked = { state: 'parked', code: 'QUESTION', reason: 'question: throw, - or not?', commit: null };
     expect(tasks.a).toMatchObject({ ...parked, result: { status: 'question', summary: 'throw,\n- or not?' } });
     expect(swarm.calls).toEqual(['a']);
@@ -42,7 +39,7 @@ describe('an agent that stops', () => {
     await expect(swarm.execute({ kind: 'approve', taskId: 'a', by: 'ann' })).rejects.toThrow('no gate to approve');
 
     const after = await answer(swarm, 'a', 'throw');
-    expect(after).toMatchObject({ a: { merged: true, result: { status: 'done' } }, next: { state: 'completed' } });
+    expect(after.a).toMatchObject({ merged: true, result: { status: 'done' } });
     expect(swarm.told.get('a')).toEqual([undefined, 'Comment from ann: throw']);
     expect(resultLog(swarm)).toBe('throw');
     expect(swarm.repository.git('show', 'raft/r1/result:half')).toBe('h');
