@@ -1,9 +1,10 @@
 import { Command, Option } from 'commander';
-import { hasCode } from '../../protocol/errors.ts';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { type ReviewItem, type ReviewQueue, withReviewQueue } from '../../runs/review.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/decision.ts';
 import { GRANT_SCOPES, type GrantScope, grantableCommands } from '../../tasks/denial.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
+import { visibleCommand } from '../../tasks/visible-command.ts';
 import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
 import { reportError } from '../exit.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
@@ -68,7 +69,8 @@ function decideCommand(choice: Exclude<Choice, 'answer' | 'grant'>, description:
 function grantCommand(): Command {
   const command = new Command('grant')
     .argument('<id>', TASK_NAME)
-    .argument('[commands...]', 'denied commands, each as one argument (default: all that can be granted)')
+    .argument('[commands...]', 'denied commands, each as one argument (default: the only one)')
+    .option('--all', 'allow all denied commands that can be granted')
     .addOption(
       new Option('--for <scope>', 'allow them for this task or its whole run').choices(GRANT_SCOPES).default('task'),
     );
@@ -78,12 +80,30 @@ function grantCommand(): Command {
     'raft-manager review grant parser "npm install ajv" --for run',
   )
     .description("allow exactly the commands that a task's agent was denied, and resume the task")
-    .action((id: string, given: readonly string[], { for: scope }: { readonly for: GrantScope }) => {
+    .action((id: string, given: readonly string[], options: GrantOptions) => {
       const grant = (task: TaskDetail): Decision => {
-        return { choice: 'grant', scope, commands: given.length === 0 ? grantableCommands(task) : given };
+        return { choice: 'grant', scope: options.for, commands: commandsToGrant(task, given, options) };
       };
       return decideEach([id], { choice: 'grant', decisionOn: grant }, command.optsWithGlobals());
     });
+}
+
+interface GrantOptions {
+  readonly for: GrantScope;
+  readonly all?: true;
+}
+
+/** A task's reason names only one denied command, so a user who has read just that must not allow the others unseen. */
+function commandsToGrant(task: TaskDetail, given: readonly string[], { all }: GrantOptions): readonly string[] {
+  if (all && given.length > 0) throw new SwarmError('BAD_INPUT', 'specify either commands or --all');
+  if (given.length > 0) return given;
+  const commands = grantableCommands(task);
+  if (all || task.deniedCommands?.length === 1) return commands;
+  const listed = commands.map((command) => `\n  ${visibleCommand(command)}`).join('');
+  throw new SwarmError(
+    'BAD_INPUT',
+    `${task.id} was denied several commands; name those to allow, or use --all for:${listed}`,
+  );
 }
 
 function withQueue<T>(options: ReviewOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {

@@ -49,7 +49,7 @@ function deniedLines(task: TaskDetail): readonly string[] {
   });
 }
 
-const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND...] [--for run]' };
+const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND... | --all] [--for run]' };
 
 /** A task with its changes and the commands that decide on it, for output without a terminal. */
 export function listedLines(task: TaskDetail, changes: TaskChanges | undefined): readonly string[] {

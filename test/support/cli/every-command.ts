@@ -26,6 +26,7 @@ export const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'swarm budget': ['--budget-tokens', '1'],
   'review approve': ['x'],
   'review answer': ['x', 'y'],
+  'review grant': ['x'],
   'review retry': ['x'],
   'review drop': ['x'],
   reserve: ['src/**'],

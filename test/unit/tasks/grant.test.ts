@@ -45,7 +45,7 @@ test('a grant for the task resumes only that task, tells its agent, and outlasts
   expect([log.granted('r/a'), log.granted('r/b')]).toEqual([[INSTALL], []]);
 });
 
-test('a grant for the run resumes the tasks that are parked for the command, and reaches later ones', () => {
+test('a grant for the run resumes the tasks that are parked for the command, and outlasts a restart', () => {
   const log = new GrantLog()
     .deny('r/a')
     .deny('r/same', ['make', INSTALL])
@@ -56,6 +56,8 @@ test('a grant for the run resumes the tasks that are parked for the command, and
   expect(log.ok(grant('r/a', 'run'))).toEqual({ taskIds: ['r/a', 'r/same'] });
   // It was decided at the same time, and finds its task queued.
   expect(log.ok(grant('r/same', 'task', ['make']))).toEqual({ taskIds: [] });
+  log.ok({ kind: 'stop-run', runId: 'r', fence: log.run('r').fence });
+  log.start('r');
   log.submit('r/later');
   expect(['r/later', 'r/same', 'other/a'].map((id) => log.granted(id))).toEqual([[INSTALL], ['make', INSTALL], []]);
   expect(log.run('r').grantedCommands).toEqual([INSTALL]);

@@ -57,8 +57,9 @@ export const claudeCode: AgentClient = {
     const notice = `using permission mode "${settings.defaultMode}" from your settings; set RAFT_MANAGER_CLAUDE_PERMISSION_MODE to override it`;
     const notices = permissionMode === undefined && isRestrictive(settings) ? [notice] : [];
     const inherited = await withParentSettings(await checkoutSettings(cwd), execution, environment);
-    const isPlanning = (permissionMode ?? settings.defaultMode) === 'plan';
-    const restrictions = withGrantHook(inherited, isPlanning ? [] : grantedCommands(execution));
+    // The hook would outrank the permission mode.
+    const isRestricted = isRestrictive({ defaultMode: permissionMode ?? settings.defaultMode });
+    const restrictions = withGrantHook(inherited, isRestricted ? [] : grantedCommands(execution));
     return {
       args: [...args, ...(restrictions === undefined ? [] : [`--settings=${restrictions}`])],
       notices,
