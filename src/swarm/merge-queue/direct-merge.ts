@@ -72,7 +72,11 @@ async function finish(
   }
   const { remote, verify } = task.worktree;
   if (!(await publish(place, { from: head, to: candidate.commit, remote, signal }))) return undefined;
-  return { kind: 'merged', work: { ...work, merged: true, verified: verify !== undefined }, output: outcome.output };
+  return {
+    kind: 'merged',
+    work: { ...work, merged: work.commit !== undefined, verified: verify !== undefined },
+    output: outcome.output,
+  };
 }
 
 /** False if the result branch is no longer at `from`. */
