@@ -28,6 +28,7 @@ export class QueueLedger {
   readonly #commentedAt = new Map<string, number>();
   readonly #revisedAt = new Map<string, number>();
   readonly #heads = new Set<string>();
+  readonly #outdated = new Set<string>();
   #head: string;
   /** The fence of the holder, until its lease ends. */
   #fence: number | undefined;
@@ -76,6 +77,13 @@ export class QueueLedger {
     if (events.length === 0) return;
     this.#checkTasks();
     if (events.some((event) => event.type === 'task' && this.#isNewWork(event))) this.#checkReturnedFirst();
+  }
+
+  /** A holder reads the effect of each response, so it rebuilds a candidate whose work has left the queue. */
+  onRefused(command: TaskCommand, message: string): void {
+    if (command.kind !== 'decide-merge' || !message.includes('has left the merge queue')) return;
+    if (this.#outdated.has(command.to)) throw new Violation('No busy loop', `${command.to} is proposed again`);
+    this.#outdated.add(command.to);
   }
 
   /** Must be called after every event, because refs move outside the log. */

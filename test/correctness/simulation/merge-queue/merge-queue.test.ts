@@ -5,7 +5,7 @@ import { simulateQueue } from './simulation.ts';
 
 const SEEDS_PER_PART = 20;
 /** The fixed ones find every planted bug. */
-const FIRST_SEEDS = [1, 21, 41, 61, SEED + 80];
+const FIRST_SEEDS = [1, 21, 41, 71, SEED + 90];
 
 function describeFailure({ seed, failure }: SimulationReport): string {
   if (failure === undefined) return `seed ${seed}: all properties hold`;

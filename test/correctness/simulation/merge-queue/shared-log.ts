@@ -72,6 +72,7 @@ export class SharedLog {
       this.#stamps.add(stamp);
       this.#describe(body, result);
       if (result.ok) this.ledger.onAccepted(body, events);
+      else this.ledger.onRefused(body, result.message);
     }
     this.#coordinator.onApplied(events);
     this.#followers.onAppended();
