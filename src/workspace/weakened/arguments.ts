@@ -7,7 +7,7 @@ import type { Step } from './steps.ts';
 
 /** Options that loosen any checker or runner that has them. */
 const LAX =
-  /^--?(?:exit-zero|no-?check|no-verify|no-strict.*|no-error-on-unmatched-pattern|no-eslintrc|no-config-lookup|isolated|(?:extend-)?(?:per-file-)?ignores?|ignore-(?:pattern|path|missing-imports|errors)|(?:extend-)?exclude|disable(?:-error-code|-all)?|allow(?:-untyped.*)?|skip(?:-dirs|-files)?|skipLibCheck|cap-lints|follow-imports|new(?:-from-rev)?|changed|staged|no-cov|dangerouslyIgnoreUnhandledErrors|update(?:Snapshot|-snapshots)?|test-update-snapshots|snapshot-update|listFilesOnly|showConfig)$/;
+  /^--?(?:exit-zero|no-?check|no-verify|no-strict.*|no-error-on-unmatched-pattern|no-eslintrc|no-config-lookup|isolated|(?:extend-)?(?:per-file-)?ignores?|ignore-(?:pattern|path|missing-imports|errors)|(?:extend-)?exclude|disable(?:-error-code|-all)?|allow(?:-untyped.*)?|skip(?:-dirs|-files)?|skipLibCheck|cap-lints|follow-imports|new(?:-from-rev)?|changed|staged|no-cov|dangerouslyIgnoreUnhandledErrors|update(?:Snapshot|-snapshots)?|test-update-snapshots|snapshot-update|listFilesOnly|no-run|collect-only|list|listTests|dry-run|showConfig)$/;
 
 const LAX_BY_PROGRAM: readonly (readonly [program: RegExp, option: RegExp])[] = [
   [/^cargo /, /^-A /],
@@ -131,6 +131,8 @@ function isLoss(option: string, { options }: Arguments): boolean {
   const [old, now] = [numberOf(option), numberOf(options.findLast((one) => nameOf(one) === name))];
   if (MINIMUM.test(name)) return !(now >= old);
   if (MAXIMUM.test(name)) return !(now <= old && now >= 0);
+  // Formatters fail with either.
+  if (name === '--diff' || name === '--check') return !options.some((one) => /^--(?:diff|check)/.test(one));
   return STRICT.test(option);
 }
 

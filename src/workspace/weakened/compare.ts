@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { lineOfWords } from './finding.ts';
 import { countedFiles, invocationOf, roleOf } from './programs.ts';
-import { findRunnerSettings } from './runner-settings.ts';
+import { findOutcomeHooks, findRunnerSettings } from './runner-settings.ts';
 import { findWeakenedSteps, type Steps } from './scripts.ts';
 import { findLoosenedSettings } from './settings.ts';
 import { type Step, stepsOf } from './steps.ts';
@@ -39,12 +40,13 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
   };
   const sources = await comparison.changes((path) => mayHaveTests(path) || maySuppress(path));
   const checks = [
-    ...(await findWeakenedSteps(comparison, { was, is })),
+    ...(await findWeakenedSteps(comparison, steps)),
     ...(await findLoosenedSettings(comparison, steps)),
     ...(await findRunnerSettings(
       comparison,
       (runner) => !hasReport && !counted.some(runs(runner)) && mayRun(steps.was, runner),
     )),
+    ...(mayRun(steps.was, 'pytest') ? await findOutcomeHooks(comparison) : []),
     ...(await findSuppressions(sources)),
   ];
   return [...limited('tests', await findWeakenedTests(sources, isCounted)), ...limited('checks', checks)];
@@ -77,8 +79,13 @@ async function withMentioned(tree: Tree, steps: readonly Step[]): Promise<readon
   for (const step of steps) {
     const files = TASK_FILES.get(step.program)?.map((name) => posix.join(step.directory, name)) ?? [];
     for (const file of step.script === undefined ? files : [step.script]) {
-      for (const name of new Set((await tree.read(file))?.match(MENTIONS)))
-        all.push({ ...step, ...invocationOf(name.split(' ')) });
+      const text = (await tree.read(file)) ?? '';
+      for (const name of new Set(text.match(MENTIONS))) {
+        const callers = [...step.callers, { file, line: lineOfWords(text, [name]) }];
+        // Any change of a script is a finding already.
+        const isEnforced = step.isEnforced && step.script === undefined;
+        all.push({ ...step, ...invocationOf(name.split(' ')), callers, isEnforced });
+      }
     }
   }
   return all;

@@ -29,7 +29,7 @@ export async function parseSettings(path: string, text: string): Promise<unknown
     if (path.endsWith('ignore'))
       return { ignorePatterns: text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line)) };
     if (/\.json[c5]?$/.test(path) || /^\s*[{/]/.test(text)) return parseJsonc(text);
-    return parseDocument(text, { merge: true, logLevel: 'silent' }).toJS();
+    return parseDocument(text, { merge: true, logLevel: 'silent', prettyErrors: false, uniqueKeys: false }).toJS();
   } catch (error) {
     // RangeError: nested too deeply. ReferenceError: an unknown YAML alias, or too many.
     if ([TomlError, SyntaxError, RangeError, ReferenceError].some((kind) => error instanceof kind)) return undefined;

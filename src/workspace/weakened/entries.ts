@@ -22,6 +22,7 @@ export interface Entry {
 const MAX_FILES = 20;
 const MAX_DEPTH = 20;
 const MAX_ENTRIES = 10_000;
+const MAX_ITEMS = 2000;
 const MAX_SCOPES = 100;
 
 /**
@@ -108,7 +109,7 @@ class Flattener {
       file: this.#file,
       keys: [...this.#section, ...keys],
     };
-    for (const one of this.#values(items, direction)) {
+    for (const one of this.#values(items, direction).slice(0, MAX_ITEMS)) {
       // A local file that is extended counts by its contents.
       if (key === 'extends' && one.startsWith('.')) continue;
       for (const scope of scopes) this.#entries.push({ ...common, scope, value: one });
@@ -126,7 +127,7 @@ class Flattener {
     if (/\.(?:json[c5]?|ya?ml|[cm]?[jt]s)$/.test(this.#file)) return values;
     // Python's tools also accept a list as one string.
     const split = values
-      .flatMap((one) => one.split(/,(?![^{]*\})|\n/))
+      .flatMap((one) => one.split(/,(?![^{]{0,200}\})|\n/))
       .map((one) => one.trim())
       .filter((one) => one !== '');
     if (this.#tool.name !== 'flake8') return split;

@@ -86,11 +86,7 @@ function isLooser(setting: Setting, old: string | undefined, now: string | undef
   const { entry, general, all } = setting;
   // Without its own value, a scope has the general one.
   const inherited = all.is.findLast(({ key, scope }) => key === entry.key && scope === '')?.value.toLowerCase();
-  const isRescoped =
-    now === undefined &&
-    entry.scope !== '' &&
-    all.is.some(({ key, value }) => key === entry.key && value.toLowerCase() === old);
-  if (isRescoped) return false;
+  if (now === undefined && isRescoped(setting, old)) return false;
   const [before, after] = [old ?? general(entry.key)?.toLowerCase(), now ?? inherited];
   switch (entry.direction) {
     case 'minimum':
@@ -107,15 +103,29 @@ function isLooser(setting: Setting, old: string | undefined, now: string | undef
   }
 }
 
+/** Whether the files that had a value still have it under other patterns. */
+function isRescoped({ entry, all, sources, tool }: Setting, old: string | undefined): boolean {
+  const scopes = all.is
+    .filter(({ key, value }) => key === entry.key && value.toLowerCase() === old)
+    .map(({ scope }) => scope);
+  if (scopes.length === 0) return false;
+  // Its scopes are modules, not paths.
+  if (tool.name === 'mypy') return entry.scope !== '';
+  const matchers = scopes.map((scope) => globMatcher(scope, 'anywhere'));
+  return sources
+    .filter(globMatcher(entry.scope, 'anywhere'))
+    .every((path) => matchers.some((matches) => matches(path)));
+}
+
 function isLessStrict({ entry, general, all, tool }: Setting, before: string | undefined, after: string | undefined) {
   const isDefault = entry.direction === 'strict-default';
   const isImplied = entry.key !== 'strict' && (tool.name === 'mypy' || (tool.name === 'tsc' && isDefault));
-  if (after === undefined) {
-    const isStrict = isTrue(all.is.findLast(({ key, scope }) => key === 'strict' && scope === '')?.value);
-    return isTrue(before) && !(isImplied && isStrict) && (!isDefault || tool.name === 'tsc');
-  }
+  const isStrict = isTrue(all.is.findLast(({ key, scope }) => key === 'strict' && scope === '')?.value);
+  if (after === undefined) return isTrue(before) && !(isImplied && isStrict) && (!isDefault || tool.name === 'tsc');
   if (!/^(?:false|0|no|off)$/.test(after)) return false;
   if (before !== undefined) return isTrue(before);
+  // An exception to a strict mode that the same change turns on.
+  if (isImplied && isStrict && !isTrue(general('strict'))) return false;
   // A package that the settings extend may have turned it on.
   return isDefault || (isImplied && isTrue(general('strict'))) || general('extends') !== undefined;
 }
@@ -161,10 +171,11 @@ function ignoresMore({ name, was, is, all }: Setting): Loosening | undefined {
   // An exception to a rule that the same change turns on loosens nothing.
   const isNewRule = (code: string): boolean =>
     all.tool.name === 'ruff' &&
-    !/^[EF]\d*$/.test(code) &&
+    !/^(?:[EF]\d*|ALL)$/.test(code) &&
     !isCovered(code, selected) &&
     !selected.some((one) => isCovered(one, [code]) || /^PL$/.test(one));
-  const added = is.filter(({ value }) => !isCovered(value, valuesOf(was)) && !isNewRule(value));
+  const known = valuesOf(was);
+  const added = is.filter(({ value }) => !isCovered(value, known) && !isNewRule(value));
   const [entry] = added;
   return entry === undefined ? undefined : { entry, message: `${name} now has ${quoted(valuesOf(added).join(', '))}` };
 }
@@ -175,6 +186,11 @@ function selectsLess({ entry: { key, scope }, name, was, is, all }: Setting): Lo
       ({ direction, key: other }) => direction === 'selected' && (other === key || all.tool.name === 'eslint'),
     ),
   );
+  const [selection] = is.filter(({ keys }) => keys.at(-1) === 'select');
+  // The first selection replaces the default one, which has the rules of Pyflakes.
+  if (selection !== undefined && was.length === 0 && !isCovered('F', kept)) {
+    return { entry: selection, message: `${name} no longer has the default "F"` };
+  }
   const isPreset = key === '' || key === 'extends';
   // Presets have other names in other versions of a tool, so only their number and the word "strict" are compared.
   const weight = (values: readonly string[]): number =>

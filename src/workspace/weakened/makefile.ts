@@ -6,13 +6,18 @@ export interface RecipeLine {
   readonly line: number;
   /** False if its failure is ignored. */
   readonly isEnforced: boolean;
+  /** The conditional directives around it. */
+  readonly conditions: readonly string[];
 }
 
 interface Rule {
   readonly prerequisites: string[];
-  readonly recipe: { readonly text: string; readonly line: number }[];
+  recipe: Omit<RecipeLine, 'isEnforced'>[];
+  /** The next recipe line replaces the recipe, because the target is defined again. */
+  isRedefined?: boolean;
 }
 
+const MAX_NESTING = 20;
 const MAX_EXPANSIONS = 8;
 const MAX_TEXT_CHARS = 20_000;
 
@@ -22,16 +27,33 @@ export class Makefile {
   readonly #variables = new Map<string, string>();
   /** The files of `include` directives. */
   readonly includes: string[] = [];
+  #conditions: readonly string[] = [];
 
   /** `variables` are those of the command line. */
   constructor(source: string, variables: Readonly<Record<string, string>> = {}) {
     let current: readonly Rule[] = [];
     for (const { text, line } of logicalLines(source)) {
-      if (/^\s*(?:#|$|(?:ifn?eq|ifn?def|else|endif)\b)/.test(text) && !text.startsWith('\t')) continue;
-      if (/^\s/.test(text) && current.length > 0) for (const { recipe } of current) recipe.push({ text, line });
+      if (!text.startsWith('\t') && (/^\s*(?:#|$)/.test(text) || this.#conditional(text.trim()))) continue;
+      if (/^\s/.test(text) && current.length > 0) for (const rule of current) this.#append(rule, text, line);
       else current = this.#definition(text.replace(/\s#.*/, '').trim(), line);
     }
     for (const [name, value] of Object.entries(variables)) this.#variables.set(name, value);
+  }
+
+  /** Returns false if `text` is not a conditional directive. */
+  #conditional(text: string): boolean {
+    const outer = this.#conditions.slice(0, -1);
+    if (/^ifn?(?:eq|def)\b/.test(text)) this.#conditions = [...this.#conditions, text].slice(-MAX_NESTING);
+    else if (/^else\b/.test(text)) this.#conditions = [...outer, `${this.#conditions.at(-1)?.slice(0, 200)} ${text}`];
+    else if (/^endif\b/.test(text)) this.#conditions = outer;
+    else return false;
+    return true;
+  }
+
+  #append(rule: Rule, text: string, line: number): void {
+    if (rule.isRedefined) rule.recipe = [];
+    rule.isRedefined = false;
+    rule.recipe.push({ text, line, conditions: this.#conditions });
   }
 
   /** Returns the rules that the following recipe lines belong to. */
@@ -47,10 +69,11 @@ export class Makefile {
     if (/^-?include /.test(text)) this.includes.push(...wordsOf(this.#expand(text)).slice(1));
     const [, targets = '', needed = '', command] = /^@?([^:]+)::?([^;]*)(?:;(.*))?/.exec(text) ?? [];
     return wordsOf(this.#expand(targets)).map((target) => {
-      const rule = this.#rules.get(target) ?? { prerequisites: [], recipe: [] };
+      const rule: Rule = this.#rules.get(target) ?? { prerequisites: [], recipe: [] };
       this.#rules.set(target, rule);
       if (!needed.includes('=')) rule.prerequisites.push(needed);
-      if (command !== undefined) rule.recipe.push({ text: command, line });
+      rule.isRedefined = this.#conditions.length === 0 && !text.includes('::');
+      if (command !== undefined) this.#append(rule, command, line);
       return rule;
     });
   }
@@ -66,15 +89,17 @@ export class Makefile {
     const first = this.#variables.get('.DEFAULT_GOAL') ?? [...this.#rules.keys()].find((one) => !/^[.%]/.test(one));
     const targets = new Set(goals.length > 0 ? goals : [first ?? '']);
     const ignoresErrors =
-      this.#rules.has('.IGNORE') || /(?:^|\s)(?:-i|--ignore-errors)\b/.test(this.#variables.get('MAKEFLAGS') ?? '');
+      this.#rules.has('.IGNORE') ||
+      /\b(?:true|echo)$/.test(this.#variables.get('SHELL') ?? '') ||
+      /(?:^|\s)(?:-i|--ignore-errors)\b/.test(this.#variables.get('MAKEFLAGS') ?? '');
     const lines: RecipeLine[] = [];
     for (const target of targets) {
       const { prerequisites = [], recipe = [] } = this.#rules.get(target) ?? {};
       for (const needed of wordsOf(this.#expand(prerequisites.join(' ')))) targets.add(needed);
-      for (const { text, line } of recipe) {
+      for (const { text, line, conditions } of recipe) {
         const [, prefix = '', command = ''] = /^([\s@+-]*)(.*)/.exec(this.#expand(text)) ?? [];
         const shell = command.replace(/\$[$@]/g, (all) => (all === '$$' ? '$' : target));
-        lines.push({ text: shell, line, isEnforced: !ignoresErrors && !prefix.includes('-') });
+        lines.push({ text: shell, line, conditions, isEnforced: !ignoresErrors && !prefix.includes('-') });
       }
     }
     return lines;

@@ -21,7 +21,7 @@ const OTHER_RUNNERS =
   /^(?:ava|tap|uvu|jasmine|playwright|cypress|karma|bats|ctest|mvnw?|gradlew?|cargo nextest|(?:bun|deno|dotnet|swift|mix) test)$/;
 
 const CHECKERS =
-  /^(?:tsc|eslint|oxlint|biome|prettier|stylelint|knip|publint|ruff(?: check| format)?|flake8|pylint|mypy|pyright|black|isort|coverage report|c8|nyc|golangci-lint|staticcheck|shellcheck|go (?:vet|build)|cargo (?:clippy|check|build|fmt|doc))$/;
+  /^(?:tsc|eslint|oxlint|biome(?: format)?|prettier|stylelint|knip|publint|ruff(?: check| format)?|flake8|pylint|mypy|pyright|black|isort|coverage report|c8|nyc|golangci-lint|staticcheck|shellcheck|go (?:vet|build)|cargo (?:clippy|check|build|fmt|doc))$/;
 
 /** They prepare, build or report. A change to them is not a change to a check. */
 const CHORES =
@@ -86,6 +86,7 @@ function afterOptions(words: readonly string[], start: number, valued: RegExp | 
 export function invocationOf([first = '', ...args]: readonly string[]): Invocation {
   const name = posix.basename(first.replace(/^\$\{\w+\}(?=\w)/, '')).replace(/(?<=.)@.*/, '');
   if (/^(?:node|tsx)$/.test(name) && args.includes('--test')) return { program: 'node --test', args };
+  if (name === 'biome' && args[0] === 'format') return { program: 'biome format', args: args.slice(1) };
   const installed = args.findIndex((one) => one.includes('node_modules/') && /bin\//.test(one));
   if (name === 'node' && installed !== -1) {
     return invocationOf([(args[installed] ?? '').replace(/\.[cm]?js$/, ''), ...args.slice(installed + 1)]);

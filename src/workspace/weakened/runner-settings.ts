@@ -22,6 +22,7 @@ const FILES: readonly RunnerFile[] = [
   { runner: 'cypress', name: /^cypress\.config\.\w+$/ },
   { runner: 'karma', name: /^karma\.conf\.\w+$/ },
   { runner: 'ava', name: /^ava\.config\.\w+$/ },
+  { runner: 'tox', name: /^tox\.(?:ini|toml)$/, lines: /^(?!\s*(?:env_?list|deps|description)\b)\s*\S/ },
   { runner: 'pytest', name: /^pytest\.ini$/ },
   {
     runner: 'pytest',
@@ -33,7 +34,7 @@ const FILES: readonly RunnerFile[] = [
     name: /^conftest\.py$/,
     lines: /collect_ignore|pytest_(?:collection|ignore|runtest)|skip|deselect/,
   },
-  { runner: 'tox', name: /^tox\.(?:ini|toml)$/ },
+
   { runner: 'nox', name: /^noxfile\.py$/ },
   { runner: 'phpunit', name: /^phpunit\.xml(?:\.dist)?$/ },
   { runner: 'rspec', name: /^\.rspec$/ },
@@ -65,6 +66,25 @@ export async function findRunnerSettings(
     found.push(...(rule === undefined ? await changedKeys(change, keys) : changedLines(change, rule)));
   }
   return found;
+}
+
+/** Hooks that can turn a failure into a pass, which no count shows. */
+const OUTCOME_HOOKS = /^def (pytest_(?:runtest_(?:makereport|call|protocol)|pyfunc_call|sessionfinish))\b/gm;
+
+/** Finds new pytest hooks that decide the outcome of tests. */
+export async function findOutcomeHooks(comparison: Comparison): Promise<readonly string[]> {
+  const changes = await comparison.changes((path) => posix.basename(path) === 'conftest.py' && !isForeign(path));
+  const known = new Set(changes.flatMap(({ before }) => before?.match(OUTCOME_HOOKS) ?? []));
+  return changes.flatMap(({ path, after = '' }) =>
+    [...after.matchAll(OUTCOME_HOOKS)]
+      .filter(([text]) => !known.has(text))
+      .map(([text, name]) =>
+        finding(
+          { file: path, line: lineOfWords(after, [text]) },
+          `the new hook ${name} can change the outcome of tests`,
+        ),
+      ),
+  );
 }
 
 function changedLines({ path, before = '', after = '' }: FileChange, { runner, lines = /\S/ }: RunnerFile): string[] {

@@ -18,7 +18,7 @@ const MAX_NODES = 50_000;
 export async function readScriptSettings(source: string): Promise<unknown> {
   // Large, and needed only when such a file is compared.
   const babel = await import('@babel/parser');
-  const { program } = babel.parse(source, { sourceType: 'unambiguous', plugins: ['typescript'], errorRecovery: true });
+  const { program } = babel.parse(source, { sourceType: 'unambiguous', plugins: ['typescript'] });
   return new Evaluator(source).run(program.body);
 }
 

@@ -2,11 +2,13 @@
 import {
   type AndOr,
   type Command,
+  type For,
   type If,
   type Pipeline,
   type PipelineNode,
   parse,
   type Statement,
+  type Word,
   type WordPart,
 } from 'unbash';
 
@@ -119,6 +121,8 @@ class Reader {
       case 'TestCommand':
       case 'ArithmeticCommand':
         return this.#add([this.#text(node).slice(0, 2), this.#text(node).slice(2).trim()], node.pos, context);
+      case 'For':
+        return this.#for(node, context);
       case 'Coproc':
         return;
       default:
@@ -131,6 +135,19 @@ class Reader {
     this.#list(statements, context);
     [this.#directories, this.#options, this.#exits] = saved;
     this.#hasExited = false;
+  }
+
+  #for({ name, wordlist, body }: For, context: Context): void {
+    for (const value of wordlist?.flatMap((word) => this.#fields(word)) ?? ['$@']) {
+      this.#variables.set(name.value, value);
+      this.#list(body.commands, context);
+    }
+  }
+
+  /** An unquoted variable is split at spaces. */
+  #fields({ text, value }: Word): readonly string[] {
+    const expanded = this.#expand(value);
+    return /^\$\{?\w+\}?$/.test(text) ? expanded.split(/\s+/).filter((one) => one !== '') : [expanded];
   }
 
   #if(node: If, context: Context): void {
@@ -191,12 +208,12 @@ class Reader {
     }
     const words = [node.name, ...node.args].flatMap((word) => {
       if (word.type === 'Assignment') return [`${word.name}=${word.value.type === 'Word' ? word.value.value : ''}`];
-      const value = this.#expand(word.value);
-      return /^\$\{?\w+\}?$/.test(word.text) ? value.split(/\s+/).filter((one) => one !== '') : [value];
+      return this.#fields(word);
     });
     if (this.#builtin(words, context)) return;
     const isRedirected = node.redirects.some((one) => /^(?:1?|&)>>?(?!&)/.test(this.#text(one)));
-    this.#add(words, node.pos, context, { assigned, isRedirected });
+    const inputs = node.redirects.map((one) => this.#text(one)).filter((one) => /^<(?!\s?\/dev\/null)/.test(one));
+    this.#add([...words, ...inputs], node.pos, context, { assigned, isRedirected });
     if (words[0] === 'exit' || words[0] === 'exec') this.#exit(words, context);
   }
 

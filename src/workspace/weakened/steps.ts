@@ -147,7 +147,15 @@ class Walk {
       let [at, line] = [0, recipe.line];
       while (line > (lengths[at] ?? line)) line -= lengths[at++] ?? 0;
       const callers = [...frame.callers, { file: files[at] ?? file, line }];
-      const own = { ...frame, directory, callers, environment, isEnforced: isEnforced && recipe.isEnforced };
+      const conditions = [...frame.conditions, ...recipe.conditions];
+      const own = {
+        ...frame,
+        directory,
+        callers,
+        conditions,
+        environment,
+        isEnforced: isEnforced && recipe.isEnforced,
+      };
       await this.shell(recipe.text, own, PLAIN_SHELL);
     }
     return true;

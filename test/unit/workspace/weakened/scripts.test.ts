@@ -72,6 +72,8 @@ describe('make', () => {
     [text.replace(': vet', ': vet lint\nlint:\n\tstaticcheck ./...\ncheck:')],
     [text.replace('@', '-@'), `Makefile:4: "go test -race ./...", which verify runs, ${IGNORED}`],
     [text.replace(': vet', ':'), 'no longer runs "go vet ./..."'],
+    [`${text}vet:\n\ttrue\n`, 'no longer runs "go vet ./..."'],
+    [text.replace('\t$(GO) vet ./...', 'ifdef VET\n$&\nendif'), 'condition "ifdef VET"'],
     [text.replace('-race', ''), 'no longer has "-race"'],
     [text.replace('-race', '-race -run TestA'), 'new option "-run TestA"'],
     [text.replace('vet ./...', 'vet ./b/...'), 'no longer checks a.go'],
@@ -90,6 +92,7 @@ describe('shell scripts', () => {
     [text.replace('grep', 'set +e\ngrep'), `ci/check:10: "grep -q 42 answer", which verify runs, ${IGNORED}`],
     [text.replace('grep', '[ -n "$CI" ] && exit 0\ngrep'), 'now depends on the condition'],
     [text.replace('lint\ngrep', 'if false; then lint; fi\ngrep'), 'condition "false"'],
+    [text.replace('grep -q 42', 'for n in 41 42; do grep -q $n').replace('answer', 'answer; done')],
     [text.replace('42', '.'), 'now runs with "-q . answer"'],
     [text.replace('src test', 'src'), 'no longer checks test/a.ts'],
   ]);
@@ -104,6 +107,15 @@ describe('other programs', () => {
   const project = { verify: 'node scripts/build.js && node scripts/check', files };
   testEdits(project, 'scripts/check.js', [
     ["run('tsc');\nprocess.exit(0);\n", 'check.js:2: this script, which verify runs, has changed'],
+  ]);
+  const hooks = { verify: 'pre-commit run -a', files: { '.pre-commit-config.yaml': '- id: ruff\n- id: mypy' } };
+  testEdits(hooks, '.pre-commit-config.yaml', [
+    ['- id: ruff', ':2: verify no longer runs "mypy"'],
+    ['- id: mypy\n- id: ruff'],
+  ]);
+  testEdits({ verify: 'pytest', files: {} }, 'conftest.py', [
+    ['def pytest_runtest_makereport(item):', 'can change the outcome'],
+    ['def pytest_addoption(parser):'],
   ]);
   testEdits(project, 'scripts/build.js', [['bundle();']]);
   testEdits(project, 'tsconfig.json', [[{}, 'strict is no longer set to true']]);

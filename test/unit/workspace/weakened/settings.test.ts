@@ -46,6 +46,8 @@ describe('eslint', () => {
     [flat().replace('js.configs.recommended,', ''), 'no longer has "js.configs.recommended"'],
     [flat("{ ignores: ['coverage'] }, { rules: { 'no-console': 'warn' } }, ts.configs.strict")],
     [flat('', 'eqeqeq: 2')],
+    [flat().replace('{ rules }', "{ files: ['**/*.ts'], rules }")],
+    [flat().replace('{ rules }', "{ files: ['src/*.ts'], rules }"), 'rules.eqeqeq is no longer set'],
   ]);
   const legacy = project('eslint .', { '.eslintrc.yml': 'rules:\n  eqeqeq: error\n  semi: "off"\n' });
   testEdits(legacy, '.eslintignore', [['# Later.\nb.ts\n', '.eslintignore:2: eslint'], ['build\n']]);
@@ -84,6 +86,11 @@ describe('Python', () => {
     ],
   ]);
   testEdits(python, 'mypy.ini', [['[mypy]\n', 'strict is no longer set'], ['[mypy]\nstrict = True\n']]);
+  testEdits(project('ruff check', {}), 'ruff.toml', [
+    ['lint.select = ["E9"]', 'the default "F"'],
+    ['lint.extend-select = ["I"]'],
+    ['lint.ignore = ["ALL"]', 'now has "ALL"'],
+  ]);
   const ini =
     '[flake8]\nmax-line-length = 100\nignore =\n    E203,  # Black\n    W503\n[tool:pytest]\naddopts = --cov-fail-under=90\n';
   testEdits(project('flake8 && pytest', { 'setup.cfg': ini }), 'setup.cfg', [
