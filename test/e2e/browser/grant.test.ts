@@ -3,7 +3,7 @@ import axe from 'axe-core';
 import { expect, test } from 'vitest';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { startBoard } from '../../support/board/client.ts';
-import { openProject } from '../../support/process/harness.ts';
+import { openProject, PATIENCE_MS } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
 import { useBrowser } from './browser.ts';
 
@@ -54,7 +54,7 @@ test('a user reads the denied commands in full and allows one for the run, which
   await form.getByRole('checkbox', { name: 'rm -r src' }).uncheck();
   await form.getByRole('button', { name: 'Allow for this run' }).click();
 
-  await page.getByText('the run has ended: 2 completed').waitFor();
+  await page.getByText('the run has ended: 2 completed').waitFor({ timeout: PATIENCE_MS });
   const shown = JSON.parse((await cli('runs', 'show', '--json')).stdout) as { tasks: TaskJson[] };
   expect(shown).toMatchObject({ run: { grantedCommands: [NEEDED] }, tasks: [{ merged: true }, { merged: true }] });
   board.command.signal('SIGINT');
