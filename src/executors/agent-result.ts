@@ -13,7 +13,10 @@ export interface Answer {
   readonly structured?: unknown;
 }
 
-export type Ending = Pick<ExecutionResult, 'commitMessage' | 'doubt' | 'output' | 'result' | 'structured'>;
+export type Ending = Pick<
+  ExecutionResult,
+  'commitMessage' | 'deniedTools' | 'doubt' | 'output' | 'result' | 'structured'
+>;
 
 type Asked = Pick<Execution, 'answerSchema' | 'consultation' | 'worktree'>;
 

@@ -171,6 +171,8 @@ export interface ExecutionResult {
   readonly hold?: AccountHold;
   /** Absent if the agent reported none. */
   readonly result?: AgentResult;
+  /** Tools other than the shell whose use the client denied in this call. */
+  readonly deniedTools?: readonly string[];
   /** Set if the agent reported no result and may be waiting for a user. */
   readonly doubt?: NonNullable<FinalMessage['doubt']>;
   /** The commit message of a structured result. A `COMMIT:` line in `output` takes precedence. */

@@ -123,8 +123,8 @@ export type ClientEnd =
       /** The final message in prose; may be empty beside `structured`. */
       readonly answer: string;
       readonly structured?: unknown;
-      /** A line for the end of the output, which is not the agent's. */
-      readonly notice?: string;
+      /** The tools whose use the client denied. */
+      readonly deniedTools?: readonly string[];
     }
   | ({ readonly kind: 'failed'; readonly reason: string } & ClientFailure);
 

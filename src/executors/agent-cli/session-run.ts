@@ -133,8 +133,10 @@ export class SessionRun {
     const { doubt, output, ...ending } = endingOf({ text: end.answer, structured: end.structured }, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
     const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
-    const text = tailOf(end.notice === undefined ? output : `${output}\n${end.notice}`);
-    return { ...ending, output: text, ...(isDoubted && { doubt }) };
+    const { deniedTools: tools = [] } = end;
+    const text = tailOf(tools.length === 0 ? output : `${output}\n[permission denied for: ${tools.join(', ')}]`);
+    const deniedTools = tools.filter((tool) => tool !== 'Bash');
+    return { ...ending, output: text, ...(isDoubted && { doubt }), ...(deniedTools.length > 0 && { deniedTools }) };
   }
 
   /** Usage, attributed to the model that the client reports, otherwise to the requested one. */

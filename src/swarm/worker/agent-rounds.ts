@@ -9,13 +9,14 @@ const MAX_NOTICE_CHARS = 64;
 
 /**
  * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
- * session of the one before; turns and usage add up.
+ * session of the one before; turns, usage and denied tools add up.
  */
 export class AgentRounds {
   readonly #executor: Pick<Executor, 'execute'>;
   readonly #execution: Execution;
   readonly #comments: () => string | undefined;
   #usage: Usage | undefined;
+  readonly #deniedTools = new Set<string>();
   #hasRun = false;
   /** The highest turn number saved so far. */
   #turn = 0;
@@ -68,12 +69,14 @@ export class AgentRounds {
     const followUp =
       isFirst && answer !== undefined && message !== undefined ? `${answer}\n\n${message}` : (message ?? answer);
     const before = this.#usage;
-    const result = await this.#executor.execute({
+    const end = await this.#executor.execute({
       ...this.#execution,
       ...(followUp === undefined ? {} : { followUp }),
       budget: { ...budget, spent: addUsage(budget.spent, before ?? NO_USAGE) },
       checkpoint: this.#checkpoint(before ?? NO_USAGE),
     });
+    for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
+    const result = this.#deniedTools.size === 0 ? end : { ...end, deniedTools: [...this.#deniedTools] };
     if (before === undefined && result.usage === undefined) return result;
     this.#usage = addUsage(before ?? NO_USAGE, result.usage ?? NO_USAGE);
     return { ...result, usage: this.#usage };

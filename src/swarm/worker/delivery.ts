@@ -53,7 +53,9 @@ import {
 } from './worktree-feedback.ts';
 
 type RoundResult = Pick<ExecutionResult, 'output'> &
-  Partial<Pick<ExecutionResult, 'commitMessage' | 'denied' | 'exitCode' | 'result' | 'ungrantable' | 'usage'>>;
+  Partial<
+    Pick<ExecutionResult, 'commitMessage' | 'denied' | 'deniedTools' | 'exitCode' | 'result' | 'ungrantable' | 'usage'>
+  >;
 
 /** Conflicts in a row that are resolved without the agent, such as those in lock files. */
 const MAX_AUTOMATIC_MERGES = 20;

@@ -13,20 +13,20 @@ export interface Stop {
   readonly reason: string;
 }
 
-type Reported = Pick<ExecutionResult, 'denied' | 'result' | 'ungrantable'>;
+type Reported = Pick<ExecutionResult, 'denied' | 'deniedTools' | 'result' | 'ungrantable'>;
 
 /** In a reason, which also has the agent's words and the remedy. `TaskJson.deniedCommands` has the whole commands. */
 const MAX_COMMAND_CHARS = 200;
 
 /**
- * Why the task must wait for a user; undefined if the agent has neither stopped nor been denied a command. Call it only
+ * Why the task must wait for a user; undefined if the agent has neither stopped nor been denied anything. Call it only
  * for an agent that has stopped or changed nothing.
  */
 export function stopOf(reported: Reported, taskId: string): Stop | undefined {
   const { denied = [], result, ungrantable = [] } = reported;
   const command = denied.at(-1);
   if (command === undefined) {
-    if (!isStop(result)) return undefined;
+    if (!isStop(result)) return toolDenial(reported);
     return {
       code: result?.status === 'question' ? 'QUESTION' : 'BLOCKED',
       reason: shortened(wordsOf(reported), MAX_LINE_CHARS),
@@ -38,6 +38,19 @@ export function stopOf(reported: Reported, taskId: string): Stop | undefined {
   const cause = isGrantable ? undefined : ungrantable.at(-1)?.cause;
   const remedy =
     cause === undefined ? `to allow it, run "raft-manager review grant ${taskId}"` : `it cannot be granted: ${cause}`;
+  return deniedWith(reported, { denial, remedy });
+}
+
+/** Unlike a command, a tool cannot be granted. */
+function toolDenial(reported: Reported): Stop | undefined {
+  const { deniedTools = [] } = reported;
+  if (deniedTools.length === 0) return undefined;
+  const denial = `permission denied for ${shortened(plain(deniedTools.join(', ')), MAX_COMMAND_CHARS)}`;
+  const remedy = "allow it in the agent file or the client's settings if it is needed, then retry the task";
+  return deniedWith(reported, { denial, remedy });
+}
+
+function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): Stop {
   const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
   return { code: 'PERMISSION_DENIED', reason: clip(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
 }

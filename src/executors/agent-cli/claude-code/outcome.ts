@@ -72,8 +72,8 @@ function isSuccess({ isError, subtype }: ResultEvent): boolean {
 /** The answer of the model, and the tools that were denied, which often explain an incomplete result. */
 function done(end: ResultEvent, prose: Prose): ClientEnd {
   const tools = [...new Set(end.denied.map(({ tool }) => tool))].filter((tool) => tool !== STRUCTURED_TOOL);
-  const notice = tools.length === 0 ? undefined : `[permission denied for: ${tools.join(', ')}]`;
-  return { kind: 'done', answer: proseOf(end, prose), ...present({ notice, structured: end.structured }) };
+  const deniedTools = tools.length === 0 ? undefined : tools;
+  return { kind: 'done', answer: proseOf(end, prose), ...present({ deniedTools, structured: end.structured }) };
 }
 
 /** The text of a result with structured output is its JSON. A reply to the reminder counts only if it has a result. */

@@ -33,6 +33,13 @@ test('an agent without tools may edit a worktree and run its check, and continue
   expect(JSON.stringify(last?.messages.at(-1))).toContain('one test has failed');
 });
 
+test('a question outside a worktree is saved, so that the answer continues its conversation', async () => {
+  const garden = await openGarden([says('QUESTION: red or white?'), says('done')]);
+  expect((await garden.work({})).result).toEqual({ status: 'question', summary: 'red or white?' });
+  await garden.work({ followUp: 'white' });
+  expect(garden.api.requests[1]?.body.messages.map(({ role }) => role)).toEqual(['user', 'assistant', 'user']);
+});
+
 test('an agent whose file names its tools has no others in a worktree', async () => {
   const garden = await openGarden([says('done')]);
   await garden.work({ agent: agentWith('tools: Read'), worktree: { verify } });

@@ -132,6 +132,14 @@ describe('"no change"', () => {
     );
   });
 
+  test('does not count after a tool was denied in an earlier round', async () => {
+    const swarm = new WorktreeSwarm();
+    const a: Script = (_, round) =>
+      round > 1 ? endingOf({ text: 'NO CHANGES: none' }, {}) : { doubt: 'question', deniedTools: ['WebFetch'] };
+    const reason = expect.stringMatching(/^permission denied for WebFetch; the agent made no changes: none; allow it/);
+    expect((await swarm.work({ a }, { a: NO_WORKTREE })).a).toMatchObject({ code: 'PERMISSION_DENIED', reason });
+  });
+
   test('does not deliver changes that the agent never reported as done', async () => {
     const swarm = new WorktreeSwarm();
     const { a } = await swarm.work({ a: says(['NO CHANGES: I give up', { debug: 'd' }]) });
