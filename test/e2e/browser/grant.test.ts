@@ -1,8 +1,8 @@
-import { chmodSync } from 'node:fs';
 import axe from 'axe-core';
 import { expect, test } from 'vitest';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { startBoard } from '../../support/board/client.ts';
+import { writeDeniedClient } from '../../support/executors/agent-cli/denied-client.ts';
 import { openProject, PATIENCE_MS } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
 import { useBrowser } from './browser.ts';
@@ -12,26 +12,11 @@ const open = useBrowser();
 const NEEDED = `echo '<img src=x>\u202E'\n${'make all; '.repeat(200)}end`;
 const SHOWN = `$'echo \\'<img src=x>\\u202e\\'\\n${'make all; '.repeat(200)}end'`;
 
-/** Stands in for Claude Code: it is denied three commands until its prompt says that one is allowed. */
-const CLIENT = `#!${process.execPath}
-const fs = require('node:fs');
-const isAllowed = fs.readFileSync(0, 'utf8').includes('The user has allowed');
-const denied = isAllowed ? [] : ${JSON.stringify([NEEDED, 'rm -r src', 'git push'])};
-if (isAllowed) fs.writeFileSync(process.env.TASK_ID, 'made');
-const permission_denials = denied.map((command) => ({ tool_name: 'Bash', tool_use_id: command, tool_input: { command } }));
-console.log(JSON.stringify({ type: 'assistant', message: { id: 'm', content: [] } }));
-console.log(JSON.stringify({ type: 'user', tool_result_meta: [{ id: 'git push', refused_by: 'rule' }] }));
-const result = isAllowed ? 'made' : 'BLOCKED: not permitted';
-console.log(JSON.stringify({ type: 'result', subtype: 'success', num_turns: 1, result, permission_denials }));
-`;
-
 test('a user reads the denied commands in full and allows one for the run, which resumes both tasks', async () => {
   const repository = new TestRepository();
   repository.commit({ 'base.txt': 'base\n' });
   const project = openProject();
-  const client = project.write('client.cjs', CLIENT);
-  chmodSync(client, 0o755);
-  project.env.RAFT_MANAGER_CLAUDE = client;
+  project.env.RAFT_MANAGER_CLAUDE = writeDeniedClient(project.folder, [NEEDED, 'rm -r src', 'git push']);
   const tasks = ['one', 'two'].map((id) => ({ id, prompt: `Make ${id}.` }));
   const plan = project.write('plan.json', JSON.stringify({ workspace: 'worktree', verify: 'true', tasks }));
   const cli = (...args: readonly string[]) => project.run(args, { cwd: repository.top });
