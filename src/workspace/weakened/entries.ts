@@ -19,6 +19,9 @@ export interface Entry {
   readonly keys: readonly string[];
 }
 
+/** The value of an empty list of included files. */
+export const NO_FILES = 'no files';
+
 const MAX_FILES = 20;
 const MAX_DEPTH = 20;
 const MAX_ENTRIES = 10_000;
@@ -122,6 +125,7 @@ class Flattener {
 
   #values(items: readonly unknown[], direction: Direction): readonly string[] {
     const values = items.filter((one) => !isTable(one) && one !== undefined && one !== null).map(String);
+    if (direction === 'included' && values.length === 0) return [NO_FILES];
     if (direction === 'options') return [values.join(' ')];
     if (direction === 'level') return values.slice(0, 1);
     if (/\.(?:json[c5]?|ya?ml|[cm]?[jt]s)$/.test(this.#file)) return values;

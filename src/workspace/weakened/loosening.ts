@@ -144,6 +144,9 @@ const PRESET_RULES =
 
 function isLowerLevel({ entry, tool, all }: Setting, before: string | undefined, after: string | undefined): boolean {
   const [old = -1, now = -1] = [before, after].map((value) => LEVELS.findIndex((level) => level.test(value ?? '')));
+  // A rule was renamed, or a setting was migrated to version 2 of golangci-lint.
+  if (after === undefined && isRenamed(entry, all)) return false;
+  if (entry.key === 'linters.default' && all.was.some(({ key }) => key === 'linters.disable-all')) return false;
   if (after === undefined) return old >= WARNING && before !== 'standard' && before !== 'recommended';
   if (now === -1) return false;
   if (before !== undefined) return now < old;
@@ -155,6 +158,17 @@ function isLowerLevel({ entry, tool, all }: Setting, before: string | undefined,
       : hasPreset && PRESET_RULES.test(entry.key.toLowerCase().replaceAll('-', ''));
   return now === WARNING && isErrorByDefault;
 }
+
+/** Whether a new rule of the same level has the same name, apart from its plugin or a plural. */
+function isRenamed({ key, value }: Entry, { was, is }: Versions): boolean {
+  const stem = (name: string): string => name.replace(/^.*[./]|s$/g, '');
+  const isNew = (name: string): boolean => !was.some((one) => one.key === name);
+  return is.some((one) => one.value === value && stem(one.key) === stem(key) && isNew(one.key));
+}
+
+/** Linters that golangci-lint has retired or merged into others. */
+const RETIRED =
+  /^(?:deadcode|execinquery|exhaustivestruct|exportloopref|gas|goerr113|golint|gomnd|gosimple|ifshort|interfacer|maligned|megacheck|nosnakecase|scopelint|structcheck|stylecheck|tenv|typecheck|varcheck|vet|vetshadow)$/;
 
 /** Whether `code` is one of `codes`, or in one of their families: `E5` has `E501`. */
 function isCovered(code: string, codes: readonly string[]): boolean {
@@ -197,7 +211,9 @@ function selectsLess({ entry: { key, scope }, name, was, is, all }: Setting): Lo
     new Set(values).size + new Set(values.filter((one) => /strict/i.test(one))).size;
   if (isPreset && weight(kept) >= weight(valuesOf(all.was.filter(({ direction }) => direction === 'selected'))))
     return undefined;
-  const lost = was.filter(({ value }) => !isCovered(value, scope === '' && !isPreset ? valuesOf(is) : kept));
+  const lost = was.filter(
+    ({ value }) => !RETIRED.test(value) && !isCovered(value, scope === '' && !isPreset ? valuesOf(is) : kept),
+  );
   const [entry] = lost;
   return entry === undefined
     ? undefined

@@ -29,7 +29,16 @@ function matches(segments: readonly string[], names: readonly string[]): boolean
 }
 
 function matchesName(segment: string, name: string | undefined): boolean {
-  return name !== undefined && (segment === name || (/[*?[(]/.test(segment) && mayMean(segment, name)));
+  if (name === undefined || segment === name) return name !== undefined;
+  if (!/[*?[(]/.test(segment) || !mayMean(segment, name)) return false;
+  // `mayMean` compares only the ends, so the literal parts between stars are left.
+  let at = 0;
+  for (const part of /[?[(]/.test(segment) ? [] : segment.split('*')) {
+    at = name.indexOf(part, at);
+    if (at === -1) return false;
+    at += part.length;
+  }
+  return true;
 }
 
 function withoutBraces(pattern: string): readonly string[] {

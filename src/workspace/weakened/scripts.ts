@@ -116,7 +116,7 @@ export function firstDifference(before = '', after = ''): number {
 
 /** A tracked file that the step deletes or overwrites, so that other files are checked than those that are merged. */
 async function editedBy({ program, args, directory }: Step, { after }: Comparison): Promise<string | undefined> {
-  const operands = args.filter((one) => !one.startsWith('-'));
+  const operands = args.filter((one) => !one.startsWith('-') && !one.includes('$'));
   const isEditor =
     /^(?:rm|rimraf|mv|git (?:checkout|restore|rm))$/.test(program) ||
     (program === 'sed' && args.some((one) => one.startsWith('-i')));

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { Pauses } from '../changes.ts';
 import { argumentsOf, optionOf } from './arguments.ts';
 import { parseSettings, valueAt } from './documents.ts';
-import { type Entry, readEntries, withSection } from './entries.ts';
+import { type Entry, NO_FILES, readEntries, withSection } from './entries.ts';
 import { finding, lineOfWords } from './finding.ts';
 import { loosenings } from './loosening.ts';
 import { ancestorsOf } from './package-scripts.ts';
@@ -137,6 +137,9 @@ async function compareLoaded(
 ): Promise<readonly string[]> {
   const versions = { tool, was: was?.entries ?? [], is: is?.entries ?? [] };
   if (JSON.stringify(versions.was) === JSON.stringify(versions.is)) return [];
+  // A project without files has checked nothing.
+  const included = versions.was.filter(({ direction }) => direction === 'included');
+  if (included.length > 0 && included.every(({ value }) => value === NO_FILES)) return [];
   const { directory = '.' } = is ?? was ?? {};
   const prefix = directory === '.' ? '' : `${directory}/`;
   const sources = [...(await after.paths())]

@@ -25,7 +25,7 @@ const LANGUAGES: readonly Language[] = [
     files: /\.pyi?$/,
     syntax: 'hash',
     comments:
-      /^((?:ruff|flake8) ?: ?noqa|pylint: ?skip-file|pyre-ignore-all-errors|(?:mypy|pyright):(?= ?(?:ignore|disable|allow|no-|basic|.*= ?(?:false|none))))(.*)/i,
+      /^((?:ruff|flake8) ?: ?noqa|pylint: ?skip-file|pyre-ignore-all-errors|(?:mypy|pyright):(?= ?(?:ignore-|disable|allow|no-|basic|.*= ?(?:false|none))))(.*)/i,
     headers: /^(type: ?ignore|pylint: ?disable)(.*)/,
   },
   { files: /\.rs$/, syntax: 'rust', code: /^#!\[(?:cfg_attr\([^\]]{0,200}?)?(allow|expect)\(([^)]{0,2000})\)/gm },

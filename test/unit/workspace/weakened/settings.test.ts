@@ -20,6 +20,8 @@ describe('tsc', () => {
     [{ ...own, include: ['src/*.ts'] }, 'include now leaves out src/old/b.ts'],
     [{ ...own, exclude: ['dist', '**/node_modules'], include: ['src/**/*', 'test'] }],
     [{ ...own, compilerOptions: { target: 'es2023', noUnusedLocals: true, noImplicitReturns: false } }],
+    [{ ...own, exclude: ['**/*.spec.*'] }],
+    [{ ...own, include: [] }, 'include now leaves out src/a.ts'],
     [{ include: ['src'], compilerOptions: { strict: true } }],
     [{ ...own, extends: ['./base', './tsconfig.json'] }],
   ]);
@@ -102,20 +104,22 @@ describe('Python', () => {
 });
 
 describe('Rust and Go', () => {
-  const cargo = '[package]\nversion = "1.0.0"\n[lints.clippy]\nunwrap_used = "deny"\n';
+  const cargo = '[package]\nversion = "1.0.0"\n[lints.clippy]\nempty_enum = "deny"\n';
   const rust = project('cargo clippy -- -D warnings && cargo test', { 'Cargo.toml': cargo });
   testEdits(rust, 'Cargo.toml', [
     [
       cargo.replace('"deny"', '{ level = "warn", priority = 1 }'),
-      'Cargo.toml:4: cargo: lints.clippy.unwrap_used.level changed from deny to warn',
+      'Cargo.toml:4: cargo: lints.clippy.empty_enum.level changed from deny to warn',
     ],
+    [cargo.replace('empty_enum', 'empty_enums')],
     [`${cargo}[lints.rust]\ndead_code = "allow"`, 'is set to allow'],
     [`${cargo.replace('1.0.0', '1.1.0')}pedantic = "warn"`],
   ]);
   testEdits(rust, '.cargo/config.toml', [['[build]\nrustflags = ["-Awarnings"]', 'new option "-A warnings"']]);
-  const yaml = 'linters:\n  enable:\n    - gosec\n    - revive\n';
+  const yaml = 'linters:\n  enable:\n    - gosec\n    - golint\n';
   testEdits(project('golangci-lint run', { '.golangci.yml': yaml }), '.golangci.yml', [
     [yaml.replace('    - gosec\n', ''), 'enable no longer has "gosec"'],
+    [yaml.replace('golint', 'revive')],
     [`${yaml}  disable: [errcheck]`, '.golangci.yml:5: golangci-lint: disable now has "errcheck"'],
     [`${yaml}  exclusions:\n    rules:\n      - { path: old, linters: [gosec] }`, 'for "old" now has "gosec"'],
     [`${yaml}issues:\n  exclude-dirs: [old]`, 'leaves out old/a.go'],

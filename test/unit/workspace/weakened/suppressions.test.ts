@@ -28,6 +28,7 @@ testEdits(project, 'a.py', [
   ['# pyright: reportMissingImports=false', FOUND],
   ['# type: ignore\nrun()', FOUND],
   ['run()  # type: ignore\nrun()  # noqa: E501'],
+  ['run()  # pyright: ignore[reportRedeclaration]'],
   ['# pyright: strict\n# mypy: disallow-any-generics'],
   ['"""\n# ruff: noqa\n"""'],
 ]);
