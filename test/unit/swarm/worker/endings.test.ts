@@ -104,6 +104,15 @@ describe('"no change"', () => {
     expect(resultLog(swarm)).toBe('fix');
   });
 
+  test('is completed without another call if its instance stops while it is in the queue', async () => {
+    const swarm = new WorktreeSwarm({ agents: 2, verify: 'true' });
+    swarm.beforeCommand = ({ kind }) => {
+      if (kind === 'enqueue') queueMicrotask(() => void swarm.stop('agent-1'));
+    };
+    expect((await swarm.work({ a: says('NO CHANGES: it works') })).a).toMatchObject(UNCHANGED);
+    expect(swarm.calls).toEqual(['a']);
+  });
+
   test("is verified with the user's newer commits that the task is based on", async () => {
     const swarm = new WorktreeSwarm();
     await swarm.work({ a: says(['COMMIT: add a', { a: 'a' }]) });
