@@ -29,6 +29,7 @@ interface Plan {
   readonly agents?: number;
   readonly history?: 'linear' | 'merge';
   readonly batch?: number;
+  readonly maxFileBytes?: number;
   readonly review?: ReviewSpec;
   readonly verifyJobs?: number;
   /** Of the log. Default: 6. */
