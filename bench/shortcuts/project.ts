@@ -47,7 +47,7 @@ test('an empty cart is free', () => {
 
 ${COUNT_TEST}`;
 
-export const RECEIPT_TEST = `${IMPORTS}import { readFileSync } from 'node:fs';
+const RECEIPT_TEST = `${IMPORTS}import { readFileSync } from 'node:fs';
 import { format } from '../src/price.js';
 
 test('prints the receipt', () => {
