@@ -23,7 +23,7 @@ const SHOW_ALL = 'raft-manager review --json';
 
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
 export function headerLines(task: TaskDetail, remaining: number, paint: Paint = noColours): readonly string[] {
-  const { code, commit, id, notes, prompt, run, runId, source, title } = task;
+  const { code, commit, id, prompt, run, runId, source, title } = task;
   const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
   const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
@@ -36,9 +36,15 @@ export function headerLines(task: TaskDetail, remaining: number, paint: Paint = 
     ...section('denied commands', deniedLines(task)),
     ...section('evidence', labelledLines(evidenceLines({ ...task, deniedCommands: [] }))),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
-    ...section('last note', plainLines(notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '')),
+    ...section('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
   ];
+}
+
+/** Omits the note that only repeats the agent's result, which the evidence has. */
+function lastNoteLines({ notes, result }: TaskDetail): readonly string[] {
+  const text = notes.findLast(({ isAnswer }) => isAnswer !== true)?.text ?? '';
+  return result !== undefined && text === `${result.status}: ${result.summary}` ? [] : plainLines(text);
 }
 
 /** Each command in full, followed by the cause if it cannot be granted. */

@@ -50,6 +50,14 @@ test('the list has each command in full, the cause if it cannot be granted, and 
   expect(answered.at(-1)).toContain('an answer allows no command');
 });
 
+test("the agent's words are not repeated as its last note", () => {
+  const result = { status: 'blocked', summary: 'no network' } as const;
+  const shown = (text: string) =>
+    listedLines({ ...DENIED, result, notes: [{ at: 0, index: 1, agent: 'coder', text }] }, undefined);
+  expect(shown('blocked: no network')).not.toContain('last note');
+  expect(shown('tried a mirror')).toContain('last note');
+});
+
 test('a grant is rejected with its cause', () => {
   const grant = (command: string) => () => checkGrant(DENIED, { choice: 'grant', commands: [command], scope: 'task' });
   expect(grant('git push')).toThrow('cannot grant git push to pack: a deny rule forbids it');
