@@ -40,9 +40,9 @@ const PER_TASK = /\b(?:TASK_ID|TASK_ATTEMPT|FENCE)\b/;
 const WAIT: PolicyStep = { kind: 'wait' };
 
 /**
- * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that passes. The
- * size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial queue
- * costs. Nothing here is replicated: a new holder starts with a new policy.
+ * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that
+ * passes. The size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial
+ * queue costs. Nothing here is replicated: a new holder starts with a new policy.
  */
 export class MergePolicy {
   readonly #failsAlike: FailsAlike;

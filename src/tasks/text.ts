@@ -6,6 +6,11 @@ export function clip(text: string, limit: number): string {
   return text.slice(0, isFirstHalf ? limit - 1 : limit);
 }
 
+/** `text` in at most `limit` UTF-16 code units, with an ellipsis if it is cut. */
+export function shortened(text: string, limit: number): string {
+  return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
+}
+
 /** Keeps `limit` UTF-16 code units: the first eighth and the end. Output starts with what was run and ends with what failed. */
 export function withoutMiddle(text: string, limit: number): string {
   const excess = text.length - limit;
@@ -28,9 +33,9 @@ const ESCAPED = /(?![\u200C\u200D])[<\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|[\u{E0100}-\u{E01
  * in it.
  */
 export function asData(value: unknown, { maxChars = Infinity } = {}): string {
-  const shortened = (_key: string, item: unknown): unknown =>
+  const replacer = (_key: string, item: unknown): unknown =>
     typeof item === 'string' && item.length > maxChars ? `${clip(item, maxChars)}…` : item;
-  return (JSON.stringify(value, shortened) ?? 'null').replaceAll(ESCAPED, escaped);
+  return (JSON.stringify(value, replacer) ?? 'null').replaceAll(ESCAPED, escaped);
 }
 
 function escaped(character: string): string {

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
 import { gitRestrictions } from '../shell/git-environment.ts';
+import { factAbout } from './known-facts.ts';
 import { withoutGitWrapper } from './shared-state/git-wrapper.ts';
 
 /** Where the worktrees and branches of one run are. */
@@ -148,4 +149,10 @@ export async function isMergedInto(
   other: string,
 ): Promise<boolean> {
   return (await gitAt(place, ['merge-base', '--is-ancestor', commit, other], { exitCodes: [1] })).exitCode === 0;
+}
+
+/** The id of a commit's tree. */
+export function treeOf(place: RunPlace, commit: string): Promise<string> {
+  const read = async () => (await gitAt(place, ['rev-parse', '--verify', `${commit}^{tree}`])).stdout.trim();
+  return factAbout({ repository: place.repository, question: 'tree', commits: [commit] }, read);
 }

@@ -12,14 +12,14 @@ import { makeClean } from '../../workspace/clean-checkout.ts';
 import { markBuildOutput, missingFrom } from '../../workspace/ignored-files.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
 import { openCheckout } from '../../workspace/merge-checkout.ts';
-import type { RunPlace, Worktree } from '../../workspace/place.ts';
+import { type RunPlace, treeOf, type Worktree } from '../../workspace/place.ts';
 import { dropStaging, fetchCommits, followHead, followTasks, pinCandidate } from '../../workspace/result-branch.ts';
 import { stackWork, updateResult } from '../../workspace/stack.ts';
 import { worktreeOf } from '../../workspace/task-work.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
 import { checkSetup, checkVerify } from './check.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
-import { StoredTestHistory, treeOf } from './test-history.ts';
+import { StoredTestHistory } from './test-history.ts';
 
 export interface GitWorkspaceOptions {
   /** Called when the repository is first needed, and again after an error. */

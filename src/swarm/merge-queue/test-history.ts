@@ -9,8 +9,7 @@ import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdir, rename, rm, writeFile } from '../../shell/files.ts';
 import type { CheckedTask } from '../../tasks/queue-view.ts';
 import { isTestFile } from '../../workspace/earlier-tests/test-files.ts';
-import { factAbout } from '../../workspace/known-facts.ts';
-import { gitAt, type RunPlace } from '../../workspace/place.ts';
+import { gitAt, type RunPlace, treeOf } from '../../workspace/place.ts';
 import { recordFolder } from '../../workspace/record.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
 import type { Checked, TestHistory, VerifyRun } from './port.ts';
@@ -48,12 +47,6 @@ const AMBIENT =
 
 /** Files that configure tests without being named like them. */
 const TEST_SETTINGS = /(?:^|\/)(?:(?:vitest|vite|jest|playwright)\.config\.\w+|\.mocharc\.\w+|pytest\.ini|tox\.ini)$/;
-
-/** The tree of a commit. */
-export function treeOf(place: RunPlace, commit: string): Promise<string> {
-  const read = async () => (await gitAt(place, ['rev-parse', '--verify', `${commit}^{tree}`])).stdout.trim();
-  return factAbout({ repository: place.repository, question: 'tree', commits: [commit] }, read);
-}
 
 /** A cache: a file that cannot be read or written costs a run of `verify`, and is no error. */
 export class StoredTestHistory implements TestHistory {

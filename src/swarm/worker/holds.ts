@@ -2,7 +2,7 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { type AgentResult, type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '../../tasks/evidence.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
-import { clip } from '../../tasks/text.ts';
+import { shortened } from '../../tasks/text.ts';
 
 /**
  * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from
@@ -35,8 +35,4 @@ export function holdReason(holds: readonly Hold[], { result }: { readonly result
   const words = isAboutTests ? (result?.testChanges ?? result?.summary ?? '').replace(/\s+/g, ' ').trim() : '';
   const explanation = words === '' ? '' : `; the agent says: ${shortened(words, MAX_EXPLANATION_CHARS)}`;
   return shortened(findings, MAX_LINE_CHARS - explanation.length) + explanation;
-}
-
-function shortened(text: string, limit: number): string {
-  return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
 }

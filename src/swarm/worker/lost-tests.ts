@@ -4,19 +4,19 @@
  * claimant submits from a new process each time.
  */
 import type { Rejection } from '../../tasks/queue-command.ts';
-import { gitIn, type Worktree } from '../../workspace/place.ts';
+import { treeOf, type Worktree } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
 
 type Loss = Pick<Rejection, 'output' | 'reason'>;
 
 export async function recordLostTests(worktree: Worktree, commit: string, { output, reason }: Loss): Promise<void> {
-  await changeRecord(worktree.record, { lostTests: { tree: await treeOf(worktree, commit), reason, output } });
+  await changeRecord(worktree.record, { lostTests: { tree: await treeOf(worktree.place, commit), reason, output } });
 }
 
 /** Undefined unless the files of `commit` were rejected. */
 export async function lostTestsOf(worktree: Worktree, commit: string): Promise<Loss | undefined> {
   const lost = (await readRecord(worktree.record))?.lostTests;
-  return lost !== undefined && lost.tree === (await treeOf(worktree, commit)) ? lost : undefined;
+  return lost !== undefined && lost.tree === (await treeOf(worktree.place, commit)) ? lost : undefined;
 }
 
 /** Called when a task parks: a retry counts the tests again, as the user may have removed the cause. */
@@ -31,8 +31,4 @@ export async function wasAskedAboutLoss(worktree: Worktree): Promise<boolean> {
 
 export function markAskedAboutLoss(worktree: Worktree): Promise<void> {
   return changeRecord(worktree.record, { wasAskedAboutLoss: true });
-}
-
-async function treeOf(worktree: Worktree, commit: string): Promise<string> {
-  return (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`])).stdout.trim();
 }

@@ -4,7 +4,7 @@ import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { grantableCommands } from '../../tasks/denial.ts';
 import { isStop } from '../../tasks/final-message.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, shortened } from '../../tasks/text.ts';
 import { visibleCommand } from '../../tasks/visible-command.ts';
 
 export interface Stop {
@@ -82,9 +82,4 @@ export function wordsOf({ result }: Reported): string {
     .trim();
   const label = isStop(result) ? result?.status : 'the agent made no changes';
   return said === '' ? `${label}` : `${label}: ${said}`;
-}
-
-/** `text` in at most `limit` UTF-16 code units, with an ellipsis if it is cut. */
-export function shortened(text: string, limit: number): string {
-  return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
 }

@@ -4,11 +4,12 @@ import { present } from '../../protocol/present.ts';
 import type { AgentResult } from '../../tasks/evidence.ts';
 import { isStop, readFinalMessage } from '../../tasks/final-message.ts';
 import type { Rejection, RequestedWork } from '../../tasks/queue-command.ts';
+import { shortened } from '../../tasks/text.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
-import { shortened, wordsOf } from './stops.ts';
+import { wordsOf } from './stops.ts';
 import { outputTail } from './worktree-feedback.ts';
 
 type Reported = Pick<ExecutionResult, 'output' | 'result'>;

@@ -173,8 +173,8 @@ export const TASK_MUTANTS: readonly Mutant[] = [
     id: 'usage-counted-twice',
     bug: 'each report of an attempt adds its total, not what is new',
     file: 'tasks/controls.ts',
-    find: 'const added = usageSince(before, after);',
-    replace: 'const added = after;',
+    find: 'addToTotals(change, record, usageSince(before, after))',
+    replace: 'addToTotals(change, record, after)',
     killedBy: 'unit/tasks/turn.test.ts',
   },
   {
