@@ -1,7 +1,7 @@
 /** Resolves commands of npm, pnpm, yarn and bun, and of script runners, to the scripts of `package.json` files. */
 import { posix } from 'node:path';
 import { isTable, parseSettings, stringsOf, valueAt } from './documents.ts';
-import { globMatcher } from './patterns.ts';
+import { expressionMatcher, globMatcher } from './patterns.ts';
 import type { Tree } from './trees.ts';
 
 /** A request to run scripts. */
@@ -123,6 +123,9 @@ async function readManifest(tree: Tree, path: string): Promise<Manifest> {
 
 /** The scripts of a package that a name such as `test` or `test:*` selects. */
 export function scriptsNamed({ scripts }: Manifest, name: string): readonly string[] {
+  // pnpm takes a regular expression.
+  if (/^\/.+\/$/.test(name))
+    return [...scripts.keys()].filter(expressionMatcher(name)).filter((one) => !scripts.get(one)?.includes(name));
   if (!name.includes('*')) return scripts.has(name) ? [name] : [];
   const matches = globMatcher(name.replaceAll(':', '/'), 'top');
   return [...scripts.keys()].filter((one) => matches(one.replaceAll(':', '/')));

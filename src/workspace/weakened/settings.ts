@@ -142,8 +142,10 @@ async function compareLoaded(
   if (included.length > 0 && included.every(({ value }) => value === NO_FILES)) return [];
   const { directory = '.' } = is ?? was ?? {};
   const prefix = directory === '.' ? '' : `${directory}/`;
+  const checksJs = versions.was.findLast(({ key }) => key === 'checkJs')?.value === 'true';
+  const isSource = (path: string): boolean => tool.sources.test(path) || (checksJs && /\.[cm]?jsx?$/.test(path));
   const sources = [...(await after.paths())]
-    .filter((path) => path.startsWith(prefix) && tool.sources.test(path) && !isForeign(path))
+    .filter((path) => path.startsWith(prefix) && isSource(path) && !isForeign(path))
     .map((path) => path.slice(prefix.length));
   const pauses = new Pauses();
   const found: string[] = [];

@@ -25,6 +25,7 @@ describe('package scripts', () => {
     edit({ test: `tsc && ${scripts.test} && knip`, pretest: 'rm -rf dist' }),
     edit({ test: 'npx eslint . --cache --max-warnings=0 && vitest run --reporter dot', lint: undefined }),
     edit({ 'test:unit': 'jest' }),
+    edit({ test: 'npm run lint && pnpm run "/^test:.*/"' }),
     edit({ 'test:unit': 'vitest run || exit 1' }),
     edit({ 'test:unit': 'vitest run || true' }, `package.json:6: "vitest run", which verify runs, ${IGNORED}.`),
     edit({ 'test:unit': 'vitest run; exit 0' }, IGNORED),

@@ -28,6 +28,10 @@ describe('tsc', () => {
   testEdits(project('tsc', files), 'base.json', [['{}', 'base.json:1: tsc: strict']]);
   testEdits(project('tsc', files), 'examples/tsconfig.json', [[{ compilerOptions: { strict: false } }]]);
   testEdits(project('node --test', files), 'base.json', [['{}']]);
+  const checked = { compilerOptions: { checkJs: true } };
+  testEdits(project('tsc', { 'tsconfig.json': checked, 'src/c.js': '' }), 'tsconfig.json', [
+    [{ ...checked, exclude: ['src/c.js'] }, 'leaves out src/c.js'],
+  ]);
   const solution = {
     'tsconfig.json': { files: [], references: [{ path: 'src' }] },
     'src/tsconfig.json': { compilerOptions: { strict: true } },
