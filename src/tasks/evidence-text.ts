@@ -58,7 +58,9 @@ export function endingLines(task: CheckedTask): readonly EvidenceLine[] {
   if (result === undefined) return denied;
   const { status, summary } = result;
   if (status === 'done') return summary.trim() === '' ? denied : [{ label: 'done', text: summary }, ...denied];
-  return [{ label: RESULT_LABELS[status], text: summary.trim() || 'no reason given', ...NOTABLE }, ...denied];
+  // Until the task is completed, that is only the agent's claim.
+  const label = status === 'no-change' && state !== 'completed' ? 'agent changed nothing' : RESULT_LABELS[status];
+  return [{ label, text: summary.trim() || 'no reason given', ...NOTABLE }, ...denied];
 }
 
 function commandLine(label: string, command: string): EvidenceLine {

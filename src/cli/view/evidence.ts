@@ -3,7 +3,7 @@ import { plain, plainLines } from '../../shell/plain-text.ts';
 import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
 import { type EvidenceLine, namesText, verifyText } from '../../tasks/evidence-text.ts';
 import type { TaskJson } from '../../tasks/task.ts';
-import { clip } from '../../tasks/text.ts';
+import { shortened } from '../../tasks/text.ts';
 
 /** These keep the report of 200 tasks readable. */
 const MAX_COMMANDS = 5;
@@ -26,18 +26,17 @@ export function evidenceSummaryLines(tasks: readonly TaskJson[]): readonly strin
     ...verified
       .slice(0, MAX_COMMANDS)
       .flatMap(({ command, tasks: count, tests, tree }) => [
-        `verified ${count}: ${shortened(verifyText(command))}`,
+        `verified ${count}: ${brief(verifyText(command))}`,
         `  tree ${tree.slice(0, 12)}: ${tests}`,
       ]),
     ...totals,
     ...notes
       .slice(0, MAX_NOTES)
-      .map(({ ids, isCode, label, text }) => `${namesText(ids)}: ${label}: ${isCode ? plain(text) : shortened(text)}`),
+      .map(({ ids, isCode, label, text }) => `${namesText(ids)}: ${label}: ${isCode ? plain(text) : brief(text)}`),
     ...(omitted === 0 ? [] : [`… and ${omitted} more; see "raft-manager task show TASK", or use --report FILE`]),
   ];
 }
 
-function shortened(text: string): string {
-  const line = plain(text);
-  return line.length <= MAX_NOTE_CHARS ? line : `${clip(line, MAX_NOTE_CHARS - 1)}…`;
+function brief(text: string): string {
+  return shortened(plain(text), MAX_NOTE_CHARS);
 }

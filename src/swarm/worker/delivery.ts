@@ -34,6 +34,7 @@ import type { Retry, Verdict } from './verdict.ts';
 import { prepareForUpdate, withArchive } from './worktree-archive.ts';
 import {
   emptyRequest,
+  noChangeIn,
   recordResult,
   resultIn,
   resultOfCommit,
@@ -338,8 +339,10 @@ export class Delivery {
   }
 
   /** A command may make no changes. A model must give a reason, and `verify` must pass. `leftover`: its commit. */
-  async #withoutChange(round: RoundResult, leftover: string | undefined): Promise<Verdict> {
+  async #withoutChange(given: RoundResult, leftover: string | undefined): Promise<Verdict> {
     const { isRequested, spec, task, worktree } = this.#options;
+    if (task.prompt !== undefined) this.#result = given.result ?? noChangeIn(given.output);
+    const round = { ...given, ...present({ result: this.#result }) };
     const denial = stopOf(round, task.id);
     if (denial !== undefined) return { kind: 'needs-review', ...denial };
     if (leftover !== undefined) return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...UNDECLARED_CHANGES };

@@ -1,10 +1,11 @@
 /** Compares the result that an agent reports with the work in its worktree. */
 import type { ExecutionResult } from '../../executors/port.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { AgentResult } from '../../tasks/evidence.ts';
 import { isStop, readFinalMessage } from '../../tasks/final-message.ts';
 import type { Rejection, RequestedWork } from '../../tasks/queue-command.ts';
-import { shortened } from '../../tasks/text.ts';
+import { clip, shortened } from '../../tasks/text.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
@@ -21,6 +22,12 @@ const MAX_WORDS_CHARS = 250;
 /** The result of a prompt. Claimants and functions report it only in their output. */
 export function resultIn({ output, result }: Reported): AgentResult | undefined {
   return result ?? readFinalMessage(output).result;
+}
+
+/** For an agent that changed nothing and ended without a result: a program may print its statistics after the marker. */
+export function noChangeIn(output: string): AgentResult | undefined {
+  const reason = /^[^\w\n]{0,8}NO CHANGES\W{0,8}:\W{0,8}(\w.*)/m.exec(output)?.[1];
+  return reason === undefined ? undefined : { status: 'no-change', summary: clip(reason, MAX_NOTE_CHARS) };
 }
 
 /**

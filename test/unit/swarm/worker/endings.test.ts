@@ -92,6 +92,13 @@ describe('"no change"', () => {
     expect(resultLog(swarm)).toBe('');
   });
 
+  test('may be followed by the log of the program, as in earlier releases', async () => {
+    const swarm = new WorktreeSwarm({ verify: 'true' });
+    const { a } = await swarm.work({ a: says('Read it.\nNO CHANGES: it works\nTokens used 1200') });
+    expect(a).toMatchObject({ ...UNCHANGED, result: { status: 'no-change', summary: 'it works' } });
+    expect(swarm.calls).toEqual(['a']);
+  });
+
   test('waits while verify fails, and counts once another task has fixed that', async () => {
     const swarm = new WorktreeSwarm({ verify: 'test -f fix' });
     const { a } = await swarm.work({ a: says('NO CHANGES: I could not find the cause.') });
