@@ -67,6 +67,16 @@ export function readFinalMessage(message: string): FinalMessage {
   return present({ result, commit, doubt: result === undefined ? doubtOf(lines, sections) : undefined });
 }
 
+/**
+ * The `BLOCKED` or `QUESTION` of a message without a result, in which ordinary text follows that marker. It counts if the
+ * agent cannot be asked for its result or gives none, because its work must not be merged as if it were finished.
+ */
+export function unclosedStop(message: string): AgentResult | undefined {
+  const last = sectionsOf(linesOf(message)).findLast(({ marker }) => marker in STATUSES);
+  const result = last?.rest ? resultOf([last], '') : undefined;
+  return isStop(result) ? result : undefined;
+}
+
 /** Whether `line` would be a marker at the end of a message. */
 export function isMarkerLine(line: string): boolean {
   return MARKER_LINE.test(line);

@@ -28,10 +28,13 @@ export interface RequestedWork {
    */
   readonly reviewed?: string;
   /**
-   * - `may-rename`: it edits tests whose earlier versions pass, so names may change if no fewer tests pass.
+   * - `may-rename`: it edits tests whose earlier versions pass or are accepted to fail, so names may change if no fewer
+   *   tests pass.
    * - `may-lose`: its changes to tests are accepted, so fewer may pass.
    */
   readonly tests?: 'may-rename' | 'may-lose';
+  /** With `may-rename`: how many fewer tests may pass, because the failure of their earlier versions was accepted. */
+  readonly obsoleteTests?: number;
 }
 
 export const REJECTION_CODES = [

@@ -216,6 +216,7 @@ const queueCommands = [
       onto: commitId.exactOptional(),
       reviewed: commitId.exactOptional(),
       tests: z.enum(['may-rename', 'may-lose']).exactOptional(),
+      obsoleteTests: z.int().positive().exactOptional(),
     }),
     commentsUpTo: count,
   }),

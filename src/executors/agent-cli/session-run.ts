@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { present } from '../../protocol/present.ts';
 import { writeFile } from '../../shell/files.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
+import { unclosedStop } from '../../tasks/final-message.ts';
 import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
 import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
@@ -133,10 +135,17 @@ export class SessionRun {
     const { doubt, output, ...ending } = endingOf({ text: end.answer, structured: end.structured }, call.execution);
     // The output of a custom agent may be a log, and calling it again repeats its work.
     const isDoubted = doubt === 'question' || (doubt !== undefined && !client.name.startsWith('exec:'));
+    const result = ending.result ?? (doubt === 'possible' && !isDoubted ? unclosedStop(output) : undefined);
     const { deniedTools: tools = [] } = end;
     const text = tailOf(tools.length === 0 ? output : `${output}\n[permission denied for: ${tools.join(', ')}]`);
     const deniedTools = tools.filter((tool) => tool !== 'Bash');
-    return { ...ending, output: text, ...(isDoubted && { doubt }), ...(deniedTools.length > 0 && { deniedTools }) };
+    return {
+      ...ending,
+      ...present({ result }),
+      output: text,
+      ...(isDoubted && { doubt }),
+      ...(deniedTools.length > 0 && { deniedTools }),
+    };
   }
 
   /** Usage, attributed to the model that the client reports, otherwise to the requested one. */

@@ -203,7 +203,12 @@ function judge(
   const baselines = references.flatMap(({ runs }) => baselineOf(runs) ?? []);
   const baseline = baselines.length === 0 ? undefined : baselines.reduce(commonTo);
   const waivers = requests.map(({ work }) => work.tests);
-  return { baseline, loss: findLoss(baseline, tests, waivers) };
+  const obsolete = requests.length === 1 ? (requests[0]?.work.obsoleteTests ?? 0) : 0;
+  const reduced = baseline && {
+    ...baseline,
+    required: Math.max(Math.min(1, baseline.required), baseline.required - obsolete),
+  };
+  return { baseline, loss: findLoss(reduced, tests, waivers) };
 }
 
 function mayLose({ work }: RequestView): boolean {

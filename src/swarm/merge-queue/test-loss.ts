@@ -138,7 +138,8 @@ export function describeLoss(
   const { tests } = loss;
   const short = tests.map(({ name, status }) => `"${clip(plain(name), MAX_NAME_CHARS.line)}" (${status})`);
   const lost = tests.length === 0 ? '' : `; lost: ${listed(short)}`;
-  const reason = `${summaryOf(loss, compared)}${lost}${withheld === undefined ? '' : `; ${hintAt(withheld)}`}`;
+  const isLikely = withheld !== undefined && (withheld.length > 0 || loss.kind === 'nothing-passes');
+  const reason = `${summaryOf(loss, compared)}${lost}${isLikely ? `; ${hintAt(withheld)}` : ''}`;
   const lines = tests
     .slice(0, MAX_NAMES.output)
     .map(({ name, status }) => `${status}: ${clip(plain(name), MAX_NAME_CHARS.output)}`);

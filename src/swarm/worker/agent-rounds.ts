@@ -1,6 +1,6 @@
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
-import { lastParagraph } from '../../tasks/final-message.ts';
+import { lastParagraph, unclosedStop } from '../../tasks/final-message.ts';
 import { asData, withoutMiddle } from '../../tasks/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
 
@@ -109,7 +109,7 @@ function resultRequest(output: string): string {
   ].join('\n');
 }
 
-/** One result for an answer and the reply to `resultRequest`. A question that still has no result counts as asked. */
+/** One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts. */
 function combined(first: ExecutionResult, second: ExecutionResult): ExecutionResult {
   const { result } = second;
   const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
@@ -119,5 +119,7 @@ function combined(first: ExecutionResult, second: ExecutionResult): ExecutionRes
     return { ...second, output, result: { ...result, summary: result.summary || lastParagraph(first.output) } };
   }
   const asked = [second, first].find(({ doubt }) => doubt === 'question');
-  return { ...second, output, ...(asked && { result: { status: 'question', summary: lastParagraph(asked.output) } }) };
+  const question = asked && ({ status: 'question', summary: lastParagraph(asked.output) } as const);
+  const stop = question ?? unclosedStop(second.output) ?? unclosedStop(first.output);
+  return { ...second, output, ...(stop && { result: stop }) };
 }

@@ -29,7 +29,7 @@ export interface GateOrder {
 export interface Pass {
   readonly kind: 'pass';
   readonly checks: Checks;
-  readonly request: Pick<RequestedWork, 'reviewed' | 'tests'>;
+  readonly request: Pick<RequestedWork, 'obsoleteTests' | 'reviewed' | 'tests'>;
 }
 
 export type GateVerdict =
@@ -71,8 +71,8 @@ export async function passGate(options: DeliveryOptions, order: GateOrder): Prom
   };
   const pass = (reviewed: string | undefined): Pass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
-    const tests = testsAllowance(kinds, isRequested ? 'waived' : earlierTests?.outcome);
-    return { kind: 'pass', checks: checksWith(holds), request: present({ tests, reviewed }) };
+    const allowance = isRequested ? { tests: 'may-lose' as const } : testsAllowance(kinds, earlierTests);
+    return { kind: 'pass', checks: checksWith(holds), request: { ...allowance, ...present({ reviewed }) } };
   };
   // Held-back content must not reach a reviewer, who may be another vendor's.
   if (held !== undefined) return hold(holdOf('content', held));

@@ -15,15 +15,16 @@ export function acceptedKinds(approvals: readonly Approval[], approved: string |
 }
 
 /**
- * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts their loss, so
- * that removing a feature takes one approval.
+ * How the tests that pass may differ from those of the parent. Accepting that earlier tests fail also accepts the removal of
+ * as many, so that removing a feature takes one approval.
  */
 export function testsAllowance(
   accepted: ReadonlySet<Hold['kind']>,
-  earlier: EarlierTests['outcome'] | undefined,
-): RequestedWork['tests'] {
-  if (earlier === 'waived' || accepted.has('test-loss') || accepted.has('earlier-tests')) return 'may-lose';
-  return earlier === 'passed' ? 'may-rename' : undefined;
+  earlier: EarlierTests | undefined,
+): Pick<RequestedWork, 'obsoleteTests' | 'tests'> {
+  if (accepted.has('test-loss')) return { tests: 'may-lose' };
+  if (earlier === undefined) return {};
+  return { tests: 'may-rename', ...(earlier.failing.length > 0 && { obsoleteTests: earlier.failing.length }) };
 }
 
 const MAX_EXPLANATION_CHARS = 160;

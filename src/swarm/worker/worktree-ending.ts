@@ -3,7 +3,7 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { AgentResult } from '../../tasks/evidence.ts';
-import { isStop, readFinalMessage } from '../../tasks/final-message.ts';
+import { isStop, readFinalMessage, unclosedStop } from '../../tasks/final-message.ts';
 import type { Rejection, RequestedWork } from '../../tasks/queue-command.ts';
 import { clip, shortened } from '../../tasks/text.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
@@ -21,7 +21,7 @@ const MAX_WORDS_CHARS = 250;
 
 /** The result of a prompt. Claimants and functions report it only in their output. */
 export function resultIn({ output, result }: Reported): AgentResult | undefined {
-  return result ?? readFinalMessage(output).result;
+  return result ?? readFinalMessage(output).result ?? unclosedStop(output);
 }
 
 /** For an agent that changed nothing and ended without a result: a program may print its statistics after the marker. */

@@ -61,7 +61,8 @@ describe('an agent that stops', () => {
       insists: says('Throw?'),
       waits: says('Throw?', 'I am waiting.'),
       quiz: says('What is a rose?', 'DONE'),
-      quotes: says('It said\nBLOCKED: no key\nand then it worked.'),
+      quotes: says('It said\nBLOCKED: no key\nand then it worked.', 'DONE'),
+      rambles: says('Hm.\nBLOCKED: no key\nSend it.', 'I am waiting.'),
       unparsed: () => 'BLOCKED: is what this function returns. Is it?',
     };
     const tasks = await swarm.work(scripts, Object.fromEntries(Object.keys(scripts).map((id) => [id, NO_WORKTREE])));
@@ -71,6 +72,7 @@ describe('an agent that stops', () => {
       waits: { state: 'parked', code: 'QUESTION', reason: 'question: Throw?' },
       quiz: { state: 'completed', output: 'What is a rose?' },
       quotes: { state: 'completed' },
+      rambles: { state: 'parked', reason: 'blocked: no key Send it.' },
       unparsed: { state: 'completed' },
     });
     expect(swarm.told.get('insists')).toEqual([undefined, expect.stringContaining('It ended with: "Throw?"')]);

@@ -95,6 +95,37 @@ test('removing a feature with its test takes one approval', async () => {
   expect(swarm.calls).toEqual(['a']);
 });
 
+test('approving a changed test does not accept that another one is skipped', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: (execution, round) => {
+      write(execution.cwd, {
+        'math.js': files['math.js'].replace('a + b', 'a * b'),
+        'sum.test.js': files['sum.test.js'].replace('5)', '6)'),
+      });
+      turnsOff(execution, round);
+      return 'DONE\nTESTS: sums are products now';
+    },
+  });
+  expect(kindsOf(a?.evidence?.holds)).toEqual(['earlier-tests']);
+  const second = await approve(swarm);
+  expect(second).toMatchObject({ state: 'parked', reason: expect.stringContaining('"halves" (skipped)') });
+  expect(second?.reason).not.toContain('envFrom');
+  expect((await approve(swarm))?.state).toBe('completed');
+});
+
+test('a block that is followed by further text is not merged', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: ({ cwd }) => {
+      write(cwd, { 'partial.js': '' });
+      return 'I tried.\nBLOCKED: no database\nSend me the password.';
+    },
+  });
+  expect(a).toMatchObject({ state: 'parked', code: 'BLOCKED', commit: null });
+  expect(a?.reason).toBe('blocked: no database Send me the password.');
+});
+
 test('a command that loses tests parks without running again', async () => {
   const swarm = new WorktreeSwarm(plan);
   const { a } = await swarm.work({ a: turnsOff }, { a: { prompt: undefined, run: 'generate' } });

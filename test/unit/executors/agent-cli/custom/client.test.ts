@@ -70,6 +70,11 @@ describe('any other agent', () => {
     expect(setup.calls()[0]?.stdin).toContain('prune the roses');
   });
 
+  test('is blocked even if further output follows its marker', async () => {
+    const setup = setUpClient(customClient(`exec: ${CLIENT}`), [{ lines: ['I look.', 'BLOCKED: no shears', 'Bye.'] }]);
+    expect((await setup.execute()).result).toEqual({ status: 'blocked', summary: 'no shears\nBye.' });
+  });
+
   test('can continue its session', async () => {
     const work = { lines: ['done'] };
     const setup = setUpClient(customClient(`exec: ${CLIENT} {session}`), [work, work]);
