@@ -166,6 +166,7 @@ function foldTask(hash: RunningHash, before: TaskRecord | undefined, after: Task
   if (before?.last !== after.last) hash.value(after.last);
   if (before?.notes !== after.notes) hash.value(after.notes.at(-1));
   if (before?.granted !== after.granted) hash.value({ granted: after.granted });
+  if (before?.reviewDropped !== after.reviewDropped) hash.value({ reviewDropped: after.reviewDropped });
   foldWork(hash, before, after);
 }
 

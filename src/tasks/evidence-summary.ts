@@ -1,6 +1,13 @@
 /** Summarizes the evidence of many tasks, so that what they have in common is said once. */
 import type { Verification } from './evidence.ts';
-import { type CheckedTask, type EvidenceLine, evidenceLines, isUnverified, testsText } from './evidence-text.ts';
+import {
+  type CheckedTask,
+  EDITED_TESTS,
+  type EvidenceLine,
+  evidenceLines,
+  isUnverified,
+  testsText,
+} from './evidence-text.ts';
 import type { TaskJson } from './task.ts';
 
 type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
@@ -18,9 +25,9 @@ interface VerifiedGroup {
 
 export interface EvidenceSummary {
   readonly verified: readonly VerifiedGroup[];
-  /** Counts of tasks: those without `verify`, with passing earlier tests, and with the reviewer's approval. */
+  /** Counts of tasks: those without `verify`, and those with the reviewer's approval. */
   readonly totals: readonly string[];
-  /** The notable lines in the order of the tasks, those of the reviewer last. Tasks with the same line share it. */
+  /** The notable lines: edited tests, the others by task, then the reviewer's. Tasks with the same line share it. */
   readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
 }
 
@@ -33,13 +40,14 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   };
   const totals = [
     ...total('% not verified: no verify command was set', isUnverified),
-    ...total(
-      '% changed tests whose earlier versions pass',
-      (task) => task.evidence?.earlierTests?.outcome === 'passed',
-    ),
-    ...total('% approved by the reviewer', (task) => task.evidence?.reviews.at(-1)?.verdict === 'approve'),
+    ...total('% approved by the reviewer', isApproved),
   ];
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
+}
+
+/** Once the review is dropped, the last verdict may be about other work than was merged. */
+function isApproved({ evidence }: Task): boolean {
+  return evidence?.reviews.at(-1)?.verdict === 'approve' && evidence.reviewDropped !== true;
 }
 
 function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
@@ -70,8 +78,13 @@ function notesOf(tasks: readonly Task[]): EvidenceSummary['notes'] {
       notes.set(key, note);
     }
   }
-  const isByReviewer = ({ label }: EvidenceLine): number => Number(label === 'reviewer' || label === 'comment');
-  return [...notes.values()].sort((a, b) => isByReviewer(a) - isByReviewer(b));
+  return [...notes.values()].sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Views show only the first notes, and the one on edited tests may stand for many tasks. */
+function rankOf({ label }: EvidenceLine): number {
+  if (label === EDITED_TESTS.label) return 0;
+  return label === 'reviewer' || label === 'comment' ? 2 : 1;
 }
 
 function tasksText(count: number): string {

@@ -28,6 +28,19 @@ const MAX_NAMES = 5;
 
 const BY_EXIT_CODE = 'not a recognized test runner; judged by exit code';
 
+/** A test that has lost its assertions passes every check. The text is fixed, so that a summary says it once. */
+export const EDITED_TESTS: EvidenceLine = {
+  label: 'edited tests',
+  text: 'not judged for strength; their earlier versions pass, but check the diff for lost assertions',
+  ...NOTABLE,
+};
+
+const REVIEW_DROPPED: EvidenceLine = {
+  label: 'review dropped',
+  text: "the reviewer's approval was required until the task was changed, for example by --no-review",
+  ...NOTABLE,
+};
+
 /** Everything that is recorded: the agent's result, `verify`, the findings, and the decisions on them. */
 export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
   const { approvals = [], earlierTests, holds = [], reviews = [], verification } = task.evidence ?? {};
@@ -38,9 +51,11 @@ export function evidenceLines(task: CheckedTask): readonly EvidenceLine[] {
     ...(task.grantedCommands ?? []).map((command) => commandLine('granted', command)),
     ...(verification === undefined ? unverifiedLines(task) : verificationLines(verification)),
     ...(earlierTests === undefined ? [] : [earlierLine(earlierTests)]),
+    ...(earlierTests?.outcome === 'passed' ? [EDITED_TESTS] : []),
     ...holds.filter(({ text }) => !waived.has(text)).map(({ text }) => ({ label: 'finding', text, ...NOTABLE })),
     ...explanationLines(task),
     ...reviews.flatMap((review, at) => reviewLines(review, at === reviews.length - 1 ? 'latest' : 'earlier')),
+    ...(task.evidence?.reviewDropped ? [REVIEW_DROPPED] : []),
     ...approvals.map(approvalLine),
   ];
 }

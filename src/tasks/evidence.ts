@@ -122,4 +122,6 @@ export interface Review {
 export interface Evidence extends Checks {
   readonly reviews: readonly Review[];
   readonly approvals: readonly Approval[];
+  /** The task required a review until `revise` removed its reviewer. */
+  readonly reviewDropped?: true;
 }

@@ -73,13 +73,20 @@ export function whyUnreviewed(record: TaskRecord, { commit, reviewed, start }: R
 }
 
 /** Keeps finished work unless `revised` asks for other work, and verdicts unless it also names another reviewer. */
-export function withReviewsFor(revised: TaskSpec, record: TaskRecord): TaskRecord {
+export function withReviewsFor(revised: TaskSpec, former: TaskRecord): TaskRecord {
+  const record = withReviewDropped(revised, former);
   const { reviews: _dropped, ...unreviewed } = record;
   const { prompt, run, worktree } = record.spec;
   if (prompt !== revised.prompt || run !== revised.run) return withoutPendingReview(unreviewed);
   const [before, after] = [worktree?.review, revised.worktree?.review];
   const isSame = (['agent', 'executor', 'model'] as const).every((key) => before?.[key] === after?.[key]);
   return after === undefined || isSame ? record : unreviewed;
+}
+
+/** Records that `revised` removes the reviewer, until a later revision adds one. */
+function withReviewDropped(revised: TaskSpec, { reviewDropped, ...record }: TaskRecord): TaskRecord {
+  const wasRequired = reviewDropped === true || record.spec.worktree?.review !== undefined;
+  return wasRequired && revised.worktree?.review === undefined ? { ...record, reviewDropped: true } : record;
 }
 
 function spentBy({ usage = NO_USAGE, usageBefore = NO_USAGE }: TaskRecord): Usage {

@@ -142,6 +142,8 @@ export interface TaskRecord {
   /** Oldest first; the latest `MAX_EVIDENCE_ITEMS`, as are `reviews`. */
   readonly approvals?: readonly Approval[];
   readonly reviews?: readonly Review[];
+  /** It required a review until `revise` removed its reviewer. */
+  readonly reviewDropped?: true;
   readonly pendingReview?: PendingReview;
   readonly reviewSpending?: ReviewSpending;
   /** The commands that a user has granted for this task. */
@@ -456,13 +458,13 @@ function workOf(
 }
 
 function evidenceOf(
-  { approvals = [], merge, reviews = [] }: TaskRecord,
+  { approvals = [], merge, reviewDropped, reviews = [] }: TaskRecord,
   last: Attempt | undefined,
 ): Evidence | undefined {
   const checks = (isInQueue(merge) || isDecided(merge) ? merge?.result : (last ?? merge?.result))?.work?.checks;
-  return checks === undefined && approvals.length + reviews.length === 0
+  return (checks ?? reviewDropped) === undefined && approvals.length + reviews.length === 0
     ? undefined
-    : { ...checks, reviews, approvals };
+    : { ...checks, reviews, approvals, ...present({ reviewDropped }) };
 }
 
 function meterOf({ usage, progress, reviewSpending }: TaskRecord): Pick<TaskJson, 'reviewUsage' | 'usage' | 'turn'> {

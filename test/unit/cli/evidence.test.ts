@@ -11,6 +11,7 @@ import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../support/task
 
 const REPORT = { run: RUN, swarm: 's', coordinator: 'n1', term: 1, elections: 1, durationMs: 1, exhausted: null };
 const { tests: _tests, parentTests: _parentTests, ...UNCOUNTED } = VERIFICATION;
+const EDITED = { outcome: 'passed', files: ['a.test.js'], failing: [] } as const;
 const UNVERIFIED = { ...TASK, id: 'docs', branch: 'b', merged: true };
 
 const linesOf = (task: TaskJson) => labelledLines(evidenceLines(task));
@@ -60,6 +61,8 @@ test.each([
     task: mergedTask('a', { earlierTests: { outcome: 'waived', files: ['a.test.js'], failing: [] } }),
     says: 'not run (testChanges: allow): a.test.js',
   },
+  { why: 'edited tests', task: mergedTask('a', { earlierTests: EDITED }), says: 'not judged for strength' },
+  { why: 'a dropped review', task: mergedTask('a', { reviewDropped: true }), says: 'review dropped' },
   {
     why: 'fewer tests than before',
     task: mergedTask('a', { verification: { ...VERIFICATION, tests: { passed: 2, failed: 0, skipped: 0 } } }),
@@ -102,6 +105,19 @@ test('the report says once what 200 tasks have in common', () => {
     't6, t5, t4, t3, t2 and 2 more: flaky: exit code 1, then passed on the same files',
     'idle: no change needed: Fixed already.',
   ]);
+});
+
+test('the report names the tasks that edited tests, however many other exceptions precede them', () => {
+  const others = Array.from({ length: 30 }, (_, at) => taskSaying(`text ${at}`, `t${at}`));
+  const editing = [...'abcdefg'].map((id) => mergedTask(id, { earlierTests: { ...EDITED, files: [`${id}.test.js`] } }));
+  expect(evidenceSummaryLines([...others, ...editing]).filter((line) => line.includes('edited tests'))).toEqual([
+    expect.stringMatching(/^a, b, c, d, e and 2 more: edited tests: not judged for strength/),
+  ]);
+});
+
+test('a task whose review was dropped does not count as approved', () => {
+  const lines = evidenceSummaryLines([mergedTask('a', { reviews: [REVIEW], reviewDropped: true })]);
+  expect(lines.slice(2)).toEqual([expect.stringMatching(/^a: review dropped: /)]);
 });
 
 test('the exceptions of many tasks are limited, and counted', () => {

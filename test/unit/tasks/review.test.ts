@@ -113,6 +113,21 @@ function revise(log: ReviewLog, changed: object): void {
   log.ok({ kind: 'revise', task: { ...log.task('r/a').spec, ...changed } });
 }
 
+test('the evidence shows a dropped review until the task has a reviewer again', () => {
+  const log = new ReviewLog();
+  const dropped = (id: string) => toJson(log.task(id)).evidence?.reviewDropped;
+  const worktree = { run: 'r', base: BASE };
+  revise(log, { worktree });
+  revise(log, { prompt: 'other' });
+  expect(dropped('r/a')).toBe(true);
+  expect(restored([...iterated(log.machine.capture())]).tasks.get('r/a')?.reviewDropped).toBe(true);
+  revise(log, { worktree: { ...worktree, review: {} } });
+  expect(dropped('r/a')).toBeUndefined();
+  log.add('b');
+  log.ok({ kind: 'revise', task: { ...log.task('r/b').spec, prompt: 'other' } });
+  expect(dropped('r/b')).toBeUndefined();
+});
+
 test('a new prompt voids an approval', () => {
   const log = new ReviewLog();
   log.review('approve');
