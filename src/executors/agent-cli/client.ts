@@ -99,6 +99,8 @@ export interface Transcript {
   readonly end: ClientEnd | undefined;
   /** The result if the client exits with code 0 without reporting one. */
   readonly endAtExit?: ClientEnd;
+  /** The result if it exits with another code. Undefined if that is a failure. */
+  readonly endAtErrorExit?: ClientEnd | undefined;
   /** The shell commands that the client has denied. Absent if it does not report them. */
   readonly denials?: Denials;
   /** Reads a line of standard output. */

@@ -10,13 +10,14 @@ export type StopReason = 'budget' | 'turns' | 'silent-after-result';
 type Verdict = Pick<ExecutionResult, 'outcome' | 'exitCode' | 'reason' | 'code' | 'next'> &
   Pick<ClientFailure, 'resetsAt'>;
 
+type Ends = Pick<Transcript, 'end' | 'endAtErrorExit' | 'endAtExit'>;
+
 /** The result that the client reported, or that its exit implies. A killed client has not succeeded. */
-export function endIn(
-  { end, endAtExit }: Pick<Transcript, 'end' | 'endAtExit'>,
-  run: Pick<ProgramResult, 'end'>,
-): ClientEnd | undefined {
+export function endIn(ends: Ends, run: Pick<ProgramResult, 'end'>): ClientEnd | undefined {
+  const { end } = ends;
   if (run.end.kind === 'signalled' && end?.kind === 'done') return undefined;
-  return end ?? (run.end.kind === 'exited' && run.end.exitCode === 0 ? endAtExit : undefined);
+  if (end !== undefined || run.end.kind !== 'exited') return end;
+  return run.end.exitCode === 0 ? ends.endAtExit : ends.endAtErrorExit;
 }
 
 /** The outcome of an attempt, from the client's reported result if there is one, otherwise from its exit status. */
@@ -24,7 +25,7 @@ export function verdictOf(
   run: Pick<ProgramResult, 'end' | 'stderr'>,
   context: {
     readonly client: Pick<AgentClient, 'program'>;
-    readonly transcript: Pick<Transcript, 'end' | 'endAtExit'>;
+    readonly transcript: Ends;
     readonly stop: StopReason | undefined;
     /** Describes the limit of the task's budget that is reached. */
     readonly exhausted: string | undefined;

@@ -1,5 +1,6 @@
 import { SwarmError } from '../../../protocol/errors.ts';
 import { OutputTail } from '../../../shell/output.ts';
+import { isStop, readFinalMessage } from '../../../tasks/final-message.ts';
 import type { ExecutorName } from '../../port.ts';
 import {
   type AgentClient,
@@ -24,7 +25,7 @@ const PLACEHOLDER = /\{([A-Za-z]\w*)\}/g;
 /**
  * Creates a client for a custom agent, such as `exec: my-agent --prompt-file {promptFile}`. The agent reads the prompt
  * from that file, or from standard input if there is no `{promptFile}`. Its standard output is the result, and its exit
- * code determines the outcome.
+ * code determines the outcome, unless it is blocked or has a question.
  *
  * @throws SwarmError BAD_INPUT if the command line is invalid.
  */
@@ -72,25 +73,34 @@ export function customClient(name: ExecutorName): AgentClient {
         ...(named.includes('promptFile') ? { files: { [PROMPT_FILE]: prompt } } : { input: prompt }),
       };
     },
-    createTranscript: ({ session }) => new PlainTranscript(named.includes('session') ? session : undefined),
+    createTranscript: ({ execution, session }) =>
+      new PlainTranscript(named.includes('session') ? session : undefined, execution),
   };
 }
 
 /** The transcript of a program whose entire output is its result. */
 class PlainTranscript implements Transcript {
   readonly #session: ClientCall['session'] | undefined;
+  /** The answer is the result of a task, and not, for example, a reviewer's verdict. */
+  readonly #isTaskResult: boolean;
   readonly #answer = new OutputTail();
   readonly usage = undefined;
   readonly end = undefined;
   sessionId: string | undefined;
   turns = 0;
 
-  constructor(session: ClientCall['session'] | undefined) {
+  constructor(session: ClientCall['session'] | undefined, { answerSchema, consultation }: ClientCall['execution']) {
     this.#session = session;
+    this.#isTaskResult = answerSchema === undefined && consultation === undefined;
   }
 
   get endAtExit(): ClientEnd {
     return { kind: 'done', answer: this.#answer.text.trim() };
+  }
+
+  /** A program that cannot continue often also exits with an error, and repeating it would not help. */
+  get endAtErrorExit(): ClientEnd | undefined {
+    return this.#isTaskResult && isStop(readFinalMessage(this.#answer.text).result) ? this.endAtExit : undefined;
   }
 
   parseLine(line: string): ParsedLine {

@@ -75,6 +75,22 @@ describe('any other agent', () => {
     expect((await setup.execute()).result).toEqual({ status: 'blocked', summary: 'no shears\nBye.' });
   });
 
+  test.each([
+    { line: 'BLOCKED: no access', end: { outcome: 'completed', result: { status: 'blocked', summary: 'no access' } } },
+    { line: 'QUESTION: Which?', end: { outcome: 'completed', result: { status: 'question', summary: 'Which?' } } },
+    { line: 'DONE', end: { outcome: 'failed', next: 'retry' } },
+    { line: 'NO CHANGES: pruned already', end: { outcome: 'failed', next: 'retry' } },
+  ])('that exits with 1 after "$line" has the outcome $end.outcome', async ({ end, line }) => {
+    const setup = setUpClient(customClient(`exec: ${CLIENT}`), [{ lines: ['I look.', line], exit: 1 }]);
+    expect(await setup.execute()).toMatchObject({ ...end, exitCode: 1 });
+  });
+
+  test('that exits with 1 as a reviewer has failed, whatever it prints', async () => {
+    const setup = setUpClient(customClient(`exec: ${CLIENT}`), [{ lines: ['BLOCKED: no access'], exit: 1 }]);
+    const consultation = { rules: ['Review.'], message: 'the diff' };
+    expect(await setup.execute({ consultation })).toMatchObject({ outcome: 'failed' });
+  });
+
   test('can continue its session', async () => {
     const work = { lines: ['done'] };
     const setup = setUpClient(customClient(`exec: ${CLIENT} {session}`), [work, work]);
