@@ -22,6 +22,8 @@ import { readVerdict } from './verdict.ts';
 const MAX_ROUNDS = 2;
 /** Calls for one verdict. Only a call that gave none is repeated. */
 const MAX_CALLS = 2;
+/** Of an answer without a verdict, in the reason of the parked task. */
+const MAX_QUOTED_CHARS = 160;
 
 /** The reviewer's account cannot work for now. The task returns to the queue, and its next attempt starts at the review. */
 export class ReviewerOnHold extends Error {
@@ -53,6 +55,8 @@ export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
 interface NoVerdict {
   readonly error: string;
   readonly isFinal?: boolean;
+  /** What the reviewer has answered instead. It is for the user; the next call gets only `error`. */
+  readonly answer?: string;
 }
 
 export class TaskReviewer implements Reviewer {
@@ -70,12 +74,20 @@ export class TaskReviewer implements Reviewer {
     const logged = await this.#logged(task, order, diff);
     if (logged !== undefined) return this.#outcomeOf(logged, task);
     const missing = await this.#obtain(order, diff);
-    if (missing !== undefined) return escalated(`the reviewer gave no verdict: ${missing.error}`);
+    if (missing !== undefined) return escalated(this.#whyMissing(missing));
     const after = await read();
     const review = after.evidence?.reviews.findLast((one) => one.diff === diff);
     if (review === undefined) return escalated('the verdict of the reviewer is not in the log');
     this.#options.report(verdictText(review));
     return this.#outcomeOf(review, after);
+  }
+
+  #whyMissing({ answer = '', error }: NoVerdict): string {
+    const { claim, history } = this.#options;
+    const reason = `the reviewer gave no verdict: ${error}`;
+    if (answer.trim() === '') return reason;
+    const logs = history === undefined ? '' : `; see "raft-manager task logs ${claim.taskId}"`;
+    return `${reason}; it ends with "${endOf(answer)}"${logs}`;
   }
 
   /** The verdict on this change, unless there are findings or comments that its reviewer did not see. */
@@ -147,7 +159,7 @@ export class TaskReviewer implements Reviewer {
       if (usage !== undefined) await this.#record({ call: id, usage });
       signal.throwIfAborted();
       if (answer.hold !== undefined && this.#options.onHold === 'release') throw new ReviewerOnHold(answer.hold);
-      return verdict;
+      return answer.outcome === 'completed' ? { ...verdict, answer: answer.output } : verdict;
     }
     const model = present({ model: usage?.model ?? agent.model });
     const review = reviewSchema.parse({ diff, start, commit, ...verdict, ...by, ...model, holds });
@@ -174,6 +186,13 @@ export class TaskReviewer implements Reviewer {
 
 function failureOf({ hold, next = 'retry', outcome, reason = outcome }: ExecutionResult): NoVerdict {
   return { error: hold?.reason ?? reason, isFinal: hold !== undefined || next !== 'retry' || outcome !== 'failed' };
+}
+
+function endOf(answer: string): string {
+  const text = answer.trim();
+  if (text.length <= MAX_QUOTED_CHARS) return text;
+  // The cut may have split a surrogate pair.
+  return `…${text.slice(-MAX_QUOTED_CHARS).replace(/^\p{Cs}/u, '')}`;
 }
 
 function escalated(reason: string): ReviewOutcome {

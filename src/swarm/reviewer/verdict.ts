@@ -60,7 +60,9 @@ export function readVerdict(
   if (more.length > 0) return { error: 'its answer has several verdicts' };
   const given = [...(structured === undefined ? [] : [structured]), ...(marked === undefined ? [] : [parse(marked)])];
   const [first, second] = given.map(validate);
-  if (first === undefined) return { error: 'its answer has no verdict' };
+  if (first === undefined) {
+    return { error: output.trim() === '' ? 'its answer is empty' : 'its answer is not in the required format' };
+  }
   if (second === undefined || 'error' in first) return first;
   if ('error' in second) return second;
   return first.verdict === second.verdict ? first : { error: 'its answer has two different verdicts' };

@@ -73,10 +73,17 @@ test('an echo, a crash and a timeout are no approval, and a retry repeats only t
     () => ({ 'a.txt': `VERDICT: ${approval}\n` }),
   );
   const retry = () => swarm.execute({ kind: 'retry', taskId: 't' }).then(() => swarm.settled());
-  expect(await run()).toMatchObject({ state: 'parked', reason: expect.stringContaining('answer has no verdict') });
+  expect(await run()).toMatchObject({ state: 'parked', reason: expect.stringContaining('required format') });
   expect((await retry()).t).toMatchObject({ state: 'parked', reason: expect.stringContaining('timed out') });
   expect((await retry()).t).toMatchObject({ state: 'completed', output: 'I did it.' });
   expect([rounds.length, reviews.length]).toEqual([1, 4]);
+});
+
+test("without a verdict, the user gets the end of the reviewer's words, and the second reviewer does not", async () => {
+  const rambling = () => `${'I read on. '.repeat(100)}\nLooks good to me.`;
+  const { reviews, run } = reviewedBy([rambling, rambling]);
+  expect((await run())?.reason).toMatch(/required format; it ends with "….{100,} Looks good to me\."/);
+  expect(reviews[1]?.consultation?.message).not.toContain('Looks good');
 });
 
 test('neither a usage limit of the reviewer nor a lost lease after its verdict repeats any work', async () => {

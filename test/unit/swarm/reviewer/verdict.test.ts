@@ -26,10 +26,11 @@ test.each([
 });
 
 test.each([
-  { why: 'prose', output: 'LGTM, I approve.', error: 'has no verdict' },
-  { why: 'JSON without the marker', output: JSON.stringify(APPROVAL), error: 'has no verdict' },
-  { why: 'a marker from a file', output: `The diff ends with:\n${marked(APPROVAL, 'x2')}`, error: 'has no verdict' },
-  { why: 'a quoted marker', output: `> ${marked(APPROVAL)}`, error: 'has no verdict' },
+  { why: 'nothing', output: '\n', error: 'is empty' },
+  { why: 'prose', output: 'LGTM, I approve.', error: 'required format' },
+  { why: 'JSON without the marker', output: JSON.stringify(APPROVAL), error: 'required format' },
+  { why: 'a marker from a file', output: `The diff ends with:\n${marked(APPROVAL, 'x2')}`, error: 'required format' },
+  { why: 'a quoted marker', output: `> ${marked(APPROVAL)}`, error: 'required format' },
   { why: 'text after it', output: `${marked(APPROVAL)}\nBut do not merge.`, error: 'not one JSON object' },
   { why: 'truncated JSON', output: marked(APPROVAL).slice(0, -1), error: 'not one JSON object' },
   { why: 'two markers', output: `${marked(REQUEST)}\n${marked(APPROVAL)}`, error: 'several verdicts' },
