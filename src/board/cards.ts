@@ -1,5 +1,6 @@
 import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
 import type { Notice, ReservationJson } from '../swarm/port.ts';
+import { shownOutcome } from '../tasks/attempt-outcome.ts';
 import type { TaskEvent } from '../tasks/change.ts';
 import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/decision.ts';
 import { whyUngrantable } from '../tasks/denial.ts';
@@ -133,6 +134,7 @@ export async function openedTask(task: TaskDetail, card: Card, repository: strin
 const OUTCOME_LABELS = {
   completed: 'completed by',
   failed: 'failed on',
+  parked: 'parked by',
   released: 'released by',
   lost: 'lease lost by',
   cancelled: 'cancelled on',
@@ -142,12 +144,18 @@ const OUTCOME_LABELS = {
 /** Lists the events of a task. The `index` of an event is its log index, or the fence of its attempt. */
 function historyOf(task: TaskDetail): OpenedTask['history'] {
   const { endedAt, finishedIndex, history = [], merged, state, submittedAt, submittedIndex } = task;
-  const steps = history.flatMap(({ agent, code, endedAt: until, fence, outcome, startedAt }, at) => [
-    ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
-    ...(until === null || outcome === null
-      ? []
-      : [{ at: until, index: fence, text: `${OUTCOME_LABELS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` }]),
-  ]);
+  const steps = history.flatMap((attempt, at) => {
+    const { agent, code, endedAt: until, fence, startedAt } = attempt;
+    const outcome = shownOutcome(attempt);
+    return [
+      ...(startedAt === null ? [] : [{ at: startedAt, index: fence, text: `attempt ${at + 1} started by ${agent}` }]),
+      ...(until === null || outcome === null
+        ? []
+        : [
+            { at: until, index: fence, text: `${OUTCOME_LABELS[outcome]} ${agent}${code === null ? '' : `: ${code}`}` },
+          ]),
+    ];
+  });
   const isOver = isFinished(state) && endedAt !== null && finishedIndex !== null;
   return [
     ...(submittedAt === undefined ? [] : [{ at: submittedAt, index: submittedIndex, text: 'submitted' }]),

@@ -2,6 +2,7 @@ import { elapsed } from '../../protocol/duration.ts';
 import { type CostRow, costRows, totalOf } from '../../runs/cost-rows.ts';
 import { finalState, type RunReport, summaryOf } from '../../runs/report.ts';
 import { dayOf, momentOf } from '../../shell/local-time.ts';
+import { shownOutcome } from '../../tasks/attempt-outcome.ts';
 import { allCompleted } from '../../tasks/completion.ts';
 import { endingLines } from '../../tasks/evidence-text.ts';
 import { spendingOf } from '../../tasks/spending.ts';
@@ -60,7 +61,7 @@ header ul { margin: .25rem 0; padding-left: 1.25rem; }
 .inside { fill: var(--back); font-size: 11px; }
 .completed { fill: var(--good); }
 .failed { fill: var(--bad); }
-.over-budget, .released, .cancelled { fill: var(--wait); }
+.over-budget, .parked, .released, .cancelled { fill: var(--wait); }
 .lost { fill: var(--muted); }
 .waiting { fill: var(--line); }
 .when { width: 16rem; }
@@ -174,7 +175,7 @@ const LEGEND = (
   [
     ['completed', 'completed'],
     ['failed', 'failed'],
-    ['released', 'released'],
+    ['released', 'parked or released'],
     ['lost', 'worker lost'],
     ['waiting', 'waiting'],
   ] as const
@@ -195,13 +196,14 @@ function shortened(name: string): string {
   return name.length <= maxLength ? name : `${name.slice(0, maxLength - 1)}…`;
 }
 
-function classOf({ outcome }: AttemptJson): string {
-  return outcome ?? 'waiting';
+function classOf(attempt: AttemptJson): string {
+  return shownOutcome(attempt) ?? 'waiting';
 }
 
-function attemptText({ id }: TaskJson, { agent, endedAt, outcome, startedAt }: AttemptJson): string {
+function attemptText({ id }: TaskJson, attempt: AttemptJson): string {
+  const { agent, endedAt, startedAt } = attempt;
   const time = startedAt === null || endedAt === null ? '' : `, ${elapsed(endedAt - startedAt)}`;
-  return `${id}: ${outcome ?? 'interrupted'} by ${agent}${time}`;
+  return `${id}: ${shownOutcome(attempt) ?? 'interrupted'} by ${agent}${time}`;
 }
 
 function round(value: number): string {

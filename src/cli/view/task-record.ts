@@ -1,6 +1,7 @@
 import { elapsed } from '../../protocol/duration.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { archiveText } from '../../tasks/archived-files.ts';
+import { type ShownOutcome, shownOutcome } from '../../tasks/attempt-outcome.ts';
 import { evidenceLines } from '../../tasks/evidence-text.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { costText, microsOf, usdText } from '../../tasks/usage.ts';
@@ -29,7 +30,7 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY): 
     ['depends on', task.dependsOn.join(' ') || '-'],
     ['agent', task.agent ?? '-'],
     ['fence', String(task.fence ?? '-')],
-    ['attempts', `${task.attempts} (${task.failures} failed, ${task.losses} lost)`],
+    ['attempts', attemptsText(task)],
     ['exit code', String(task.exitCode ?? '-')],
     ...workFacts(task),
     ...mergeFacts(task),
@@ -50,12 +51,20 @@ export function recordLines(task: TaskDetail, most = Number.POSITIVE_INFINITY): 
   ];
 }
 
+/** `3 (1 failed, 0 lost, 1 parked)`. If the history lacks attempts, it has the task's counters since the last retry. */
+function attemptsText({ attempts, failures, history = [], losses }: TaskDetail): string {
+  if (history.length < attempts) return `${attempts} (${failures} failed, ${losses} lost)`;
+  const count = (outcome: ShownOutcome): number => history.filter((one) => shownOutcome(one) === outcome).length;
+  const parked = count('parked') === 0 ? '' : `, ${count('parked')} parked`;
+  return `${attempts} (${count('failed')} failed, ${count('lost')} lost${parked})`;
+}
+
 /** Nothing for a single one, which the facts describe. */
 function attemptLines({ history = [] }: TaskDetail): readonly string[] {
   if (history.length < 2) return [];
   return history.map(({ agent, code, endedAt, outcome, startedAt, usage }) => {
     const time = startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)];
-    const words = [outcome ?? 'running', ...(code === null ? [] : [code]), ...time];
+    const words = [shownOutcome({ code, outcome }) ?? 'running', ...(code === null ? [] : [code]), ...time];
     return [plain(agent), ...words, ...(usage === null ? [] : [costText(usage)])].join(', ');
   });
 }

@@ -1,6 +1,7 @@
 import { elapsed } from '../../protocol/duration.ts';
 import type { AttemptTranscript, TaskTranscript } from '../../runs/transcript.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
+import { shownOutcome } from '../../tasks/attempt-outcome.ts';
 import { costText } from '../../tasks/usage.ts';
 
 type Entry = AttemptTranscript['entries'][number];
@@ -23,10 +24,10 @@ export function transcriptLines({ attempts, state, taskId }: TaskTranscript): re
 }
 
 function attemptLines(attempt: AttemptTranscript): readonly string[] {
-  const { agent, code, endedAt, entries, outcome, startedAt, usage } = attempt;
+  const { agent, code, endedAt, entries, startedAt, usage } = attempt;
   const facts = [
     plain(agent),
-    outcome ?? 'running',
+    shownOutcome(attempt) ?? 'running',
     ...(code === null ? [] : [plain(code)]),
     ...(startedAt === null || endedAt === null ? [] : [elapsed(endedAt - startedAt)]),
     ...(usage === null ? [] : [costText(usage)]),

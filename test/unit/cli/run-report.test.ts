@@ -58,6 +58,20 @@ test('the record of a task that was tried again has every attempt', () => {
   expect(linesOf([last])).not.toContain('\nattempts\n');
 });
 
+test('an attempt that waits for a decision is shown and counted as parked', () => {
+  const attempt = { fence: 1, agent: 'n1', outcome: 'failed', startedAt: 0, endedAt: 1_000, usage: null } as const;
+  const history = ['QUESTION', 'NEEDS_APPROVAL', 'OVERLOADED'].map((code) => ({ ...attempt, code }));
+  const limits = { timeoutMs: null, model: null, maxTurns: null, maxTokens: null, maxCostUsd: null, worktree: null };
+  const task = { ...TASK, ...limits, prompt: 'Pack.', run: null, attempts: 3, history };
+  expect(recordLines(task).filter((line) => /^attempts |^ {2}n1/.test(line))).toEqual([
+    'attempts   3 (1 failed, 0 lost, 2 parked)',
+    '  n1, parked, QUESTION, 1.0s',
+    '  n1, parked, NEEDS_APPROVAL, 1.0s',
+    '  n1, failed, OVERLOADED, 1.0s',
+  ]);
+  expect(recordLines({ ...task, attempts: 40, failures: 2 })).toContain('attempts   40 (2 failed, 0 lost)');
+});
+
 describe('the report', () => {
   const run = {
     run: RUN,
