@@ -1,6 +1,8 @@
 import { posix } from 'node:path';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { lineOfWords } from './finding.ts';
+import { findWeakenedTestMains } from './go-main.ts';
+import { findExcludedGoTests } from './go-tests.ts';
 import { countedFiles, invocationOf, roleOf } from './programs.ts';
 import { findOutcomeHooks, findRunnerSettings } from './runner-settings.ts';
 import { findWeakenedSteps, type Steps } from './scripts.ts';
@@ -49,7 +51,12 @@ export async function compareChecks(comparison: Comparison, verification: Verifi
     ...(mayRun(steps.was, 'pytest') ? await findOutcomeHooks(comparison) : []),
     ...(await findSuppressions(sources)),
   ];
-  return [...limited('tests', await findWeakenedTests(sources, isCounted)), ...limited('checks', checks)];
+  const tests = [
+    ...(await findWeakenedTests(sources, isCounted)),
+    ...(await findExcludedGoTests(sources, isCounted)),
+    ...(await findWeakenedTestMains(comparison, isCounted)),
+  ];
+  return [...limited('tests', tests), ...limited('checks', checks)];
 }
 
 function runs(runner: string): (step: Step) => boolean {
