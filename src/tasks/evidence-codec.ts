@@ -10,7 +10,10 @@ export const agentResult = record<evidence.AgentResult>(
   { testChanges: text },
 );
 
-export const testCounts = record<evidence.TestCounts>({ passed: natural, failed: natural, skipped: natural });
+export const testCounts = record<evidence.TestCounts>(
+  { passed: natural, failed: natural, skipped: natural },
+  { packages: positive },
+);
 
 const holds = list(record<evidence.Hold>({ kind: oneOf(...HOLD_KINDS), text }));
 

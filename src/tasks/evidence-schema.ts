@@ -40,7 +40,12 @@ export const deniedCommands = firstOf(paragraph);
 
 export const ungrantable = firstOf(z.strictObject({ command: paragraph, cause: line }));
 
-export const testCounts = z.strictObject({ passed: count, failed: count, skipped: count });
+export const testCounts = z.strictObject({
+  passed: count,
+  failed: count,
+  skipped: count,
+  packages: z.int().positive().exactOptional(),
+});
 
 const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));
 

@@ -60,11 +60,13 @@ function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
     const { count = 0, first = last, largest = 1 } = groups.get(key) ?? {};
     groups.set(key, { first, last, count: count + 1, largest: Math.max(largest, last.batchSize) });
   }
-  return [...groups.values()].map(({ count, first, largest, last }) => ({
+  const all = [...groups.values()];
+  const hinted = all.findIndex(({ last }) => last.tests?.packages !== undefined);
+  return all.map(({ count, first, largest, last }, at) => ({
     command: last.command,
     tree: last.tree,
     tasks: tasksText(count) + (largest > 1 ? ` in batches of up to ${largest}` : ''),
-    tests: testsText(last.tests, first.parentTests),
+    tests: testsText(last.tests, first.parentTests) + (at === hinted ? '; go test -v counts single tests' : ''),
   }));
 }
 

@@ -116,9 +116,14 @@ export function testsText(tests: TestCounts | undefined, before: TestCounts | un
   return `${countsText(tests)} (before: ${before === undefined ? 'not counted' : countsText(before)})`;
 }
 
-function countsText({ failed, passed, skipped }: TestCounts): string {
+/** `12 passed, 1 skipped`, `1 package passed` or `12 tests and 2 packages passed` */
+function countsText({ failed, packages = 0, passed, skipped }: TestCounts): string {
+  const units = Object.entries({ test: passed - packages, package: packages })
+    .filter(([, count]) => count > 0)
+    .map(([unit, count]) => `${count} ${unit}${count === 1 ? '' : 's'}`);
   const others = Object.entries({ failed, skipped }).filter(([, count]) => count > 0);
-  return [`${passed} passed`, ...others.map(([name, count]) => `${count} ${name}`)].join(', ');
+  const subject = packages === 0 ? passed : units.join(' and ');
+  return [`${subject} passed`, ...others.map(([name, count]) => `${count} ${name}`)].join(', ');
 }
 
 function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {

@@ -24,6 +24,8 @@ export interface TestCounts {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** How many of `passed` are whole packages, as `go test` reports them without `-v`. Absent if none is. */
+  readonly packages?: number;
 }
 
 /** The run of `verify` that allowed a task to be merged. */

@@ -27,7 +27,12 @@ const fileSchema = z.object({
       subject: z.string(),
       tests: z
         .object({
-          counts: z.object({ passed: count, failed: count, skipped: count }),
+          counts: z.object({
+            passed: count,
+            failed: count,
+            skipped: count,
+            packages: z.int().positive().exactOptional(),
+          }),
           runners: names,
           names: z.object({ passed: names, failed: names, skipped: names }).exactOptional(),
           isNamed: z.boolean(),

@@ -47,7 +47,7 @@ export class GoFormat implements Format {
     this.#isRunning = false;
     if (verdict === 'ok' && totalOf(tests.counts) === 0 && !line.includes('[no tests to run]')) {
       tests.add('passed', name);
-      this.#context.emit('go test (packages)', tests);
+      this.#context.emit('go test (packages)', { counts: { ...tests.counts, packages: 1 }, tests: tests.tests });
     } else this.#finish(name, tests, verdict === 'FAIL' ? 'failed' : 'passed');
   }
 

@@ -2,7 +2,7 @@
 
 import type { TestCounts } from '../../tasks/evidence.ts';
 
-export type TestStatus = keyof TestCounts;
+export type TestStatus = Exclude<keyof TestCounts, 'packages'>;
 
 const STATUSES: readonly TestStatus[] = ['passed', 'failed', 'skipped'];
 
@@ -77,10 +77,12 @@ export class Totals {
   readonly #tally = new Tally();
   readonly #runners = new Set<string>();
   readonly #emptyRunners = new Set<string>();
+  #packages = 0;
 
   /** `scope`: the package that qualifies the names, or empty. */
   add(runner: string, run: TestRun, scope = ''): void {
     (totalOf(run.counts) > 0 ? this.#runners : this.#emptyRunners).add(runner);
+    this.#packages += run.counts.packages ?? 0;
     this.#tally.addAll(run, scope === '' ? '' : scope + SEPARATOR);
   }
 
@@ -92,6 +94,12 @@ export class Totals {
     const named = (wanted: TestStatus) => tests.filter(({ status }) => status === wanted).map(({ name }) => name);
     const names = { passed: named('passed'), failed: named('failed'), skipped: named('skipped') };
     const isNamed = names.passed.length === counts.passed;
-    return { counts: { ...counts }, runners, isNamed, ...(tests.length > 0 && { names }) };
+    const packages = this.#packages;
+    return {
+      counts: { ...counts, ...(packages > 0 && { packages }) },
+      runners,
+      isNamed,
+      ...(tests.length > 0 && { names }),
+    };
   }
 }

@@ -157,3 +157,15 @@ test('a model gets the test counts, and a bounded list of what is notable', () =
   expect(plain?.evidence).toEqual(['tests: 12 passed, 1 skipped (before: 10 passed)']);
   expect(notable?.evidence?.join().length).toBeLessThan(1_000);
 });
+
+test('Go packages are not shown as tests, and the report says once how to count those', () => {
+  const counted = (command: string, passed: number, packages: number) =>
+    mergedTask(command, {
+      verification: { ...UNCOUNTED, command, tests: { passed, failed: 0, skipped: 0, packages } },
+    });
+  const [go, mixed] = [counted('go test', 1, 1), counted('make', 14, 2)];
+  expect(linesOf(go)).toContainEqual(expect.stringMatching(/^tests +1 package passed \(before: not counted\)$/));
+  const report = reportOf([go, mixed]).join('\n');
+  expect(report).toContain('12 tests and 2 packages passed');
+  expect(report.match(/go test -v counts single tests/g)).toHaveLength(1);
+});

@@ -6,14 +6,17 @@ const NAMES = readdirSync(OUTPUT)
   .map((file) => file.replace(/\.txt$/, ''))
   .filter((name) => !name.startsWith('report-'));
 
-/** Passed, failed and skipped tests of the projects in projects.sh. The first pattern that matches a recording applies. */
+/**
+ * Passed, failed and skipped tests of the projects in projects.sh, and how many of the passed ones are packages. The first
+ * pattern that matches a recording applies.
+ */
 const COUNTS: readonly (readonly [RegExp, string])[] = [
   [/-no-files$|-blank-file$|^npm-(?:init|no-script)$|-collect-only$/, '0 0 0'],
   [/^(?:node20|vitest|jest)-filtered$/, '0 0 4'],
   [/-filtered$/, '0 0 0'],
   [/-build-failed$/, '0 1 0'],
-  [/^go(?:-cached)?$/, '2 0 0'],
-  [/^go-failed$/, '1 2 0'],
+  [/^go(?:-cached)?$/, '2 0 0 2'],
+  [/^go-failed$/, '1 2 0 1'],
   [/^go-.*-failed$/, '2 2 1'],
   [/^go-.*-skipped$/, '0 0 5'],
   [/^go-/, '4 0 1'],
@@ -79,7 +82,7 @@ describe('recorded output', () => {
 
   test('the counts of any two runners in a row add up', () => {
     const runs = NAMES.filter((name) => !/noise|colour|skipped|filtered|blank|^npm-|^pnpm|^turbo/.test(name));
-    const read = (output: string) => Object.values<number>({ ...resultsOf(output)?.counts });
+    const read = (output: string) => Object.values<number>({ packages: 0, ...resultsOf(output)?.counts });
     const all = runs.map((name) => ({ name, output: recorded(name), counts: read(recorded(name)) }));
     const wrong = all.flatMap((a) =>
       all
