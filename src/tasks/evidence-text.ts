@@ -117,7 +117,7 @@ export function testsText(tests: TestCounts | undefined, before: TestCounts | un
 }
 
 /** `12 passed, 1 skipped`, `1 package passed` or `12 tests and 2 packages passed` */
-function countsText({ failed, packages = 0, passed, skipped }: TestCounts): string {
+export function countsText({ failed, packages = 0, passed, skipped }: TestCounts): string {
   const units = Object.entries({ test: passed - packages, package: packages })
     .filter(([, count]) => count > 0)
     .map(([unit, count]) => `${count} ${unit}${count === 1 ? '' : 's'}`);

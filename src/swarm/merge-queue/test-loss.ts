@@ -2,6 +2,7 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TestCounts } from '../../tasks/evidence.ts';
+import { countsText } from '../../tasks/evidence-text.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip } from '../../tasks/text.ts';
@@ -152,10 +153,6 @@ function summaryOf({ kind }: Loss, { candidate, parent }: Compared): string {
   const before = parent === undefined ? '' : ` (before: ${countsText(parent)})`;
   if (candidate === undefined) return `verify no longer reports any tests${before}`;
   return `${kind === 'nothing-passes' ? 'no test passes' : 'tests were lost'}: ${countsText(candidate)}${before}`;
-}
-
-function countsText({ failed, passed, skipped }: TestCounts): string {
-  return `${passed} passed${failed > 0 ? `, ${failed} failed` : ''}${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
 function hintAt(withheld: readonly string[]): string {
