@@ -70,6 +70,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
   'coder.md': [
     'a7161a65338aa8bb17287027f8c471d43640c49118c0e29dba2420068657b556',
     'a1b1ba82c9e82848f2c68a04e568e70efb1ad944bd1b268da304687075200305',
+    '6ae48f93855a72ea24bcfe5cce1e22e2d7622b1561218b6f4956d6cab6252a5b',
   ],
   'crdt-synchronizer.md': [
     '28a594b7077f969997fab34fefe5cd821de10d51a5ee4f814c7da2097adb9a0c',
@@ -95,6 +96,7 @@ export const RELEASED_AGENTS: Readonly<Record<string, readonly string[]>> = {
     '91d1b8dcf924f9b1d518875e101bb723ef43bac96bd66b1ab6da13503c84c4e3',
     '2585b3ef627bc4248c978b9649915048cb60fe1efd0a1dea569f05e3c95e510f',
     'ae3455f58f4959d3180c53d157b9b1feab342ee6191bd2aa87073201318c040e',
+    '713d03cedf06d40b062ccd4036abe3c133ac6dfa55dbe8502678474a9e4bcd17',
   ],
   'reviewer.md': ['eddd302c4b8f6f4d9c341fc2c230c06acd8aa608c647456192e2657f60254db7'],
   'security-manager.md': [
