@@ -30,7 +30,7 @@ const SUMMARIES: readonly (readonly [runner: string, summary: RegExp])[] = [
     'phpunit',
     /^Tests: (?<total>\d+), Assertions: \d+(?:, Errors: (?<failed>\d+))?(?:, Failures: (?<failed2>\d+))?(?:, (?!Skipped|Incomplete)[A-Za-z ]+: \d+)*(?:, Skipped: (?<skipped>\d+))?(?:, Incomplete: (?<skipped2>\d+))?[,.]/,
   ],
-  // The line of each class goes on with its duration.
+  // The line of each class continues with its duration.
   [
     'maven',
     /^Tests run: (?<total>\d+), Failures: (?<failed>\d+), Errors: (?<failed2>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,

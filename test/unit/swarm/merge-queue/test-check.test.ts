@@ -12,10 +12,13 @@ import { WorktreeSwarm } from '../worker/worktree-swarm.ts';
 
 type Files = Readonly<Record<string, string>>;
 
-/** Runs a test for each line of `cases`. */
+/** Runs a test for each line of `cases`. That of the line `random` has another name in each run. */
 const SUITE = `const { test } = require('node:test');
-for (const line of require('node:fs').readFileSync('cases', 'utf8').split('\\n').filter(Boolean)) {
-  const name = line === 'random' ? Math.random().toString(36).replace(/\\d/g, '') : line;
+const fs = require('node:fs');
+const counter = process.env.HOME + '/name';
+fs.appendFileSync(counter, 'x');
+for (const line of fs.readFileSync('cases', 'utf8').split('\\n').filter(Boolean)) {
+  const name = line === 'random' ? fs.readFileSync(counter, 'utf8') : line;
   test(name, { skip: line === 'db' && !process.env.DATABASE_URL }, () => {});
 }
 `;
