@@ -50,7 +50,9 @@ describe('the scripts of package.json', () => {
   });
 
   test('are all in .ci/run', () => {
-    const run = [...readFileSync('.ci/run', 'utf8').matchAll(/^\s*run_tests (\S+) \d+$/gm)].map(([, name]) => name);
+    const run = [...readFileSync('.ci/run', 'utf8').matchAll(/^\s*run_(?:tests|suite) (\S+) \d+\b/gm)].map(
+      ([, name]) => name,
+    );
     expect(new Set(run)).toEqual(new Set([...testScripts, 'test:old-git']));
   });
 });
