@@ -1,6 +1,7 @@
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
+import { listCheckouts } from './checkouts.ts';
 import { lockError } from './infrastructure.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { uncommittedFiles } from './marks.ts';
@@ -139,9 +140,7 @@ async function changedAmong(
 
 /** The directory in which a branch is checked out. */
 async function checkoutOf(place: Repository, branch: string): Promise<string | undefined> {
-  const { stdout } = await gitAt(place, ['worktree', 'list', '--porcelain']);
-  const entry = stdout.split('\n\n').find((lines) => lines.split('\n').includes(`branch refs/heads/${branch}`));
-  return entry === undefined ? undefined : /^worktree (.+)$/m.exec(entry)?.[1];
+  return (await listCheckouts(place)).find((checkout) => checkout.branch === branch)?.path;
 }
 
 /** Moves `result` to `base` where that has all of its work, so that later tasks do not begin with outdated files. */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
-import { ifMissing } from '../protocol/errors.ts';
+import { ifMissing, ifSwarmError } from '../protocol/errors.ts';
 import { parseStored } from '../protocol/stored-format.ts';
 import { rename, writeFile } from '../shell/files.ts';
 import { machineFolder } from './locks.ts';
@@ -111,6 +111,23 @@ export async function readRecord(folder: string): Promise<WorktreeRecord | undef
   const text = await readFile(path, 'utf8').catch(ifMissing);
   if (text === undefined) return undefined;
   return checked(recordSchema, parseStored(path, text), `${path} is corrupt; delete it`, 'DATA_DAMAGED');
+}
+
+/** The paths of the worktrees of all runs. A damaged record is skipped. */
+export async function recordedPaths(repository: string): Promise<ReadonlySet<string>> {
+  const paths = new Set<string>();
+  for (const run of await directoriesIn(recordsOf(repository))) {
+    for (const directory of await directoriesIn(run)) {
+      const record = await readRecord(directory).catch(ifSwarmError);
+      if (record !== undefined) paths.add(record.path);
+    }
+  }
+  return paths;
+}
+
+async function directoriesIn(parent: string): Promise<readonly string[]> {
+  const entries = (await readdir(parent, { withFileTypes: true }).catch(ifMissing)) ?? [];
+  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(parent, name));
 }
 
 /** Replaces the file atomically. The caller must hold the directory's lock. */
