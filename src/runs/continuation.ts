@@ -12,6 +12,7 @@ import { parseCommand } from '../tasks/schema.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { hasLandedIn } from '../workspace/later-base.ts';
 import { commitOf, resultBranch, resultTip } from '../workspace/place.ts';
+import { usableRoot } from '../workspace/worktree-root.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
@@ -38,7 +39,7 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
   const { pullRequest, ...place } = worktrees ?? (await newPlace(context));
   const base = await baseAfter(run, { ...place, run: spec.worktree.run });
-  await checkRepository(place.repository, { base, worktrees: place.root });
+  await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
   return {
     ...planned,

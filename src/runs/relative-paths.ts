@@ -1,4 +1,5 @@
 /** Shortens the absolute paths in what an agent has said or done. */
+import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '../workspace/directory-names.ts';
 import { refName } from '../workspace/place.ts';
 
 export interface TaskPlace {
@@ -22,14 +23,19 @@ const MAX_ROOT_CHARS = 256;
  * the root may contain spaces.
  */
 export function relativeTo({ mayShareCheckout, repository, run, taskId }: TaskPlace): (text: string) => string {
-  const own = String.raw`/${literal(refName(run))}/(?:${literal(refName(taskId))}|merge\d*\+)`;
+  const own = `/(?:${namesOf(run)})/(?:${namesOf(taskId)}|${MERGE_DIRECTORY_PATTERN})`;
   const directories = [
     ...(repository !== undefined && mayShareCheckout ? [literal(repository)] : []),
-    ...(repository === undefined ? [] : [literal(`${repository}.worktrees`) + own]),
+    ...(repository === undefined ? [] : possibleRoots(repository).map((root) => literal(root) + own)),
     String.raw`/[^\s"']{0,${MAX_ROOT_CHARS}}?${own}`,
   ];
   const pattern = new RegExp(String.raw`(?<=^|[\s"'\x60=(])(?:file://)?(?:${directories.join('|')})${BOUNDARY}`, 'g');
   return (text) => text.replace(pattern, (_, slash?: string) => (slash === undefined ? '.' : ''));
+}
+
+/** The second name is that of releases before 0.4.0. */
+function namesOf(id: string): string {
+  return [directoryName(id), refName(id)].map(literal).join('|');
 }
 
 function literal(text: string): string {

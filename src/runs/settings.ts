@@ -10,6 +10,8 @@ import { fromStored, parseRoster, type Roster, toStored } from '../swarm/data-di
 import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { SANDBOX_MODES } from '../tasks/sandbox.ts';
+import { possibleRoots } from '../workspace/directory-names.ts';
+import { defaultRoot } from '../workspace/worktree-root.ts';
 
 const changePolicy = z.exactOptional(z.enum(['allow', 'hold']));
 const name = z.exactOptional(z.string());
@@ -102,7 +104,7 @@ export function settingsOf(project: Project, { id, key, settings }: RunJson): Ru
   const [before, now] = [dirname(dirname(storedIn)), dirname(dirname(project.runs))];
   if (before === now || !isWithin(before, stored.repository)) return { ...rest, roster, worktrees: stored };
   const repository = join(now, relative(before, stored.repository));
-  const root = stored.root === `${stored.repository}.worktrees` ? `${repository}.worktrees` : stored.root;
+  const root = possibleRoots(stored.repository).includes(stored.root) ? defaultRoot(repository) : stored.root;
   return { ...rest, roster: { ...roster, worktrees: root }, worktrees: { ...stored, repository, root } };
 }
 

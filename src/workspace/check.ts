@@ -3,12 +3,15 @@ import { statfs } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
+import { canonical } from '../sandbox/paths.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
 import { checkFilters } from './filter-check.ts';
 import { factAbout } from './known-facts.ts';
-import { commitOf, gitAt, gitFolder, type RunPlace } from './place.ts';
+import { commitOf, gitAt, type RunPlace } from './place.ts';
 import { signingNote } from './signing.ts';
+import { isSparse } from './sparse-checkout.ts';
+import { checkOutsideCheckouts, usableRoot } from './worktree-root.ts';
 
 /** Has all options that are used here. */
 const OLDEST_GIT = [2, 25] as const;
@@ -16,7 +19,7 @@ const OLDEST_GIT = [2, 25] as const;
 export interface CheckOptions {
   /** Where the work begins: a branch, tag or commit. Default: `HEAD`. */
   readonly base?: string | undefined;
-  /** Folder for the worktrees. Default: `<repository>.worktrees` beside the repository. */
+  /** Directory for the worktrees. Default: `defaultRoot`. */
   readonly worktrees?: string | undefined;
   /** Worktrees that are needed at a time. Default: 1. */
   readonly count?: number;
@@ -37,6 +40,7 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
  * @throws SwarmError BAD_INPUT that says what is wrong and what to do; DISK_FULL.
  */
 export async function checkRepository(cwd: string, options: CheckOptions = {}): Promise<CheckedRepository> {
+  if (options.worktrees !== undefined) checkOutsideCheckouts(await findRepository(cwd), resolve(options.worktrees));
   const checked = await checkWorktrees(cwd, options);
   const { base, repository } = checked;
   // First, because a broken filter also fails `git status`.
@@ -46,12 +50,12 @@ export async function checkRepository(cwd: string, options: CheckOptions = {}): 
   return { ...checked, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
 
-/** As `checkRepository`, without the notes and the check of filters. */
+/** As `checkRepository` for a run that has started: no notes or check of filters, and `worktrees` is as in `usableRoot`. */
 export async function checkWorktrees(cwd: string, options: CheckOptions): Promise<Omit<CheckedRepository, 'notes'>> {
   checkVersion((await runGit(['--version'], { cwd })).stdout);
   const repository = await findRepository(cwd);
   const base = await baseCommit(repository, options.base);
-  const root = await checkRoot(repository, options);
+  const root = checkRoot(repository, options);
   const [raft] = await Promise.all([
     commitOf({ repository }, 'refs/heads/raft'),
     checkSpace({ repository, root }, base, options.count ?? 1),
@@ -69,7 +73,7 @@ export async function locateWorktrees(
   options: Pick<CheckOptions, 'worktrees'>,
 ): Promise<Pick<RunPlace, 'repository' | 'root'>> {
   const repository = await findRepository(cwd);
-  return { repository, root: await checkRoot(repository, options) };
+  return { repository, root: checkRoot(repository, options) };
 }
 
 function checkVersion(text: string): void {
@@ -120,17 +124,11 @@ async function resolveIn(repository: string, name: string): Promise<string | und
   return exitCode === 0 ? stdout.trim() : undefined;
 }
 
-async function checkRoot(repository: string, { worktrees }: CheckOptions): Promise<string> {
-  const wanted = resolve(worktrees ?? `${repository}.worktrees`);
-  const existing = existingPart(wanted);
-  const root = join(realpathSync.native(existing), wanted.slice(existing.length));
+function checkRoot(repository: string, { worktrees }: CheckOptions): string {
+  const root = canonical(usableRoot(repository, worktrees && resolve(worktrees)));
+  checkOutsideCheckouts(repository, root);
+  const existing = existingPart(root);
   const remedy = 'Specify another directory with --worktrees';
-  if (isWithin(repository, root) || isWithin(gitFolder(repository), root)) {
-    throw new SwarmError(
-      'BAD_INPUT',
-      `${root} is inside the repository ${repository}, so the worktrees would interfere with its tests and packages. ${remedy}`,
-    );
-  }
   try {
     accessSync(existing, constants.W_OK);
   } catch {
@@ -161,12 +159,16 @@ async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: st
 
 /** Bytes of all files of a commit; 0 for a partial clone, which would download them to know. */
 async function sizeOf(place: Pick<RunPlace, 'repository'>, commit: string): Promise<number> {
-  const partial = ['config', '--get-regexp', '^(extensions\\.partialclone|remote\\..*\\.promisor)$'];
-  if ((await gitAt(place, partial, { exitCodes: [1] })).exitCode === 0) return 0;
+  if (await hasPromisorRemote(place)) return 0;
   const { stdout } = await gitAt(place, ['ls-tree', '-r', '-l', '-z', '--full-tree', commit]);
   let bytes = 0;
   for (const [, size] of stdout.matchAll(/(?:^|\0)\d+ blob \S+ +(\d+)\t/g)) bytes += Number(size);
   return bytes;
+}
+
+async function hasPromisorRemote(place: Pick<RunPlace, 'repository'>): Promise<boolean> {
+  const args = ['config', '--get-regexp', '^(extensions\\.partialclone|remote\\..*\\.promisor)$'];
+  return (await gitAt(place, args, { exitCodes: [1] })).exitCode === 0;
 }
 
 async function notesOn(repository: string, base: string): Promise<readonly string[]> {
@@ -176,6 +178,12 @@ async function notesOn(repository: string, base: string): Promise<readonly strin
     notes.push(
       'Submodules are not checked out in worktrees. If a task needs them, add setup: git submodule update --init',
     );
+  }
+  if (await isSparse(repository)) {
+    const download = (await hasPromisorRemote({ repository }))
+      ? '. Git downloads those that this partial clone lacks'
+      : '';
+    notes.push(`Your checkout is sparse, but tasks and verify get all files of the repository${download}`);
   }
   const signing = await signingNote(repository, base);
   return signing === undefined ? notes : [...notes, signing];

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { ifCode, ifMissing, isSystemError, SwarmError } from '../protocol/errors.ts';
-import { rename, rm, rmdir } from '../shell/files.ts';
+import { rm } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
 import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
@@ -12,9 +12,8 @@ import { isMergeCheckout } from './merge-checkout.ts';
 import { gitAt, gitFolder, headRef, idOf, refName, resultBranch, taskBranch } from './place.ts';
 import { uncommittedWork } from './provenance.ts';
 import { isRegistered, readRecord, recordFile, recordsOf } from './record.ts';
-import { removeAll } from './remove-all.ts';
+import { removeCheckout } from './remove-checkout.ts';
 import { deleteRefs, foreignBranches, isPrivate, type Refs, readRunRefs } from './run-refs.ts';
-import { releaseSharedState } from './shared-state/guard.ts';
 import { taskOf } from './task-start.ts';
 import {
   type CommitState,
@@ -271,7 +270,7 @@ async function removeRun(repository: string, { entries, refs, run }: RunToClean)
 
 interface Leftovers {
   readonly run: string;
-  /** The names of its worktree folders, sorted. Includes those of which only a ref is left. */
+  /** The names of its records, sorted. Includes those of which only a ref is left. */
   readonly names: readonly string[];
   readonly refs: Refs;
 }
@@ -384,8 +383,7 @@ async function locate(repository: string, run: string, name: string): Promise<Lo
 
 /**
  * Archives the agent's files, then removes the folder of a worktree, what git knows of it, and its record: after a crash the
- * same call continues. The folder is renamed first, so that half of one is never taken for a whole one. It stays if
- * archiving fails, or something else is in its place.
+ * same call continues. It stays if archiving fails, or something else is in its place.
  */
 async function removeFolder(repository: string, record: string, ignored?: readonly string[]): Promise<Removal> {
   const known = await readRecord(record);
@@ -397,17 +395,7 @@ async function removeFolder(repository: string, record: string, ignored?: readon
   const hasWork = state === 'linked' && known.isReady && !isMergeCheckout(basename(record));
   const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
   if (removal.reason !== undefined) return removal;
-  if (state !== 'foreign') {
-    await releaseSharedState(repository, record);
-    const doomed = `${known.path}=removed`;
-    if (existsSync(doomed)) await removeAll([doomed]);
-    await rename(known.path, doomed).catch(ifMissing);
-    await gitAt({ repository }, ['worktree', 'remove', '--force', known.path], { exitCodes: [128] });
-    await removeAll([doomed]);
-    for (const around of [dirname(known.path), dirname(dirname(known.path))]) {
-      await rmdir(around).catch(ifCode('ENOENT', 'ENOTEMPTY', 'EEXIST'));
-    }
-  }
+  if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record });
   // The lock stays: another process may wait for it.
   const files = (await readdir(record)).filter((name) => !name.startsWith('lock')).map((name) => join(record, name));
   for (const file of [...files.filter((one) => one !== recordFile(record)), recordFile(record)]) {

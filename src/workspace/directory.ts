@@ -1,5 +1,5 @@
 /** The directory of a worktree in which a task's agent, `setup` and `verify` run. */
-import { existsSync, lstatSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { mkdirSync } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
@@ -51,7 +51,7 @@ export async function checkDirectory(
       .find((entry) => entry.endsWith(`\t${path}`))
       ?.slice(0, 6);
   };
-  if ((await modeOf(directory)) === TREE) return checkSparse(place, directory);
+  if ((await modeOf(directory)) === TREE) return undefined;
   for (const prefix of prefixesOf(directory)) {
     const mode = await modeOf(prefix);
     if (mode === undefined) break;
@@ -66,14 +66,6 @@ const KINDS: Readonly<Record<string, string>> = {
   '120000': 'a symbolic link; name the directory that it points to',
   '160000': 'a submodule; start the run inside it',
 };
-
-/** New worktrees get the sparse-checkout patterns of the checkout. */
-async function checkSparse({ repository }: Repository, directory: string): Promise<DirectoryError | undefined> {
-  if (existsSync(join(repository, directory)) || gitFolderOf(repository) === undefined) return undefined;
-  const { stdout } = await runGit(['config', '--bool', 'core.sparseCheckout'], { cwd: repository, exitCodes: [1] });
-  if (stdout.trim() !== 'true') return undefined;
-  return { cause: 'it is outside the sparse checkout; add it with "git sparse-checkout add"', isAbsent: false };
-}
 
 async function whyAbsent(
   { repository }: Repository,

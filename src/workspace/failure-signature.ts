@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { MERGE_DIRECTORY_PATTERN } from './directory-names.ts';
 
 /** A failed verification. */
 interface Failure {
@@ -42,7 +43,7 @@ function isSubset(lines: readonly string[], others: readonly string[]): boolean 
 const MAX_LINE_LENGTH = 400;
 
 /** The path of a checkout of the merge queue. */
-const CHECKOUT = /(?<![^\s'"(=])[^\s'"(=]*\/merge\d*(?:\+|%2B)/g;
+const CHECKOUT = new RegExp(String.raw`(?<![^\s'"(=])[^\s'"(=]*/${MERGE_DIRECTORY_PATTERN}`, 'g');
 
 /** The lines that may say something about a failure. */
 function linesOf(output: string): readonly string[] {

@@ -1,6 +1,4 @@
 /** Checks that the filters of a repository work in worktrees. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
@@ -76,11 +74,10 @@ function tryFilter(
   repository: string,
   { base, file }: { readonly base: string; readonly file: string },
 ): Promise<string | undefined> {
-  return withTrialCheckout(repository, { commit: base }, async (git, path) => {
+  return withTrialCheckout(repository, { commit: base }, async (git) => {
     const roundTrip = async (checkout: readonly string[]): Promise<string | undefined> => {
       let result = await git(checkout, TRIAL);
-      // A sparse checkout may not have the file.
-      if (result.exitCode === 0 && existsSync(join(path, file))) result = await git(['hash-object', '--', file], TRIAL);
+      if (result.exitCode === 0) result = await git(['hash-object', '--', file], TRIAL);
       return result.exitCode === 0 ? undefined : oneLine(result.output);
     };
     // `git hash-object` does not read them from the index.

@@ -2,7 +2,7 @@ import { ifCode } from '../protocol/errors.ts';
 import type { RunPlace, Worktree } from './place.ts';
 import { type OpenOptions, openFolder } from './worktree.ts';
 
-/** True for the directory name of a checkout of the merge queue. No task has such a name, as no id ends with `+`. */
+/** True for the record name of a checkout of the merge queue. No task has such a name, as no id ends with `+`. */
 export function isMergeCheckout(name: string): boolean {
   return /^merge\d*\+$/.test(name);
 }

@@ -52,7 +52,7 @@ export function taskBranch(run: string, taskId: string): string {
 }
 
 /**
- * An id as a part of a branch name and as the name of a folder: `Fix..x` is `+fix+2e.x`. No two ids get the same name,
+ * An id as a part of a branch name and as the name of a record: `Fix..x` is `+fix+2e.x`. No two ids get the same name,
  * also where upper and lower case are the same. Git refuses two dots in a row, dots at the ends, and `.lock` at the end.
  */
 export function refName(id: string): string {

@@ -37,6 +37,7 @@ import {
 import type { Refusal } from './refusal.ts';
 import { checkResolutions, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
+import { includeAllFiles } from './sparse-checkout.ts';
 import { stageWork } from './stage.ts';
 import { isAncestor, type LogEntry } from './task-start.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from './versions.ts';
@@ -73,6 +74,7 @@ export async function reconcile(
   }
   // The agent has exited, and may have been killed during a commit.
   await removeStaleLocks(worktree.place, worktree.path, worktree.branch);
+  await includeAllFiles(worktree);
   const [record, reflog, merging] = [
     await recordUnmerged(worktree),
     await readReflog(worktree),

@@ -96,7 +96,7 @@ export function recordsOf(repository: string): string {
   return join(gitFolder(repository), 'raft-manager', 'worktrees');
 }
 
-/** `name` is the name of the worktree's directory. */
+/** `name` is the `refName` of a task, or the internal id of a merge checkout. */
 export function recordFolder({ repository, run }: RunPlace, name: string): string {
   return join(recordsOf(repository), refName(run), name);
 }

@@ -56,7 +56,7 @@ async function restoreClientFiles(
     if (isAdded) await rm(join(checkout.path, path), { recursive: true, force: true });
   }
   const input = changes.flatMap(({ isAdded, path }) => (isAdded ? [] : path)).join('\0');
-  const restore = ['checkout', '--ignore-skip-worktree-bits', '--pathspec-from-file=-', '--pathspec-file-nul', base];
+  const restore = ['checkout', '--pathspec-from-file=-', '--pathspec-file-nul', base];
   if (input !== '') await gitIn(checkout, ['--literal-pathspecs', ...restore], { input, signal });
   return changes.map(({ path }) => path);
 }

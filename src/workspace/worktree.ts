@@ -6,6 +6,7 @@ import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
 import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
+import { directoryName } from './directory-names.ts';
 import { linkFilterKeys } from './filter-keys.ts';
 import { copyHooks } from './git-hooks.ts';
 import { copyIncluded } from './include.ts';
@@ -17,6 +18,7 @@ import {
   gitAt,
   gitFolder,
   gitIn,
+  idOf,
   type RunPlace,
   refName,
   resultBranch,
@@ -28,13 +30,17 @@ import {
   changeRecord,
   isRegistered,
   readRecord,
+  recordedPaths,
   recordFolder,
   takeSlot,
   type WorktreeRecord,
   writeRecord,
 } from './record.ts';
+import { removeCheckout } from './remove-checkout.ts';
 import { forgetGitConfig } from './shared-state/git-wrapper.ts';
+import { includeAllFiles } from './sparse-checkout.ts';
 import { refreshUnchanged } from './unchanged-files.ts';
+import { checkOutsideCheckouts, usableRoot } from './worktree-root.ts';
 
 /** The worktree of one task, on a dedicated branch. */
 export interface TaskWorktree extends Worktree {
@@ -59,7 +65,7 @@ const BUSY_TIMEOUT_MS = 60_000;
 /** Enough to check out a very large repository on a slow disk. */
 const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
 
-/** Directory in which tasks are merged. No id has this name, because none ends with `+`. */
+/** Internal id and record of the first merge checkout. No id of a task ends with `+`. */
 export const MERGE_FOLDER = 'merge+';
 
 /**
@@ -82,7 +88,7 @@ export async function openWorktree(
 }
 
 interface Target extends Pick<OpenTaskOptions, 'onLocked'> {
-  /** Name of its directory. */
+  /** Name of its record. */
   readonly name: string;
   /** Undefined for a detached HEAD. */
   readonly branch: string | undefined;
@@ -101,12 +107,12 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     await target.onLocked?.();
     const known = await readRecord(record);
     const isOwn = known !== undefined && (await isRegistered(record, known));
-    const { path, state } = await locate(place, target.name, isOwn ? known.path : undefined);
+    const { path, state } = await locate(place, target, known && { path: known.path, isOwn });
     if (state === 'cut-off') await reconnect(place, target, path);
     const isReadyThere = state !== 'missing' && known?.isReady !== false;
     const found = { path, record, isThere: state !== 'missing', isReady: isReadyThere };
     const { slot, isReady, isMerging } =
-      isOwn && state !== 'missing'
+      isOwn && state !== 'missing' && path === known.path
         ? known
         : await register(place, target, { ...found, known: isOwn ? known : undefined });
     const worktree = { place, path, slot, record, release };
@@ -115,7 +121,10 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
     await linkFilterKeys(place.repository, path);
     if (isMerging) await undoMerge(worktree, target);
     // A checkout of the merge queue is emptied before each use.
-    if (target.branch !== undefined) await recoverProvenance(worktree);
+    if (target.branch !== undefined) {
+      await includeAllFiles(worktree);
+      await recoverProvenance(worktree);
+    }
     await changeRecord(record, { openedAt: Date.now(), isMerging: false });
     return { ...worktree, isNew: false, missing: [] };
   } catch (error) {
@@ -136,21 +145,45 @@ async function undoMerge(worktree: Worktree, { branch, signal }: Target): Promis
  */
 type FolderState = 'missing' | 'linked' | 'cut-off' | 'foreign';
 
-async function locate(
-  place: RunPlace,
-  name: string,
-  known: string | undefined,
-): Promise<{ readonly path: string; readonly state: FolderState }> {
-  const usual = join(place.root, refName(place.run), name);
-  for (const path of new Set([known ?? usual, usual])) {
+interface Location {
+  readonly path: string;
+  readonly state: FolderState;
+}
+
+/**
+ * Finds the directory of a worktree, or the place for a new one. That of a task stays where an earlier release or another
+ * root has put it. A checkout without a branch has no work, and is replaced.
+ */
+async function locate(place: RunPlace, { branch, name }: Target, stored: StoredPath | undefined): Promise<Location> {
+  const { repository, root, run } = place;
+  const inspect = async (path: string): Promise<Location> => {
     await finishMove(path);
-    const state = stateOf(path, gitFolder(place.repository), known === path);
-    if (state !== 'foreign') return { path, state };
+    return { path, state: stateOf(path, gitFolder(repository), stored?.isOwn === true && stored.path === path) };
+  };
+  const usual = join(usableRoot(repository, root), directoryName(run), directoryName(idOf(name)));
+  // Before 0.4.0, a directory had the name of its record.
+  const earlier = await inspect(stored?.isOwn ? stored.path : join(root, refName(run), name));
+  const isOfAnother = async ({ path, state }: Location): Promise<boolean> =>
+    state === 'foreign' ||
+    (state !== 'missing' && path !== stored?.path && (await recordedPaths(repository)).has(path));
+  const isOurs = !(await isOfAnother(earlier));
+  if (isOurs && earlier.state !== 'missing' && branch !== undefined) return earlier;
+  checkOutsideCheckouts(repository, dirname(usual));
+  if (isOurs && earlier.path !== usual && earlier.path === stored?.path) {
+    await removeCheckout(repository, { path: earlier.path, record: recordFolder(place, name) });
   }
+  const location = await inspect(usual);
+  if (!(await isOfAnother(location))) return location;
   throw new SwarmError(
     'BAD_INPUT',
-    `${usual} already exists and is not a worktree of ${place.repository}; move or remove it`,
+    `${usual} already exists and is not a worktree of ${repository} for this task; move or remove it`,
   );
+}
+
+/** The path in a worktree's record. `isOwn`: see `isRegistered`. */
+interface StoredPath {
+  readonly path: string;
+  readonly isOwn: boolean;
 }
 
 /** `isKnown`: this machine has a record of it. */
@@ -232,6 +265,7 @@ export async function populate(
   await removeStaleLocks(place, path, undefined);
   await linkFilterKeys(place.repository, path);
   forgetGitConfig(worktree);
+  await includeAllFiles(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await include(worktree, signal);
@@ -251,7 +285,7 @@ function include(worktree: Worktree, signal: AbortSignal | undefined): Promise<r
 /** Removes the lock files of a killed git process. No other process uses this worktree. */
 export async function removeStaleLocks(place: RunPlace, path: string, branch: string | undefined): Promise<void> {
   const own = gitFolderOf(path) ?? path;
-  const locks = [join(own, 'index.lock'), join(own, 'HEAD.lock')];
+  const locks = ['index', 'HEAD', 'config.worktree'].map((name) => join(own, `${name}.lock`));
   if (branch !== undefined) locks.push(join(gitFolder(place.repository), 'refs', 'heads', `${branch}.lock`));
   for (const lock of locks) await rm(lock, { force: true });
 }

@@ -41,7 +41,7 @@ const GIT = `
 case "$PWD: $* " in
   */target:*' commit '*) step commit ;;
   */target:*' diff-tree -r --patch '*) "$GIT" "$@"; status=$?; step enqueue; exit $status ;;
-  */merge*+:*' commit-tree '* | */merge*+:*' cherry-pick '*) step stack ;;
+  */merge*--raft:*' commit-tree '* | */merge*--raft:*' cherry-pick '*) step stack ;;
   *' merge --quiet --ff-only '*) before=landing after=landed ;;
   *' update-ref '*' --stdin '*)
     input=$(cat)
@@ -63,7 +63,7 @@ record_refs
 step "$after"
 exit $status`;
 
-const SETUP = `case "$PWD: $TASK_IDS " in */merge*+:*' target '*) step setup ;; esac`;
+const SETUP = `case "$PWD: $TASK_IDS " in */merge*--raft:*' target '*) step setup ;; esac`;
 
 /** `left` and `right` pass alone and fail together, until one of them is fixed. Nothing is verified before `open` exists. */
 const VERIFY = `

@@ -17,7 +17,12 @@ test.each([
   { why: 'no argument', line: '→ TodoWrite', text: 'Updating its to-do list' },
   { why: 'a tool of an MCP server', line: '→ mcp__raft__task_note: hello', text: 'Calling task_note: hello' },
   { why: 'plain output', line: `at parse (file://${WORKTREE}/a.js:3)`, text: 'at parse (a.js:3)' },
-  { why: 'the default run', line: '→ Read: /t/tasks/+fix/a', place: { runId: null, taskId: 'Fix' }, text: 'Reading a' },
+  {
+    why: 'the default run',
+    line: '→ Read: /t/tasks/Fix--1/a',
+    place: { runId: null, taskId: 'Fix' },
+    text: 'Reading a',
+  },
 ])('$why', ({ line, place, text }) => {
   expect(activityText(line, { ...PLACE, ...place })).toBe(text);
 });

@@ -40,7 +40,7 @@ const rejection = (code: string, text: string | RegExp) => ({ code, message: exp
 
 /** Passes in the task's worktree, and waits for the file `go` in the clean checkout. */
 const SLOW_VERIFY =
-  'case $PWD in *merge+) touch "$HOME/verifying"; until [ -e "$HOME/go" ]; do sleep 0.02; done;; esac';
+  'case $PWD in *merge--raft) touch "$HOME/verifying"; until [ -e "$HOME/go" ]; do sleep 0.02; done;; esac';
 
 describe('a claimed task in a worktree', () => {
   test('gets the directory in which its swarm was started, unless it names another', async () => {

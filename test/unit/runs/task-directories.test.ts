@@ -41,12 +41,12 @@ test.each([
   await expect(openMonorepo().plan(cwd, [task])).rejects.toThrow(cause);
 });
 
-test('a directory outside the sparse checkout is rejected', async () => {
+test('a directory outside the sparse checkout is accepted', async () => {
   const { plan, repository } = openMonorepo();
   repository.git('config', 'core.sparseCheckout', 'true');
   write(repository.top, { '.git/info/sparse-checkout': '/*\n!/packages/web/\n' });
   repository.git('read-tree', '-mu', 'HEAD');
-  await expect(plan('', [{ directory: 'packages/web' }])).rejects.toThrow('outside the sparse checkout');
+  await expect(plan('', [{ directory: 'packages/web' }])).resolves.toEqual(['packages/web']);
 });
 
 test('a dependency may create the directory', async () => {

@@ -16,8 +16,8 @@ test.each(['tap', 'spec'])('compares real output of node --test with the %s repo
     return failed(spawnSync(process.execPath, args, { cwd: join(folder, checkout), encoding: 'utf8' }).stdout);
   };
   const base = run('merge+', { one: false, two: false, three: true });
-  expect(failsAlike(base, run('merge2+', { 'reports an error': true, one: true, two: false }))).toBe(true);
-  expect(failsAlike(base, run('merge3+', { one: true, two: false, three: false }))).toBe(false);
+  expect(failsAlike(base, run('merge2--raft', { 'reports an error': true, one: true, two: false }))).toBe(true);
+  expect(failsAlike(base, run('merge3--raft', { one: true, two: false, three: false }))).toBe(false);
 });
 
 test.each([
@@ -44,7 +44,7 @@ test.each([
   {
     why: 'a script: timestamp, checkout, pid and temporary file differ',
     base: '2026-01-02T09:48:55.864 FAIL in /w/r1/merge+/a (pid 127) /tmp/tmp.wjLE',
-    candidate: '2026-01-03T10:00:01.002 FAIL in /x/r1/merge2+/a (pid 9) /tmp/tmp.d1Eu',
+    candidate: '2026-01-03T10:00:01.002 FAIL in /x/r1/merge2--raft/a (pid 9) /tmp/tmp.d1Eu',
   },
   { why: 'the same unrecognized output', base: 'want 3, got 4 (2 ms)', candidate: 'want 3, got 4 (17 ms)' },
   { why: 'no output', base: '', candidate: '' },

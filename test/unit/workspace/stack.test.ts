@@ -307,6 +307,6 @@ test('openCheckout takes the first checkout that nobody holds', async () => {
   const second = await checkoutOf(repository.place);
   checkout.release();
   const third = await checkoutOf(repository.place);
-  expect([second.path, third.path]).toEqual([join(repository.place.root, 'r1', 'merge2+'), checkout.path]);
+  expect([second.path, third.path]).toEqual([join(repository.place.root, 'r1', 'merge2--raft'), checkout.path]);
   expect(['merge+', 'merge2+', 'merge', 'merge2'].filter(isMergeCheckout)).toEqual(['merge+', 'merge2+']);
 });

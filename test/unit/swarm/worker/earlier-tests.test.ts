@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { checkEarlierTests } from '../../../../src/swarm/worker/earlier-tests.ts';
 import type { WorktreeSpec } from '../../../../src/tasks/worktree.ts';
 import { openCheckout } from '../../../../src/workspace/merge-checkout.ts';
-import { MERGE_FOLDER, openWorktree } from '../../../../src/workspace/worktree.ts';
+import { openWorktree } from '../../../../src/workspace/worktree.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { read, startedRun, write } from '../../../support/workspace/repository.ts';
 
@@ -86,5 +86,5 @@ test('cancelling stops the run and frees its checkout', async () => {
   await expect(check(CHEAT)).rejects.toThrow('cancelled');
   const checkout = await openCheckout(repository.place);
   checkout.release();
-  expect(checkout.path.endsWith(MERGE_FOLDER)).toBe(true);
+  expect(checkout.path.endsWith('/merge--raft')).toBe(true);
 });
