@@ -55,7 +55,7 @@ const projects: Record<ProjectName, Options> = {
   client: withSandbox,
   board: {},
   etcd: { fileParallelism: false },
-  // Needs gh, git-crypt and git-lfs, which `.ci/run` installs.
+  // Needs gh, git-crypt, git-lfs, pip and Bun, which `.ci/run` installs.
   filters: {},
   // Needs bubblewrap, socat and ripgrep, which `.ci/run` installs.
   sandbox: withSandbox,

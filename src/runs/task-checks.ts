@@ -3,12 +3,15 @@ import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { packageOfHooks } from '../workspace/hook-programs.ts';
+import { whyNotIsolated } from '../workspace/isolation/commands.ts';
+import { checkoutsOf } from '../workspace/isolation/other-checkouts.ts';
 import { checkDirectories } from './task-directories.ts';
 
 /**
  * Returns warnings. `environment`: what the workers inherit.
  *
- * @throws SwarmError BAD_INPUT if a task's directory is missing, or the user's git hooks would reject all its commits.
+ * @throws SwarmError BAD_INPUT if a task's directory is missing, the user's git hooks would reject all its commits, or
+ * its commands depend on another checkout.
  */
 export async function checkTasksIn(
   repository: string,
@@ -16,7 +19,22 @@ export async function checkTasksIn(
   environment: Environment,
 ): Promise<readonly string[]> {
   await checkHooks(repository, tasks, environment);
+  await checkIsolation(repository, tasks, environment);
   return checkDirectories(repository, tasks);
+}
+
+async function checkIsolation(repository: string, tasks: readonly TaskSpec[], environment: Environment): Promise<void> {
+  const checked = new Set<string>();
+  let checkouts: readonly string[] | undefined;
+  for (const { env, id, worktree } of tasks) {
+    const { setup, verify } = worktree ?? {};
+    const key = JSON.stringify([setup, verify, env.PATH]);
+    if ((setup ?? verify) === undefined || checked.has(key)) continue;
+    checked.add(key);
+    checkouts ??= await checkoutsOf(repository);
+    const problem = await whyNotIsolated({ setup, verify, environment: { ...environment, ...env } }, checkouts);
+    if (problem !== undefined) throw new SwarmError('BAD_INPUT', `task ${id} ${problem}`);
+  }
 }
 
 async function checkHooks(repository: string, tasks: readonly TaskSpec[], environment: Environment): Promise<void> {

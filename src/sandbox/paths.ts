@@ -1,4 +1,4 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { type Dirent, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -33,6 +33,11 @@ export function pathEntries(environment: Environment): readonly string[] {
 export function installedPath(program: string, environment: Environment): string | undefined {
   const found = findProgram({ program, cwd: '/', environment: { PATH: absolutePath(environment.PATH) } });
   return 'path' in found ? found.path : undefined;
+}
+
+/** The entries of a directory; none if it cannot be read. */
+export function entriesIn(directory: string): readonly Dirent[] {
+  return orElse(() => readdirSync(directory, { withFileTypes: true }), ifInaccessible) ?? [];
 }
 
 /** The bytes of a settings file. Undefined unless it is a readable regular file of a plausible size. */

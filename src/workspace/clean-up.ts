@@ -6,6 +6,7 @@ import { rm } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
 import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
+import { discardIsolation } from './isolation/directory.ts';
 import { hasLanded } from './landed.ts';
 import { lockOneOf } from './locks.ts';
 import { isMergeCheckout } from './merge-checkout.ts';
@@ -395,6 +396,7 @@ async function removeFolder(repository: string, record: string, ignored?: readon
   const hasWork = state === 'linked' && known.isReady && !isMergeCheckout(basename(record));
   const removal = hasWork ? await tryArchive({ path: known.path, record }, ignored) : {};
   if (removal.reason !== undefined) return removal;
+  await discardIsolation(known);
   if (state !== 'foreign') await removeCheckout(repository, { path: known.path, record });
   // The lock stays: another process may wait for it.
   const files = (await readdir(record)).filter((name) => !name.startsWith('lock')).map((name) => join(record, name));

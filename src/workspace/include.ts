@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
-import { constants, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isCode } from '../protocol/errors.ts';
 import { cp } from '../shell/files.ts';
 import { type GitRun, runGit } from '../shell/git.ts';
+import { COPY_OPTIONS } from './isolation/shared-files.ts';
 
 /** Lists the ignored files to copy into new worktrees, in `.gitignore` syntax. */
 const INCLUDE_FILE = '.worktreeinclude';
@@ -32,13 +33,7 @@ export async function copyIncluded(
   const named = await list([...others, `--exclude-from=${file}`]);
   const ignored = named.length === 0 ? [] : await list(['check-ignore', '-z', '--stdin'], { input: named.join('\0') });
   for (const path of ignored) {
-    await cp(join(checkout, path), join(worktree, path), {
-      recursive: true,
-      force: false,
-      verbatimSymlinks: true,
-      preserveTimestamps: true,
-      mode: constants.COPYFILE_FICLONE,
-    }).catch((error: unknown) => {
+    await cp(join(checkout, path), join(worktree, path), { ...COPY_OPTIONS, force: false }).catch((error: unknown) => {
       // Deleted in the meantime, or a socket.
       if (!isCode(error, 'ENOENT', 'ERR_FS_CP_SOCKET', 'ERR_FS_CP_FIFO_PIPE')) throw error;
     });

@@ -5,8 +5,10 @@ import type { Millis } from '../protocol/ids.ts';
 import { withSandboxCause } from '../sandbox/blocked.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
-import { type Confinement, runIn } from './confinement.ts';
+import type { Confinement } from './confinement.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
+import { runIsolated } from './isolation/environment.ts';
+import { unshareFiles } from './isolation/shared-files.ts';
 import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
@@ -130,7 +132,10 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
   await removeDependencyLinks(worktree);
-  const run = () => attributeRepositories(worktree, () => runStep(worktree, step));
+  const startedAt = Date.now();
+  // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
+  const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
+  const run = () => attributeRepositories(worktree, () => runStep(worktree, step)).finally(unshare);
   const result = resultOf(await asSetup(worktree, run), step);
   if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });
   return result;
@@ -194,7 +199,7 @@ function runStep(worktree: Worktree, step: Step): Promise<ProgramResult> {
     // Without a terminal, runners must neither watch for changes nor write missing snapshots.
     environment: { CI: 'true', ...step.environment, RAFT_SLOT: String(worktree.slot) },
     cwd: join(worktree.path, step.directory ?? ''),
-    launch: (run) => runIn(worktree, step.confinement, run),
+    launch: (run) => runIsolated(worktree, step.confinement, run),
   });
 }
 

@@ -10,6 +10,8 @@ import { directoryName } from './directory-names.ts';
 import { linkFilterKeys } from './filter-keys.ts';
 import { copyHooks } from './git-hooks.ts';
 import { copyIncluded } from './include.ts';
+import { discardIsolation } from './isolation/directory.ts';
+import { unshareFiles } from './isolation/shared-files.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import { attributeRepositories } from './nested-repositories.ts';
 import {
@@ -266,6 +268,7 @@ export async function populate(
   await linkFilterKeys(place.repository, path);
   forgetGitConfig(worktree);
   await includeAllFiles(worktree);
+  await discardIsolation(worktree);
   await gitIn(worktree, ['reset', '--quiet', '--hard'], { signal, timeoutMs: CHECKOUT_TIMEOUT_MS });
   const isBare = gitFolderOf(place.repository) === undefined;
   const missing = isBare ? [] : await include(worktree, signal);
@@ -276,10 +279,12 @@ export async function populate(
 }
 
 /** An included directory may be a repository with the user's own work. */
-function include(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
+async function include(worktree: Worktree, signal: AbortSignal | undefined): Promise<readonly string[]> {
   const { path, place } = worktree;
-  const copy = () => copyIncluded(place.repository, path, signal);
-  return existsSync(join(place.repository, '.worktreeinclude')) ? attributeRepositories(worktree, copy) : copy();
+  if (!existsSync(join(place.repository, '.worktreeinclude'))) return [];
+  const missing = await attributeRepositories(worktree, () => copyIncluded(place.repository, path, signal));
+  await unshareFiles(worktree);
+  return missing;
 }
 
 /** Removes the lock files of a killed git process. No other process uses this worktree. */

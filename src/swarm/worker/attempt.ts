@@ -20,6 +20,7 @@ import { closeWorktree } from '../../workspace/clean-up.ts';
 import { recentSubjects } from '../../workspace/commit.ts';
 import type { Confinement } from '../../workspace/confinement.ts';
 import { enterDirectory } from '../../workspace/directory.ts';
+import { executorEnvironment } from '../../workspace/isolation/environment.ts';
 import { withGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
 import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
@@ -338,9 +339,11 @@ class AttemptRun {
   get #executor(): Pick<Executor, 'execute'> {
     const { executor } = this.#options;
     return {
-      execute: (round) => {
+      execute: async (round) => {
         // An earlier round may have deleted the directory.
-        const execution = { ...round, cwd: this.#cwd };
+        const command = { ...round, cwd: this.#cwd };
+        const environment = this.#worktree && (await executorEnvironment(this.#worktree, this.#confinement, command));
+        const execution = { ...command, ...present({ environment }) };
         return this.#measure(
           'work',
           () =>

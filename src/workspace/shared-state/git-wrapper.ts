@@ -14,14 +14,15 @@ import { wrapperScript } from './wrapper-script.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
-function folderOf(slot: number): string {
+/** The directory with the wrapper of the worktree in `slot`. */
+export function wrapperDirectory(slot: number): string {
   return join(machineFolder('git-wrappers'), String(slot));
 }
 
 /** `environment` with the wrapper of a worktree first in its `PATH`. */
 export function withGitWrapper(environment: Variables, { slot }: { readonly slot: number }): Variables {
   const { GIT_CONFIG_GLOBAL: global = '', HOME: home = '', PATH: path } = environment;
-  const bin = join(folderOf(slot), 'bin');
+  const bin = join(wrapperDirectory(slot), 'bin');
   if (path === undefined || bin.includes(':')) return environment;
   return { ...environment, PATH: `${bin}:${path}`, RAFT_MANAGER_GIT_HOME: `${home}:${global}` };
 }
@@ -46,7 +47,7 @@ interface Installation {
 
 /** Writes the wrapper of a worktree unless it is up to date. */
 export function installGitWrapper({ common, path, refs, slot }: Installation): void {
-  const folder = folderOf(slot);
+  const folder = wrapperDirectory(slot);
   const own = gitFolderOf(path) ?? path;
   const pattern = realpathSync.native(own).replace(/[\\*?[]/g, '\\$&');
   const include = `[includeIf "gitdir:${pattern.replace(/["\\]/g, '\\$&')}"]\n\tpath = local\n`;
@@ -61,5 +62,5 @@ export function installGitWrapper({ common, path, refs, slot }: Installation): v
 /** Discards what commands in a worktree have configured, and the hooks that they have installed. */
 export function forgetGitConfig({ slot }: { readonly slot: number }): void {
   for (const name of ['local', 'local.lock', 'global', 'global.lock', 'hooks'])
-    rmSync(join(folderOf(slot), name), { force: true, recursive: true });
+    rmSync(join(wrapperDirectory(slot), name), { force: true, recursive: true });
 }
