@@ -1,7 +1,7 @@
 import { pause, systemClock } from '../node/clock.ts';
 import type { Applied, Clock, NodeListener, PeerStatus, StateMachine } from '../node/port.ts';
-import { inBatches, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
-import type { ReplicatedLog } from '../node/replicated-log.ts';
+import { inBatches, notAppended, type Proposal, Proposals, refusalOfCommand } from '../node/proposal-queue.ts';
+import type { AppendCondition, ReplicatedLog } from '../node/replicated-log.ts';
 import { hasCode, messageOf, type Outcome, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';
 import type { ClusterId, LogIndex, Millis, NodeId, Term } from '../protocol/ids.ts';
 import {
@@ -27,7 +27,7 @@ import { LogFollower } from './follower.ts';
 import type { EtcdGateway } from './gateway.ts';
 import type { EtcdNodeStatus } from './port.ts';
 import { ReadBarriers } from './reads.ts';
-import type { EtcdStore, LogState } from './store.ts';
+import type { EtcdStore, LogState, Revision } from './store.ts';
 import { Upkeep } from './upkeep.ts';
 
 export interface EtcdNodeOptions<Result> {
@@ -144,6 +144,18 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
     if (this.#isSending) return;
     this.#isSending = true;
     this.#clock.defer(() => this.#run(() => this.#sendAll()));
+  }
+
+  proposeIf(command: Uint8Array, condition: AppendCondition, done: (outcome: Outcome<unknown>) => void): void {
+    // Deferred, because the revision lags behind the state machine while a value is being applied.
+    const append = async (): Promise<void> => {
+      const { isLeading, leader } = this.#election;
+      const isAllowed = !this.#isStopped && isLeading && leader !== undefined && condition([]);
+      const seen = this.#log.state.revision;
+      const error = isAllowed ? await this.#record('command', command, leader.term, seen) : notAppended();
+      done(error === undefined ? { ok: true, value: undefined } : { ok: false, error });
+    };
+    this.#clock.defer(() => this.#run(append));
   }
 
   readBarrier(done: (outcome: Outcome<LogIndex>) => void): void {
@@ -328,17 +340,21 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
   }
 
   /** Writes an entry of the leader itself, and resolves when it is applied here, or with the error. */
-  async #record(kind: EntryKind, data: Uint8Array, term: Term): Promise<SwarmError | undefined> {
+  async #record(kind: EntryKind, data: Uint8Array, term: Term, seen?: Revision): Promise<SwarmError | undefined> {
     const name = this.#nextName();
     const deadline = this.#deadline();
     const restorations = this.#restorations;
     const isApplied = (): boolean => !this.#sent.has(name);
+    const refusal = (): SwarmError => (seen === undefined ? this.#notLeader() : notAppended());
     this.#sent.set(name, 0);
     while (!isApplied()) {
       const { segment } = this.#log;
       try {
-        const appended = await this.#options.store.append({ name, records: [[kind, data]] }, { segment, term });
-        if (appended === 'deposed' && !isApplied()) return this.#notLeader();
+        const appended = await this.#options.store.append({ name, records: [[kind, data]] }, { seen, segment, term });
+        if (appended === 'refused' && !isApplied()) {
+          this.#sent.delete(name);
+          return refusal();
+        }
         await this.#log.until(() => isApplied() || this.#log.segment > segment);
       } catch (error) {
         if (!(error instanceof SwarmError)) throw error;

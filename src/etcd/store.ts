@@ -58,8 +58,8 @@ export interface LogState extends SnapshotMeta {
   readonly revision: Revision;
 }
 
-/** What became of a value: it is in the log; its segment had ended before; or its writer does not lead any more. */
-export type Appended = 'written' | 'segment-ended' | 'deposed';
+/** What became of a value: it is in the log; its segment had ended before; or a condition of its writer failed. */
+export type Appended = 'written' | 'segment-ended' | 'refused';
 
 const snapshotSchema = z.object({
   revision: z.int(),
@@ -228,12 +228,13 @@ export class EtcdStore {
 
   /**
    * Writes a value, once, however often it is repeated. `term`: only while the key of the coordinator has this revision.
+   * `seen`: only if no value was written after this revision.
    *
    * @throws SwarmError `OUTCOME_UNKNOWN`: to be repeated with the same arguments.
    */
   async append(
     { name, records }: Pick<LogValue, 'name' | 'records'>,
-    { segment, term }: { readonly segment: Revision; readonly term?: Term },
+    { seen, segment, term }: { readonly segment: Revision; readonly term?: Term; readonly seen?: Revision | undefined },
   ): Promise<Appended> {
     const key = this.key(`log/${padded(segment)}/${name}`);
     const leads = { key: this.key('control/leader'), target: 'MOD', mod_revision: String(term) };
@@ -243,6 +244,9 @@ export class EtcdStore {
         { key, target: 'CREATE', create_revision: '0' },
         { key: this.key('log/segment'), target: 'MOD', mod_revision: String(segment) },
         ...(term === undefined ? [] : [leads]),
+        ...(seen === undefined
+          ? []
+          : [{ key: this.key('head'), target: 'MOD', result: 'LESS', mod_revision: String(seen + 1) }]),
       ],
       success: [
         { request_put: { key, value: toBase64(packr.pack(records)) } },
@@ -261,7 +265,7 @@ export class EtcdStore {
     }
     const [written, current] = answer.responses?.map((one) => one.response_range?.kvs?.[0]) ?? [];
     if (answer.succeeded === true || written !== undefined) return 'written';
-    return Number(current?.mod_revision) === segment ? 'deposed' : 'segment-ended';
+    return Number(current?.mod_revision) === segment ? 'refused' : 'segment-ended';
   }
 
   /** Ends the present segment. `by`: who will write the snapshot. */

@@ -130,7 +130,7 @@ function conflictingFlag(
   return conflict?.[0] ?? (retentionMs === undefined || retentionMs === 0 ? undefined : '--compact-etcd');
 }
 
-const OLDER_LEVEL = "a member of the project's swarm may run an older release";
+const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
 
 async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {
   if (level >= RUN_LEVEL) return undefined;
@@ -150,12 +150,16 @@ async function whyNotStart({ project }: RunContext, roster: Roster): Promise<str
     return "an instance of the project's swarm is removed or quarantined";
   // The instances of a supervisor that has just died, or a swarm that never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
-  const { findSurvivingData, hasMajority } = await import('../swarm/cluster/surviving-data.ts');
+  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' });
   if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
   const own = new Set(names.map((name) => memberIdOf(folder, name)));
   const isAlone = members(data.configuration).every((id) => own.has(id));
-  return isAlone || (roster.level ?? 1) >= RUN_LEVEL ? undefined : OLDER_LEVEL;
+  if ((roster.level ?? 1) >= RUN_LEVEL) return undefined;
+  if (!isAlone) return OLDER_LEVEL;
+  // A claim outlives its swarm, and keeps the log at its level.
+  const machine = await readStoppedSwarm(folder);
+  return machine !== undefined && machine.level < RUN_LEVEL && machine.leased().length > 0 ? OLDER_LEVEL : undefined;
 }
 
 /** The run's directory already exists, so the roster is moved into it last. */

@@ -122,7 +122,7 @@ async function hasSwarmAgent({ identity }: RunContext, { folder, task }: TaskEnt
     client.query({ kind: 'overview' }),
   );
   if (level < QUEUE_LEVEL) {
-    const message = `reverting requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members`;
+    const message = `reverting requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end`;
     throw new SwarmError('LEVEL_TOO_LOW', message);
   }
   const needs = [PROMPT_WORK, ...task.requires];

@@ -82,7 +82,7 @@ export async function checkLevelForChecks(
   const key = [...CHECK_KEYS, ...SANDBOX_KEYS].find((name) => specs.some((spec) => spec?.[name] !== undefined));
   const level = key === undefined ? undefined : await olderLevelOf(target);
   if (level === undefined) return;
-  const message = `\`${key}\` requires log level ${RUN_LEVEL}, but the swarm is at level ${level}; upgrade all members, or omit it`;
+  const message = `\`${key}\` requires log level ${RUN_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
   throw new SwarmError('LEVEL_TOO_LOW', message);
 }
 

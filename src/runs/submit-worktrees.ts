@@ -142,7 +142,7 @@ async function hasCommit(cwd: string, commit: string): Promise<boolean> {
 function checkNoMergeOptions(merging: MergeOptions, level: number): void {
   const [key] = Object.keys(merging);
   if (key === undefined) return;
-  const message = `\`${key}\` requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members, or omit it`;
+  const message = `\`${key}\` requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;
   throw new SwarmError('LEVEL_TOO_LOW', message);
 }
 

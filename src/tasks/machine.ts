@@ -35,7 +35,7 @@ import { recordReview, startReview } from './review.ts';
 import { type RunJson, tasksOfRun, toRunJson, usageWithoutRuns } from './run.ts';
 import { cancelRun, closeRun, deleteRun, finishRun, landRun, startRun, stopRun } from './run-lifecycle.ts';
 import type { RunRecord } from './run-record.ts';
-import { assign, claim, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
+import { assign, claim, claimKey, hasWork, nextWakeUp, plan, readyTasks } from './scheduler.ts';
 import { admit, expireSession, openSession, recordAnswer } from './session.ts';
 import { captureImage, ImageReader } from './snapshot.ts';
 import {
@@ -240,6 +240,11 @@ export class TaskMachine {
   /** Whether a task is in progress, or an instance will start one without anyone's help. */
   get hasWork(): boolean {
     return hasWork(this.#state);
+  }
+
+  /** Whether the command repeats a claim that got a task. */
+  hasGranted(command: CommandOf<'claim'>): boolean {
+    return this.#state.claims.has(claimKey(command));
   }
 
   /** Ids of the tasks leased to this instance or claimant. */

@@ -219,10 +219,15 @@ function assignOne(change: Change, taskId: string, instanceId: string): string |
   return undefined;
 }
 
+/** The same for a claim and its repetitions. */
+export function claimKey({ claimant, requestId }: CommandOf<'claim'>): string {
+  return `${claimant.id}\n${requestId}`;
+}
+
 /** Selects and leases a task in a single log entry, so that each task has one winner. */
 export function claim(change: Change, command: CommandOf<'claim'>): TaskResult<'claim'> {
   const { state, index } = change;
-  const key = `${command.claimant.id}\n${command.requestId}`;
+  const key = claimKey(command);
   const first = state.claims.get(key);
   if (first !== undefined) return accept(first);
   const heldBack = whyHeldBack(

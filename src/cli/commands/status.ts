@@ -169,13 +169,16 @@ function showOnce(look: Look, options: ShowOptions): void {
     holds = [],
     paused = null,
     stateHash = null,
+    upgrade,
     usage = null,
   } = overview ?? {};
   const result = { ...clusterStatus, paused, tasks, usage, budget, holds, stateHash, blackboard: blackboard ?? null };
   const { runId = null, runs = null } = look;
   // The key is the name that the run's tasks and its report have for the swarm.
   const swarm = runs?.find(({ id }) => id === runId)?.key ?? clusterStatus.swarm;
-  printResult(options, { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look) }, () =>
-    linesOf(look, options),
+  printResult(
+    options,
+    { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), upgrade },
+    () => linesOf(look, options),
   );
 }

@@ -65,6 +65,7 @@ export function statusLines(
     ...(engine === null ? [] : etcdLines(engine, etcd)),
     ...(isJoint(configuration) ? [`joint: from ${votersOutgoing.join(', ')} to ${voters.join(', ')}`] : []),
     ...(overview?.paused == null ? [] : [`paused: ${plain(overview.paused)}`]),
+    ...(overview?.upgrade === undefined ? [] : [`upgrade ${upgradeText(overview.upgrade)}`]),
     ...nodes.flatMap(quarantineLine),
     ...holdLines(overview?.holds, now),
     ...budgetLines(overview),
@@ -127,10 +128,20 @@ function taskText(overview: Pick<Overview, 'counts'> | undefined): string {
   return overview === undefined ? 'unknown' : countsText(overview.counts) || 'none';
 }
 
+const MAX_OPERATIONS_SHOWN = 5;
+
+function upgradeText({ isDraining, level, waitsFor }: NonNullable<Overview['upgrade']>): string {
+  const names = plain(waitsFor.slice(0, MAX_OPERATIONS_SHOWN).join(', ')) || 'the coordinator';
+  const more = waitsFor.length > MAX_OPERATIONS_SHOWN ? ` and ${waitsFor.length - MAX_OPERATIONS_SHOWN} more` : '';
+  return `to log level ${level} waits for ${names}${more}${isDraining ? '; no task starts meanwhile' : ''}`;
+}
+
 /** The state of a swarm at one moment. */
 export interface Look {
   readonly clusterStatus: ClusterStatus;
-  readonly overview: Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'queues'> | undefined;
+  readonly overview:
+    | Pick<Overview, 'paused' | 'counts' | 'usage' | 'budget' | 'holds' | 'queues' | 'upgrade'>
+    | undefined;
   readonly runs?: readonly Pick<RunJson, 'id' | 'queue' | 'state'>[] | undefined;
 }
 
@@ -162,6 +173,7 @@ function factsOf({ clusterStatus, overview, runs = [] }: Look): Facts {
     ['voters', votersText(configuration)],
     ...(etcd === undefined ? [] : [['etcd', etcdText(etcd)] as const]),
     ['paused', overview?.paused ?? 'no'],
+    ...(overview?.upgrade === undefined ? [] : [['upgrade', upgradeText(overview.upgrade)] as const]),
     ['budget', overview?.budget.exhausted ?? 'open'],
     ...holdLines(overview?.holds, Date.now()).map((line) => ['account', line] as const),
     ['tasks', taskText(overview)],

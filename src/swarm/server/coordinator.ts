@@ -11,21 +11,17 @@ import { ABANDONED } from '../../tasks/submission.ts';
 import { submissionOfGate, waitsForSubmission } from '../../tasks/submission-gate.ts';
 import { hasOpenTasks, leaseOf } from '../../tasks/task.ts';
 import { hasLimits, limitsOf, type UsageLimits } from '../../tasks/usage.ts';
+import { LevelRaiser, type LevelRaiserOptions } from './level-raiser.ts';
 
-export interface CoordinatorOptions {
-  readonly machine: TaskMachine;
+export interface CoordinatorOptions extends LevelRaiserOptions {
   /** Duration of leases according to the roster. */
   readonly leaseMs: Millis;
   /** Budget of all tasks according to the roster. */
   readonly budget: UsageLimits;
-  /** Proposes one command; false when that failed. Not repeated, because the next sweep decides anew. */
-  propose(command: TaskCommand): Promise<boolean>;
   /** How long each other node has been silent, as far as the leader knows. */
   silences(): readonly { readonly id: string; readonly silentMs: Millis }[];
   /** True for current members. */
   isMember(id: string): boolean;
-  /** The level of commands that every member is known to understand; undefined while one has not been heard. */
-  commonLevel(): number | undefined;
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
 }
@@ -59,7 +55,8 @@ export class Coordinator {
   #submissions: IncompleteSubmissions | undefined;
   #planning = false;
   #planAgain = false;
-  #raising = false;
+  /** Undefined at the latest level. */
+  #raiser: LevelRaiser | undefined;
   #absent: ReadonlySet<string> = new Set();
   /** No task and no reservation was open at the last sweep. */
   #isIdle = false;
@@ -76,13 +73,14 @@ export class Coordinator {
     this.#leadership = new AbortController();
     this.#submissions = new IncompleteSubmissions(this.#options.machine);
     this.#absent = new Set();
+    if (this.#options.machine.level < LATEST_LEVEL) this.#raiser = new LevelRaiser(this.#options, () => this.plan());
     const watch = new IdleWatch();
     this.#hasSlept();
     const sweep = (): void => {
       if (this.#hasSlept()) return this.begin();
       cancel = this.#sweepSoon(sweep);
       this.#configureLeases();
-      this.#raiseLevel();
+      if (this.#raiser !== undefined) this.plan();
       this.#configureBudget();
       this.#expire(watch);
       this.#updateAbsent();
@@ -92,7 +90,6 @@ export class Coordinator {
     let cancel = this.#sweepSoon(sweep);
     this.#leadership.signal.addEventListener('abort', () => cancel());
     this.#configureLeases();
-    this.#raiseLevel();
     this.#configureBudget();
     this.plan();
   }
@@ -115,6 +112,7 @@ export class Coordinator {
     this.#leadership?.abort();
     this.#leadership = undefined;
     this.#submissions = undefined;
+    this.#raiser = undefined;
     this.#cancelWakeUp?.();
   }
 
@@ -135,7 +133,7 @@ export class Coordinator {
       return;
     }
     this.#cancelWakeUp?.();
-    if (this.#raising) return;
+    if (this.#waitsForLevel()) return this.#planIn(PAUSE_MS);
     const { machine } = this.#options;
     const now = wallTimeOf(this.#clock);
     const assignments = machine.plan(now, this.#absent);
@@ -179,22 +177,13 @@ export class Coordinator {
     if (isOurs && level >= USAGE_LEVEL) void propose({ kind: 'configure', ...limits });
   }
 
-  /** New kinds of command are enabled when every member understands them. */
-  #raiseLevel(): void {
-    const { machine, commonLevel } = this.#options;
-    if (this.#raising || machine.level >= LATEST_LEVEL) return;
-    const level = commonLevel();
-    if (level === undefined || level <= machine.level) return;
-    this.#raising = true;
-    void this.#raise({ kind: 'raise-level', level });
-  }
-
-  /** Assignments wait, as an attempt that starts at the old level saves no turns and ignores budgets. */
-  async #raise(command: TaskCommand): Promise<void> {
-    await this.#options.propose(command);
-    this.#raising = false;
+  /** Whether assignments wait for the next level of the log. */
+  #waitsForLevel(): boolean {
+    if (this.#raiser?.isFinished !== true) return this.#raiser?.advance(this.#clock.now()) === 'hold';
+    this.#raiser = undefined;
+    // The budget needs the level, and must precede the first assignment.
     this.#configureBudget();
-    this.plan();
+    return false;
   }
 
   /** Ends leases, reservations, sessions, pauses and abandoned submissions that are over on this clock. */

@@ -1,7 +1,7 @@
 import { every, systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Applied, Clock, NodeListener, NodeStatus } from '../../node/port.ts';
-import type { ReplicatedLog } from '../../node/replicated-log.ts';
-import { SwarmError } from '../../protocol/errors.ts';
+import type { AppendCondition, ReplicatedLog } from '../../node/replicated-log.ts';
+import { ifSwarmError, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import type { Ballot, Misconduct } from '../../protocol/message.ts';
 import { type Configuration, members } from '../../protocol/state.ts';
@@ -10,6 +10,7 @@ import { encodeEnvelope } from '../../tasks/codec.ts';
 import type { TaskCommand, TaskResult } from '../../tasks/command.ts';
 import { ANNOUNCE_LEVEL, LATEST_LEVEL } from '../../tasks/level.ts';
 import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
+import { admitDuringUpgrade } from '../../tasks/upgrade.ts';
 import type { UsageLimits } from '../../tasks/usage.ts';
 import type { ClientSurroundings } from '../client/client.ts';
 import { settled, tolerate } from '../client/retry.ts';
@@ -120,7 +121,8 @@ export class Instance {
     this.watchers = new Watchers(options.machine);
     this.#coordinator = new Coordinator({
       ...options,
-      propose: (command) => this.#proposeOnce(command),
+      propose: (command, condition) => this.#proposeOnce(command, condition),
+      catchUp: () => succeeds((done) => this.#required().readBarrier(done)),
       silences: () => this.status().peers.map((peer) => ({ id: peer.id, silentMs: peer.lastContactMs ?? 0 })),
       isMember: (member) => this.#isMember(member),
       commonLevel: () => this.#commonLevel(),
@@ -279,6 +281,7 @@ export class Instance {
     this.#url = url;
     this.#options.registry.publish(url);
     this.#worker.join().catch(this.#options.onTrouble);
+    this.caughtUp.then(() => this.#worker.onCaughtUp()).catch(this.#options.onTrouble);
     for (const plugin of this.#plugins) plugin.start?.();
     this.#announce();
     const sweep = (): void => void this.#tidyBlobs().catch(this.#options.onTrouble);
@@ -368,11 +371,15 @@ export class Instance {
   }
 
   async #send(command: Uint8Array): Promise<TaskResult> {
-    const { result } = await settled<Applied<ApplyResult>>((done) => this.#required().propose(command, done));
+    const admitted = admitDuringUpgrade(this.#options.machine, command);
+    if ('ok' in admitted) return admitted;
+    const { result } = await settled<Applied<ApplyResult>>((done) => this.#required().propose(admitted, done));
     return explained(result.result, command, this.#options.machine.level);
   }
 
-  async #proposeOnce(command: TaskCommand): Promise<boolean> {
+  async #proposeOnce(command: TaskCommand, condition?: AppendCondition): Promise<boolean> {
+    if (condition !== undefined)
+      return succeeds((done) => this.#required().proposeIf(this.#encode(command), condition, done));
     const result = await tolerate(() => this.#send(this.#encode(command)));
     return result?.ok === true;
   }
@@ -381,4 +388,11 @@ export class Instance {
     if (this.#node === undefined) throw new SwarmError('NOT_RUNNING', `${this.#options.id} has not started`);
     return this.#node;
   }
+}
+
+function succeeds(request: (done: (outcome: Outcome<unknown>) => void) => void): Promise<boolean> {
+  return settled(request).then(
+    () => true,
+    (error: unknown) => ifSwarmError(error) ?? false,
+  );
 }

@@ -17,6 +17,7 @@ import { type ApplyResult, TaskMachine } from '../../tasks/machine.ts';
 import { planContextOf } from '../../tasks/plan-context.ts';
 import { type TaskRecord, toDetail, toJson } from '../../tasks/task.ts';
 import { ambiguousTask } from '../../tasks/task-lookup.ts';
+import { announcedUpgrade, operationsInFlight } from '../../tasks/upgrade.ts';
 import { isBound, usdOf } from '../../tasks/usage.ts';
 import { settled } from '../client/retry.ts';
 import { type Inspection, pack, type TaskPage, unpack, type WireQuery } from '../client/wire.ts';
@@ -127,6 +128,7 @@ export function findDetail(machine: TaskMachine, name: string): Answers['task'] 
 
 export function overviewOf(machine: TaskMachine, now: number): Overview {
   const { maxTokens, maxCostMicros } = machine.settings;
+  const upgrade = announcedUpgrade(machine);
   return {
     paused: machine.paused ?? null,
     counts: { ...machine.counts },
@@ -144,6 +146,7 @@ export function overviewOf(machine: TaskMachine, now: number): Overview {
     holds: machine.holds.filter(({ until }) => until > now),
     queues: machine.describeQueues(),
     level: machine.level,
+    ...(upgrade && { upgrade: { ...upgrade, waitsFor: operationsInFlight(machine).map(({ name }) => name) } }),
     appliedIndex: machine.appliedIndex,
     stateHash: machine.stateHash,
   };

@@ -14,6 +14,7 @@ import type { TaskResult } from '../../tasks/command.ts';
 import { levelOf } from '../../tasks/level.ts';
 import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
 import { type TaskJson, toJson } from '../../tasks/task.ts';
+import { admitDuringUpgrade } from '../../tasks/upgrade.ts';
 import { type ClientRequest, STATUS_ERROR, STATUS_OK } from '../../transport/client-codec.ts';
 import type { ClientConnection, ClientHandlers } from '../../transport/client-connection.ts';
 import type { LinkRole } from '../../transport/port.ts';
@@ -105,18 +106,14 @@ export class Service {
   }
 
   #dispatch(connection: ClientConnection, { kind, body }: Pick<ClientRequest, 'kind' | 'body'>, answer: Answer): void {
-    const { node, watchers, blobs, machine } = this.#options;
+    const { node, watchers, blobs } = this.#options;
     const { role } = connection;
     checkRequest(role, kind);
     switch (kind) {
       case REQUEST.propose:
         checkCommand(role, body);
         refuseLevel(body);
-        // A copy, because the entry would keep the memory of the whole frame.
-        return node.propose(body.slice(), (outcome) => {
-          if (!outcome.ok) return answer(outcome);
-          answer({ ok: true, value: pack(explained(outcome.value.result.result, body, machine.level)) });
-        });
+        return this.#propose(body, answer);
       case REQUEST.query:
         return this.#query(role, parseQuery(body), answer);
       case REQUEST.watch:
@@ -131,6 +128,17 @@ export class Service {
       default:
         return this.#askPlugin(connection, { kind, body }, answer);
     }
+  }
+
+  #propose(command: Uint8Array, answer: Answer): void {
+    const { machine, node } = this.#options;
+    const admitted = admitDuringUpgrade(machine, command);
+    if ('ok' in admitted) return answer({ ok: true, value: pack(admitted) });
+    // A copy, because the entry would keep the memory of the whole frame.
+    node.propose(admitted.slice(), (outcome) => {
+      if (!outcome.ok) return answer(outcome);
+      answer({ ok: true, value: pack(explained(outcome.value.result.result, command, machine.level)) });
+    });
   }
 
   #askPlugin(connection: ClientConnection, { kind, body }: Pick<ClientRequest, 'kind' | 'body'>, answer: Answer): void {
@@ -236,7 +244,7 @@ export function explained(result: TaskResult, command: Uint8Array, level: number
   if (result.ok || result.code !== 'MALFORMED') return result;
   const body = decodeEnvelope(command)?.body;
   if (body === undefined || levelOf(body) === 1) return result;
-  const message = `this "${body.kind}" command requires level ${levelOf(body)}, but the log is at level ${level}: a member is running an older release or is unreachable; see "raft-manager status"`;
+  const message = `this "${body.kind}" command requires level ${levelOf(body)}, but the log is at level ${level}: a member is running an older release or is unreachable, or a task that began at this level is still running; see "raft-manager status"`;
   return { ok: false, code: 'LEVEL_TOO_LOW', message };
 }
 

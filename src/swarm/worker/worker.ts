@@ -123,6 +123,14 @@ export class Worker {
     }
   }
 
+  /** Releases what an earlier process held if the registration needs a higher level, which those leases would delay. */
+  async onCaughtUp(): Promise<void> {
+    const { instanceId, machine, session } = this.#options;
+    const life = machine.instances.get(instanceId)?.life;
+    if (life === undefined || levelOf(this.#registration()) <= machine.level) return;
+    await this.#settle(() => session.execute({ kind: 'unregister', instanceId, life, cause: 'lost' }));
+  }
+
   #isRunStale(): boolean {
     const { machine, runKey, staleFence } = this.#options;
     if (staleFence === undefined) return false;

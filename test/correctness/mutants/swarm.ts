@@ -19,6 +19,14 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
     killedBy: 'unit/swarm/server/coordinator.test.ts',
   },
   {
+    id: 'level-rises-behind-claim',
+    bug: 'the level is raised behind a claim that is in the log, but not applied yet',
+    file: 'swarm/server/level-raiser.ts',
+    find: 'staysIdle(machine, unapplied)',
+    replace: 'staysIdle(machine, [])',
+    killedBy: 'unit/swarm/server/level-raiser.test.ts',
+  },
+  {
     id: 'silent-instance-gets-tasks',
     bug: 'an instance without contact still gets new tasks',
     file: 'swarm/server/coordinator.ts',

@@ -35,6 +35,8 @@ interface Range {
 interface Compare {
   readonly key: string;
   readonly target: 'CREATE' | 'MOD';
+  /** Only for `MOD`. Default: equal. */
+  readonly result?: 'LESS';
   readonly create_revision?: string;
   readonly mod_revision?: string;
 }
@@ -239,8 +241,9 @@ export class MemoryEtcd {
     failure = [],
     success = [],
   }: Record<'success' | 'failure', readonly Operation[]> & { compare?: readonly Compare[] }) {
-    const isTrue = compare.every(({ create_revision, key, mod_revision, target }) => {
+    const isTrue = compare.every(({ create_revision, key, mod_revision, result, target }) => {
       const stored = this.#keys.get(text(key));
+      if (result === 'LESS') return (stored?.mod ?? 0) < Number(mod_revision);
       return target === 'CREATE'
         ? Number(create_revision) === (stored?.create ?? 0)
         : Number(mod_revision) === (stored?.mod ?? 0);

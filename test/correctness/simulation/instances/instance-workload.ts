@@ -7,6 +7,7 @@ import type { ReadingJson } from '../../../../src/siblings/crdt-synchronizer/ope
 import { AUDIT_NAMESPACE, verifyChain } from '../../../../src/siblings/security-manager/audit-log.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { tolerate } from '../../../../src/swarm/client/retry.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import type { TaskMachine } from '../../../../src/tasks/machine.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
@@ -235,7 +236,8 @@ export class InstanceWorkload implements Workload<InstanceProgram> {
   }
 
   /** What the log must hold again once the swarm is left alone. */
-  #unsettled({ instances, members: enrolled, reservations }: TaskMachine): string | undefined {
+  #unsettled({ instances, level, members: enrolled, reservations }: TaskMachine): string | undefined {
+    if (level < LATEST_LEVEL) return `the log is at level ${level}`;
     if (reservations.size > 0) return `${reservations.size} reservations have no holder`;
     const founders = new Set(this.#options.plan.nodes.filter(({ isSpare }) => !isSpare).map(({ id }) => id));
     for (const { life, node, url } of this.#members) {

@@ -86,10 +86,18 @@ export class Ledger {
 
   #onEvent(event: TaskEvent, applied: Applied): void {
     if (event.type === 'task') this.#onTask(event, applied);
+    else if (event.type === 'level') this.#onLevel(applied);
     // The id of a deleted run may be given to another one.
     else if (event.type === 'task-forgotten') this.#completed.delete(event.taskId);
     else if (event.type === 'note') this.#notes.set(event.text, this.timesNoted(event.text) + 1);
     else if (event.type === 'reservation' && event.change === 'granted') checkReservation(event, applied.machine);
+  }
+
+  #onLevel({ index, machine }: Applied): void {
+    const queues = [...machine.queues.values()].flatMap(({ lease, name }) => (lease === undefined ? [] : name));
+    const held = [...this.#leases.keys(), ...queues];
+    if (held.length === 0) return;
+    throw new Violation('One level an operation', `level ${machine.level} begins at ${index}, during ${held.join()}`);
   }
 
   /** A repeated command gets its first answer, and has no effect. */

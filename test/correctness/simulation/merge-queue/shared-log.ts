@@ -45,6 +45,7 @@ export class SharedLog {
         }),
       silences: () => followers.silences(),
       isMember: () => true,
+      catchUp: async () => true,
       commonLevel: () => LATEST_LEVEL,
       clock: createNodeClock(time, nodeId('leader'), { offsetMs: 0, rate: 1 }),
     });

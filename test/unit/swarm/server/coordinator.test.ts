@@ -33,6 +33,7 @@ function reign(heard: number | undefined) {
     },
     silences: () => [{ id: 'n1', silentMs: swarm.silentMs }],
     isMember: () => true,
+    catchUp: async () => true,
     commonLevel: () => swarm.heard,
   });
   onTestFinished(() => coordinator.end());
@@ -51,13 +52,15 @@ describe('the first task of a swarm', () => {
     expect(proposed).toEqual(expected);
   });
 
-  test('is given out at the level that is known, and that is raised once the last member is heard', async () => {
-    const { coordinator, proposed, swarm } = reign(undefined);
+  test('is given out at the level that is known, and that is raised once all are heard and it has ended', async () => {
+    const { coordinator, log, proposed, swarm } = reign(undefined);
     coordinator.begin();
     await vi.advanceTimersByTimeAsync(0);
     expect(proposed).toEqual(['assign']);
     swarm.heard = LATEST_LEVEL;
     await vi.advanceTimersByTimeAsync(1_000);
+    expect(proposed).toEqual(['assign']);
+    coordinator.onApplied(log.apply({ kind: 'cancel', taskId: 'a' }).events);
     expect(proposed).toEqual(['assign', 'raise-level']);
   });
 });
