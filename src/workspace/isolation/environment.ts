@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { canonical, entriesIn, installedPath, pathEntries, unique } from '../../sandbox/paths.ts';
-import { rmSync } from '../../shell/files.ts';
+import { isWithin, rmSync } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { absolutePath, type ProgramResult, type ProgramRun } from '../../shell/program.ts';
 import { type Confinement, runIn, withWritable } from '../confinement.ts';
@@ -39,8 +39,21 @@ export async function runIsolated(
   // A strict task must not choose a program that runs outside its sandbox.
   const layer = await pythonLayer(worktree, { ...run, environment: confinement?.environment ?? run.environment });
   const environment = await isolate(worktree, run, { layer, role: 'check' });
-  const sandbox = confinement && layer !== undefined ? withWritable(confinement, canonical(layer)) : confinement;
+  const sandbox = confinement && layer !== undefined ? withWritableLayer(confinement, canonical(layer)) : confinement;
   return runIn(worktree, sandbox, { ...run, environment });
+}
+
+/** A readable directory is mounted over the writable ones in it, so what lies beside the layer is named instead. */
+function withWritableLayer(confinement: Confinement, layer: string): Confinement {
+  const isBeside = (path: string): boolean => !isWithin(path, layer);
+  const neighbours = [dirname(dirname(layer)), dirname(layer)].flatMap((directory) =>
+    entriesIn(directory).map(({ name }) => join(directory, name)),
+  );
+  const policyIn: Confinement['policyIn'] = (root) => {
+    const policy = withWritable(confinement, layer).policyIn(root);
+    return { ...policy, readable: [...(policy.readable ?? []), ...neighbours].filter(isBeside) };
+  };
+  return { ...confinement, policyIn };
 }
 
 /**

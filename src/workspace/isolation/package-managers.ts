@@ -12,8 +12,11 @@ const CAN_CLONE = process.platform === 'darwin';
 const COMMANDS = {
   // Agent clients that are built with Bun read this variable too.
   ...(CAN_CLONE ? {} : { bun: `export BUN_OPTIONS="--backend=copyfile\${BUN_OPTIONS:+ $BUN_OPTIONS}"; exec bun` }),
-  // Up to version 10, pnpm-workspace.yaml takes precedence over variables.
-  pnpm: 'exec pnpm --config.package-import-method=clone-or-copy --config.enable-global-virtual-store=false',
+  // Up to version 10, pnpm-workspace.yaml takes precedence over variables, and commands such as `view` must come first.
+  pnpm: `case $1 in -*|i|install*|it|add|up|update|upgrade|rm|remove|uninstall|dedupe|fetch|prune|patch-*)
+  set -- --config.package-import-method=clone-or-copy --config.enable-global-virtual-store=false "$@" ;;
+esac
+exec pnpm`,
 };
 
 /** Writes wrappers of the installed package managers below `parent`, and returns their entries for `PATH`. */
@@ -37,9 +40,9 @@ export function copyingVariables(directories: readonly string[]): Record<string,
   return {
     BUN_INSTALL_GLOBAL_STORE: '0',
     UV_LINK_MODE: CAN_CLONE ? 'clone' : 'copy',
-    // For a pnpm that is started without its wrapper.
     pnpm_config_package_import_method: 'clone-or-copy',
     pnpm_config_enable_global_virtual_store: 'false',
+    pnpm_config_virtual_store_type: 'project',
     // Yarn 2 rejects the setting.
     ...(hasYarnLinks ? { YARN_NM_MODE: 'hardlinks-local' } : {}),
   };

@@ -29,3 +29,11 @@ test.for([
   const file = realpathSync(join(path, 'node_modules/money/index.js'));
   expect([file, statSync(file).nlink]).toEqual([expect.stringContaining(path), 1]);
 });
+
+test('the commands that pnpm passes on to npm still work', async () => {
+  const { agent } = await openTask(await startedRun({ 'package.json': '{"name":"shop"}' }), {
+    ...TOOLS,
+    npm_config_update_notifier: 'false',
+  });
+  expect(await agent('pnpm pkg get name')).toContain('shop');
+});

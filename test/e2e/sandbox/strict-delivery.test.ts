@@ -42,6 +42,19 @@ test('setup can configure git, as the installers of hooks do', async () => {
   expect(read(swarm.repository.top, '.git/config')).not.toContain('own');
 });
 
+test("setup can install into the worktree's Python environment", async () => {
+  const swarm = new WorktreeSwarm({
+    files: { 'pyproject.toml': '' },
+    setup: `git config a.b c; touch "$(python3 -c 'import site; print(site.getsitepackages()[0])')/installed.py"`,
+    verify: 'python3 -c "import installed"',
+  });
+  const script: Script = ({ cwd }) => {
+    write(cwd, { 'b.txt': 'b' });
+    return 'done';
+  };
+  expect((await swarm.work({ t: script }, { t: STRICT })).t).toMatchObject({ merged: true, verified: true });
+});
+
 test('the tool that regenerates a lock file is confined', async () => {
   const files = { 'package.json': '{}', 'yarn.lock': 'base\n' };
   const tools = join(new WorktreeSwarm().repository.folder, 'bin');
