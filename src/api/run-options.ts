@@ -69,6 +69,8 @@ const SCHEMAS = {
     batch: z.int().min(1).max(limits.MAX_MERGE_BATCH),
     into: text,
     pr: z.boolean(),
+    prePush: z.boolean(),
+    withBase: z.boolean(),
     remote: text,
     verifyJobs: z.int().min(1).max(limits.MAX_VERIFY_JOBS),
     leaseMs: z.int().min(limits.MIN_LEASE_MS).max(limits.MAX_LEASE_MS),
@@ -77,7 +79,7 @@ const SCHEMAS = {
   resume: z.strictObject({ budget, signal }),
   grant: z.strictObject({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
-  land: z.strictObject({ into: text, pr: z.boolean(), signal }),
+  land: z.strictObject({ into: text, pr: z.boolean(), prePush: z.boolean(), withBase: z.boolean(), signal }),
 };
 
 /** @throws SwarmError BAD_INPUT that names each invalid or unknown option. */
@@ -106,14 +108,14 @@ function textOf({ tasks, ...defaults }: TaskPlan): string {
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, into, leaseMs, maxTurns, model, pr, remote, workers } = options;
-  const { batch, goal, history, retries, setup, verify, verifyJobs, workspace } = options;
+  const { batch, goal, history, prePush, retries, setup, verify, verifyJobs, withBase, workspace } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
     ...present({ agents, into, maxTurns, model, remote, retries, setup, verify, verifyJobs, workspace }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ batch, goal, history, lease: leaseMs, pr: pr === true ? pr : undefined }),
+    ...present({ batch, goal, history, lease: leaseMs, pr: pr === true ? pr : undefined, prePush, withBase }),
     ...checkKeysOf(options),
     ...sandboxSpecOf(options),
   };

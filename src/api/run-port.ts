@@ -54,6 +54,10 @@ export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<T
   readonly budget?: RunBudget;
   /** Opens a pull request against `into` instead of updating that branch. */
   readonly pr?: boolean;
+  /** False skips the user's pre-push hook for a pull request. */
+  readonly prePush?: boolean;
+  /** Also land the commits that the run builds on and the target lacks. */
+  readonly withBase?: boolean;
   /** The git remote through which workers on several machines share branches. */
   readonly remote?: string;
   /** How many `verify` commands may run concurrently. Default: 1. */
@@ -210,11 +214,18 @@ export interface Run {
 
   /**
    * Verifies the result of a finished or cancelled run in a clean checkout, and merges it into `into` or opens a pull request.
-   * Default: the `into` of the run, else the branch that is checked out. `signal` aborts `verify`.
+   * Default: the `into` of the run, else the branch that is checked out. `signal` aborts `verify`. `prePush` and `withBase`
+   * override those of the plan.
    *
    * @throws SwarmError WRONG_STATE with the cause if it does not land; BAD_INPUT for an invalid branch.
    */
-  land(options?: { readonly into?: string; readonly pr?: boolean; readonly signal?: AbortSignal }): Promise<RunLanding>;
+  land(options?: {
+    readonly into?: string;
+    readonly pr?: boolean;
+    readonly prePush?: boolean;
+    readonly withBase?: boolean;
+    readonly signal?: AbortSignal;
+  }): Promise<RunLanding>;
 
   /**
    * Reverts a merged task through the merge queue, and waits until the revert is merged. Resumes a stopped run. If the run has

@@ -31,6 +31,13 @@ const hosting = {
   notify: text.refine(isNotifyTarget, 'expected "desktop", or an http:// or https:// URL').exactOptional(),
 };
 
+const landing = z.strictObject({
+  into: text.exactOptional(),
+  pr: z.boolean().exactOptional(),
+  prePush: z.boolean().exactOptional(),
+  withBase: z.boolean().exactOptional(),
+});
+
 /** Each option has the name of its flag of `raft-manager run`, in camel case. */
 const newRun = z.strictObject({
   ...hosting,
@@ -50,8 +57,7 @@ const newRun = z.strictObject({
   setup: text.exactOptional(),
   verify: text.exactOptional(),
   review: z.boolean().exactOptional(),
-  into: text.exactOptional(),
-  pr: z.boolean().exactOptional(),
+  ...landing.shape,
 });
 
 /** Null removes a limit. */
@@ -60,8 +66,6 @@ const resumption = z.strictObject({
   budgetTokens: z.int().positive().nullable().exactOptional(),
   budgetUsd: z.number().positive().nullable().exactOptional(),
 });
-
-const landing = z.strictObject({ into: text.exactOptional(), pr: z.boolean().exactOptional() });
 
 type StartedRun = PublicRun & { readonly warnings: readonly string[] };
 
@@ -88,8 +92,7 @@ export function cancelRun({ by, context }: Actor, run: string, body: unknown): P
 }
 
 export function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
-  const { into, pr } = parse(landing, body);
-  return new RunService(context).land(run, { into, pr, signal });
+  return new RunService(context).land(run, { ...parse(landing, body), signal });
 }
 
 function sourceOf(

@@ -212,6 +212,10 @@ export interface LandRequest {
   readonly into?: string;
   /** Open a pull request instead of merging. */
   readonly pr?: boolean;
+  /** False skips the user's pre-push hook for a pull request. */
+  readonly prePush?: boolean;
+  /** Also land the commits that the run builds on and the target lacks. */
+  readonly withBase?: boolean;
 }
 
 /** New limits, which include what the run has used. Null removes a limit. */

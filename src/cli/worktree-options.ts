@@ -56,6 +56,11 @@ function hostsOption(): Option {
   });
 }
 
+/** `--no-pre-push`. */
+export function prePushOption(): Option {
+  return new Option('--no-pre-push', 'do not run your pre-push hook for a pull request');
+}
+
 function parseReport(path: string): string {
   const error = testReportError(path);
   if (error === undefined) return path;
@@ -67,6 +72,8 @@ export function withWorktrees(command: Command): Command {
   command
     .option('--into <branch>', 'merge the result into this branch (default: leave it on the result branch)')
     .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+    .addOption(prePushOption())
+    .option('--with-base', 'also land the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')
     .option(
       '--verify-jobs <n>',

@@ -43,6 +43,11 @@ export async function adoptBaseFix(result: HeldResult, { commit: onto, task }: B
   result.say(`${intro}; verifying the result with them`);
   const verdict = await result.verify(update.commit, task);
   if (verdict.kind === 'failed') return void result.say(`they are left out, because ${verdict.reason}`);
-  const verified = verdict.kind === 'passed';
-  await result.decide({ from: head, to: update.commit, rewritten: update.rewritten, verified, flaky: verdict.flaky });
+  await result.decide({
+    from: head,
+    to: update.commit,
+    rewritten: update.rewritten,
+    verified: true,
+    flaky: verdict.flaky,
+  });
 }

@@ -37,13 +37,17 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
   const planned = { key, name, changed: [], settings: { ...rest, roster } };
   if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
-  const { pullRequest, ...place } = worktrees ?? (await newPlace(context));
-  const base = await baseAfter(run, { ...place, run: spec.worktree.run });
+  const { continues = [], pullRequest, withBase, ...place } = worktrees ?? (await newPlace(context));
+  const { base, isResult } = await baseAfter(run, { ...place, run: spec.worktree.run });
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
+  const inherited = isResult ? { continues: [...continues, run.id], withBase } : {};
   return {
     ...planned,
-    settings: { ...planned.settings, worktrees: { ...place, ...present({ pullRequest: target.pullRequest }) } },
+    settings: {
+      ...planned.settings,
+      worktrees: { ...place, ...present({ ...inherited, pullRequest: target.pullRequest }) },
+    },
     tasks: validated({ ...spec, worktree: { ...spec.worktree, run: name, base } }),
     base,
     ...present({ into: target.into }),
@@ -66,13 +70,15 @@ async function newPlace({ cwd }: RunContext): Promise<NonNullable<RunSettings['w
 async function baseAfter(
   { id, into, result }: RunJson,
   place: { readonly repository: string; readonly run: string },
-): Promise<string> {
+): Promise<{ readonly base: string; readonly isResult: boolean }> {
   const target = result?.into ?? into;
   const tip =
     (target === null ? undefined : await commitOf(place, `refs/heads/${target}`)) ?? (await commitOf(place, 'HEAD'));
   const unlanded = await resultTip(place);
-  if (tip !== undefined && (unlanded === undefined || (await hasLandedIn(place, unlanded, tip)))) return tip;
-  if (unlanded !== undefined) return unlanded;
+  if (tip !== undefined && (unlanded === undefined || (await hasLandedIn(place, unlanded, tip)))) {
+    return { base: tip, isResult: false };
+  }
+  if (unlanded !== undefined) return { base: unlanded, isResult: true };
   throw new SwarmError(
     'WRONG_STATE',
     `cannot continue run ${id}: ${place.repository} has neither ${resultBranch(place.run)} nor a commit`,

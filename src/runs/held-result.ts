@@ -4,11 +4,14 @@ import { lackingVariable } from '../hooks/environment.ts';
 import { pause, systemClock } from '../node/clock.ts';
 import { hasCode, ifSwarmError, invariant, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import type { QueueRecord } from '../tasks/queue-record.ts';
 import { bareId } from '../tasks/task-id.ts';
+import { clip } from '../tasks/text.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { tipOf } from '../workspace/branches.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
@@ -23,11 +26,18 @@ import {
 } from '../workspace/result-branch.ts';
 import { type BranchEdit, findBranchEdit } from '../workspace/result-edit.ts';
 import type { RunListener } from './events.ts';
+import type { ResultWork } from './result-work.ts';
 import { type HeadChange, type HeldQueue, lastMerged, type RunStore } from './run-store.ts';
 import { type Verdict, verifyCommit } from './verify-commit.ts';
 
 export interface ResultOptions {
   readonly place: RunPlace;
+  /** With the target of this landing. */
+  readonly worktrees: RunWorktrees;
+  /** The command that repeats this landing. */
+  readonly retryCommand: string;
+  /** Those on which this landing has run every check. The log does not record which checks a head has passed. */
+  readonly checkedCommits: Set<string>;
   /** The commit at which the run started. */
   readonly base: string;
   readonly remote: string | undefined;
@@ -42,6 +52,7 @@ export interface ResultOptions {
   /** Aborts `verify` and waiting. Refs and the log are still updated. */
   readonly signal: AbortSignal;
   readonly onEvent: RunListener;
+  readWork(): Promise<ResultWork>;
   /** Receives what the user must know about the result branch. */
   onNotice(notice: string): void;
 }
@@ -106,12 +117,19 @@ async function holdOnce<T>(options: ResultOptions, use: (result: HeldResult) => 
 
 export class HeldResult {
   readonly place: RunPlace;
+  readonly worktrees: RunWorktrees;
+  readonly retryCommand: string;
+  readonly checkedCommits: Set<string>;
   readonly #options: ResultOptions;
   readonly #queue: HeldQueue;
   #edit: BranchEdit | undefined;
+  #work: ResultWork | undefined;
 
   constructor(options: ResultOptions, queue: HeldQueue) {
     this.place = options.place;
+    this.worktrees = options.worktrees;
+    this.retryCommand = options.retryCommand;
+    this.checkedCommits = options.checkedCommits;
     this.#options = options;
     this.#queue = queue;
   }
@@ -135,6 +153,17 @@ export class HeldResult {
     return queue;
   }
 
+  /** No task is merged while the queue is held, so it is read once. */
+  async work(): Promise<ResultWork> {
+    this.#work ??= await this.#options.readWork();
+    return this.#work;
+  }
+
+  /** Adds a line to the report of this landing. */
+  notify(notice: string): void {
+    this.#options.onNotice(notice);
+  }
+
   /** A name for the head: the result branch, unless that could not follow. */
   async name(): Promise<string> {
     const branch = resultBranch(this.place.run);
@@ -153,14 +182,12 @@ export class HeldResult {
   }
 
   /**
-   * With the commands of `given`, or else of the last merged task that has a `verify`.
+   * With the commands of `task`.
    *
    * @throws SwarmError STOPPED after the signal.
    */
-  async verify(commit: string, given?: TaskSpec): Promise<Verdict> {
-    const { environment, onEvent, place, stateDir, store, verifyJobs } = this.#options;
-    const task = given ?? (await lastMerged(store, ({ worktree }) => worktree?.verify !== undefined));
-    if (task === undefined) return { kind: 'unchecked' };
+  async verify(commit: string, task: TaskSpec): Promise<Verdict> {
+    const { environment, onEvent, place, stateDir, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
     const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
@@ -168,15 +195,15 @@ export class HeldResult {
     return verifyCommit(commit, { environment, onOutput, place, signal, stateDir, task, verifyJobs });
   }
 
-  /** Moves the head, and then the branches. */
-  async decide({
-    flaky,
-    ...change
-  }: Omit<HeadChange, 'flaky'> & { readonly flaky?: string | undefined }): Promise<void> {
+  /** Moves the head, and then the branches. The run keeps `notices`. */
+  async decide(
+    { flaky, ...change }: Omit<HeadChange, 'flaky'> & { readonly flaky?: string | undefined },
+    notices: readonly string[] = [],
+  ): Promise<void> {
     const { onNotice, place, remote } = this.#options;
     await pinCandidate(place, { commit: change.to, fence: this.#queue.fence, remote });
     await this.#queue.decide({ ...change, ...present({ flaky }) });
-    await this.#follow();
+    await this.#follow(notices);
     if (this.#edit !== undefined) onNotice(`included the commits that were added to ${resultBranch(place.run)}`);
     this.#edit = undefined;
   }
@@ -185,7 +212,7 @@ export class HeldResult {
     return this.#queue.decideLanding({ into, to });
   }
 
-  async #follow(): Promise<void> {
+  async #follow(aboutDecision: readonly string[] = []): Promise<void> {
     const { onNotice, place, remote } = this.#options;
     const { decision, head, replaced } = await this.read();
     const follow = { head, previous: this.#edit?.tip ?? replaced, confirm: () => this.#queue.confirm() };
@@ -196,7 +223,10 @@ export class HeldResult {
       for (const notice of notices) if (notice !== undefined) onNotice(notice);
       return;
     }
-    const notice = await followHead(place, { ...follow, remote });
+    const aboutBranch = await followHead(place, { ...follow, remote });
+    const notice =
+      clip([...aboutDecision, ...(aboutBranch === undefined ? [] : [aboutBranch])].join('. '), MAX_NOTE_CHARS) ||
+      undefined;
     const moves = decision.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) }));
     await followTasks(place, moves, { remote });
     await this.#queue.record({ head, ...present({ notice }) });

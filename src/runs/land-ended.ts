@@ -1,11 +1,15 @@
 /** Lands a run that has ended, from outside its host. */
 
 import { SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
 import { shellWord } from '../shell/processes.ts';
 import { hasUnfinishedSwarm, type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
+import { qualifiedId } from '../tasks/task-id.ts';
+import { hasTaskCommits } from '../workspace/base-commits.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '../workspace/branches.ts';
+import { hasLandedIn } from '../workspace/later-base.ts';
 import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
 import { type RunEntry, withCatalog } from './catalog.ts';
 import { withRunClient } from './connect.ts';
@@ -26,6 +30,10 @@ export interface LandOptions {
   readonly into?: string | undefined;
   /** Open a pull request instead of updating a local branch. Default: if the run was asked for one and `into` is absent. */
   readonly pr?: boolean | undefined;
+  /** Also land the commits that the run builds on and the target lacks. Default: those approved when the run started. */
+  readonly withBase?: boolean | undefined;
+  /** False skips the user's pre-push hook for a pull request. Default: as when the run started. */
+  readonly prePush?: boolean | undefined;
   /** Aborts `verify`, and interrupts an agent. */
   readonly signal?: AbortSignal | undefined;
   readonly onEvent?: RunListener | undefined;
@@ -106,12 +114,13 @@ async function landOnce(context: RunContext, store: RunStore, options: LandOptio
   const run = await store.run();
   const stored = worktreesOf(context.project, run);
   if (stored === undefined) throw new SwarmError('DATA_DAMAGED', `the settings of run ${run.id} name no repository`);
-  if (await isGone(run, stored)) {
-    const landing = await landedEarlier(run, { options, tasks: await store.tasks(), worktrees: stored });
-    if (landing.record !== undefined) await store.recordResult(landing.record);
-    return { landing };
-  }
-  const worktrees = await targetOf(stored, options);
+  const isDeleted = await isGone(run, stored);
+  const earlier = isDeleted ? await landedEarlier(store, stored, options) : undefined;
+  if (earlier?.record !== undefined) await store.recordResult(earlier.record);
+  if (earlier !== undefined) return { landing: earlier };
+  const { prePush, withBase } = options;
+  const into = isDeleted && !options.pr ? (run.result?.into ?? undefined) : undefined;
+  const worktrees = await targetOf({ ...stored, ...present({ into, prePush, withBase }) }, options);
   // All tasks of a result are strict, or none is.
   const merged = await lastMerged(store, () => true);
   await checkStrict(merged === undefined ? [] : [merged], { ...context, repository: stored.repository });
@@ -130,28 +139,43 @@ async function isGone({ id, result }: RunJson, worktrees: RunWorktrees): Promise
   return result?.into != null || (await commitOf(worktrees, headRef(id))) === undefined;
 }
 
+/** For a result whose refs are gone. Undefined if the branch on which it landed has lost it, and it can land again. */
 async function landedEarlier(
-  run: RunJson,
-  {
-    options,
-    tasks,
-    worktrees,
-  }: { readonly options: LandOptions; readonly tasks: readonly TaskJson[]; readonly worktrees: RunWorktrees },
-): Promise<Landing> {
-  const result = resultBranch(run.id);
-  const earlier = run.result?.into ?? undefined;
+  store: RunStore,
+  worktrees: RunWorktrees,
+  options: LandOptions,
+): Promise<Landing | undefined> {
+  const result = resultBranch(worktrees.run);
+  const notLanded = (line: string): Landing => ({ result, into: null, lines: [line] });
+  const tasks = (await store.tasks()).filter(({ merged }) => merged);
+  if (tasks.length === 0) return notLanded('nothing was merged');
+  const loggedHead = (await store.queue())?.head;
+  const work = { tasks, head: loggedHead && (await commitOf(worktrees, loggedHead)) };
+  const earlier = (await store.run()).result?.into ?? undefined;
   const into = options.pr ? undefined : (options.into ?? earlier ?? worktrees.into ?? (await currentBranch(worktrees)));
-  const commits = tasks.flatMap(({ commit, merged }) => (merged && commit !== null ? [commit] : []));
-  if (into !== undefined && into === earlier) return { result, into, lines: [`already merged into ${into}`] };
-  if (into !== undefined && commits.length > 0 && (await hasCommits(worktrees, into, commits))) {
-    return { result, into, lines: [`already merged into ${into}`], record: { into } };
+  if (into !== undefined && (await hasWork(worktrees, into, work))) {
+    return { result, into, lines: [`already merged into ${into}`], ...(into !== earlier && { record: { into } }) };
   }
-  const cause = commits.length === 0 ? 'nothing was merged' : `${result} no longer exists`;
-  const line =
-    earlier === undefined
-      ? cause
-      : `it has landed on ${earlier}; to merge that branch: git merge ${shellWord(earlier)}`;
-  return { result, into: null, lines: [line] };
+  if (earlier === undefined) return notLanded(`${result} no longer exists`);
+  if (earlier !== into && (await hasWork(worktrees, earlier, work))) {
+    return notLanded(`it has landed on ${earlier}; to merge that branch: git merge ${shellWord(earlier)}`);
+  }
+  if (work.head !== undefined) return undefined;
+  return notLanded(`it landed on ${earlier}, which no longer has its commits, and git has deleted its result`);
+}
+
+/** Whether git shows the merged tasks in a branch: as their commits, as copies of these, or squashed. */
+async function hasWork(
+  worktrees: RunWorktrees,
+  branch: string,
+  { head, tasks }: { readonly head: string | undefined; readonly tasks: readonly TaskJson[] },
+): Promise<boolean> {
+  const tip = await tipOf(worktrees, branch);
+  if (tip === undefined) return false;
+  const commits = tasks.flatMap(({ commit }) => commit ?? []);
+  const names = tasks.map(({ id }) => qualifiedId(worktrees.run, id));
+  if ((await hasCommits(worktrees, branch, commits)) || (await hasTaskCommits(worktrees, tip, names))) return true;
+  return head !== undefined && hasLandedIn(worktrees, head, tip);
 }
 
 async function targetOf({ pullRequest, ...worktrees }: RunWorktrees, options: LandOptions): Promise<RunWorktrees> {

@@ -54,7 +54,13 @@ export async function planLandingRun(
   }
   const [key, now] = [newRunKey(), new Date()];
   const identity = { name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
-  const settings = { ...rest, roster: { ...earlier, ...identity, ...budgetLeft(run) }, worktrees: place };
+  // A mismatch is found only in a result whose base may land.
+  const inherited = { continues: [...(place.continues ?? []), run.id], withBase: { base, target: mismatch.target } };
+  const settings = {
+    ...rest,
+    roster: { ...earlier, ...identity, ...budgetLeft(run) },
+    worktrees: { ...place, ...inherited },
+  };
   return { key, name: runName('land', now), settings, tasks: [task], changed: [], base, into: mismatch.into };
 }
 

@@ -34,8 +34,9 @@ interface Situation {
 }
 
 /**
- * Builds the task, with a bare id. It has the commands, variables and sandbox that verify the result, and the model and limits of
- * the last merged prompt. Its base is the tip of the target, which its attempt merges into the worktree.
+ * Builds the task, with a bare id. It has the commands, variables and sandbox of the failing check, or else of the last
+ * one, and the model and limits of the last merged prompt. Its base is the tip of the target, which its attempt merges into
+ * the worktree.
  *
  * @returns a string if no agent can be given the task: the reason.
  */
@@ -45,7 +46,10 @@ export async function planLandingTask(
 ): Promise<TaskSpec | string> {
   const tasks = await store.tasks();
   if (run.budget.exhausted !== null) return `the budget is exhausted (${run.budget.exhausted})`;
-  const checked = await lastMerged(store, (one) => one.worktree?.verify !== undefined);
+  const checked =
+    mismatch.kind === 'incompatible'
+      ? mismatch.check
+      : await lastMerged(store, (one) => one.worktree?.verify !== undefined);
   const model = await lastMerged(store, ({ prompt }) => prompt !== undefined);
   const earlier = checked ?? model ?? (await lastMerged(store, () => true));
   const { env = {}, envFrom, worktree } = earlier ?? {};
@@ -65,7 +69,10 @@ export async function planLandingTask(
     priority: 'high',
     dependsOn: [],
     env,
-    worktree: withRunChecks({ ...place, base: mismatch.target }, settingsOf(context.project, run).defaults ?? {}),
+    worktree: withRunChecks(
+      { ...place, run: run.id, base: mismatch.target },
+      settingsOf(context.project, run).defaults ?? {},
+    ),
     ...present({ envFrom, maxCostMicros, maxTokens, maxTurns, model: model?.model, retries, timeoutMs }),
     ...sandboxSpecOf(earlier ?? {}),
   };

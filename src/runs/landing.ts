@@ -2,10 +2,9 @@
 
 import type { PullRequestWork } from '../integrations/github/pull-request.ts';
 import { type Tool, toolNamed } from '../integrations/import/tool.ts';
-import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { hasCode, ifSwarmError, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { plain } from '../shell/plain-text.ts';
-import { shellWord } from '../shell/processes.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { archiveText } from '../tasks/archived-files.ts';
 import type { RunResult, TaskSpec } from '../tasks/command.ts';
@@ -13,17 +12,22 @@ import { isFinal } from '../tasks/completion.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { listArchives, type TaskArchive } from '../workspace/archive.ts';
-import { mergeCommand, tipOf } from '../workspace/branches.ts';
+import { divideResult, lackedText } from '../workspace/base-commits.ts';
+import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
-import { isMergedInto, resultBranch, taskBranch } from '../workspace/place.ts';
+import { resultBranch, taskBranch } from '../workspace/place.ts';
 import { reportSharedState } from '../workspace/shared-state/guard.ts';
+import type { LogEntry } from '../workspace/task-start.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
+import { fetchBase, landCommand, localBranch, type NamedCommit } from './landing-base.ts';
 import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
-import { type Blocker, bringUpToDate, includeAdditions, landInto, type Mismatch } from './result-update.ts';
+import { filesText } from './result-candidate.ts';
+import { type Blocker, bringUpToDate, isMismatch, landInto, type Mismatch, prepareProposal } from './result-update.ts';
+import { readResultWork } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
 import { settingsOf } from './settings.ts';
 
@@ -69,6 +73,7 @@ type Outcome = Blocker | { readonly kind: 'interrupted' } | undefined;
 export class Lander {
   readonly #options: LanderOptions;
   readonly #notices = new Set<string>();
+  readonly #checkedCommits = new Set<string>();
   /** Why `prepare` failed for these commits. It is not verified a second time. */
   #known: { readonly commits: string; readonly blocker: Blocker } | undefined;
   #whyNoAgent: string | undefined;
@@ -105,7 +110,7 @@ export class Lander {
     await this.fixBase(signal);
     if (into === undefined || pullRequest !== undefined || signal.aborted) return undefined;
     const tasks = await store.tasks();
-    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#containsTarget(into))) return undefined;
+    if (!isFinal(tasks) || !tasks.some(({ merged }) => merged) || (await this.#isUnmoved(into))) return undefined;
     const outcome = await this.#attempt(signal, async (result) => {
       const commits = await this.#commits(into);
       const blocker = await bringUpToDate(result, into);
@@ -170,7 +175,7 @@ export class Lander {
     const merged = `merged ${count} of ${tasks.length} tasks`;
     const notLanded = (...lines: readonly string[]): Landing => ({ result, into: null, lines });
     if (count > 0 && pullRequest !== undefined && (delivery === 'all' || (delivery !== 'none' && !signal.aborted))) {
-      const opened = await this.#openPullRequest(pullRequest, tasks);
+      const opened = await this.#openPullRequest(pullRequest, tasks, delivery);
       return { ...notLanded(), ...opened, lines: [`${merged} into ${result}`, ...opened.lines] };
     }
     if (count > 0 && into !== undefined && pullRequest === undefined && delivery === 'all') {
@@ -199,7 +204,13 @@ export class Lander {
     const land = `raft-manager runs land ${run}`;
     if (into === undefined && pullRequest === undefined) {
       const advice = delivery === 'all' ? [`to land it on the current branch and clean up: ${land}`] : [];
-      return [merged, ...advice, `to merge the result: git merge ${resultBranch(run)} --no-overwrite-ignore`];
+      const warning = (await this.#mergeWarning().catch(ifSwarmError)) ?? [];
+      return [
+        merged,
+        ...advice,
+        ...warning,
+        `to merge the result: git merge ${resultBranch(run)} --no-overwrite-ignore`,
+      ];
     }
     const missed = pullRequest === undefined ? `${into} was not updated` : 'no pull request was opened or updated';
     if ((await store.run()).state === 'cancelled') {
@@ -209,6 +220,15 @@ export class Lander {
       `${merged}, but ${missed}: the run lands when it finishes`,
       `to land only the merged work: raft-manager runs cancel ${run} && ${land}`,
     ];
+  }
+
+  /** Unlike landing, `git merge` into the current branch takes everything that the result builds on. */
+  async #mergeWarning(): Promise<readonly string[]> {
+    const { worktrees } = this.#options;
+    const branch = await localBranch(worktrees, await currentBranch(worktrees));
+    const commits = await this.#baseLackedBy(branch);
+    if (branch === undefined || commits.length === 0) return [];
+    return [`warning: git merge would also bring ${lackedText(commits, branch.name)}`];
   }
 
   /** Lets the branches follow the log, without waiting for a lock or a remote. Returns notices for the user. */
@@ -226,9 +246,16 @@ export class Lander {
   async #openPullRequest(
     plan: PullRequestWork['plan'],
     tasks: readonly TaskJson[],
+    delivery: Delivery,
   ): Promise<Omit<Landing, 'into' | 'result'>> {
     const { onEvent, signal, store, worktrees } = this.#options;
-    const outcome = await this.#attempt(signal, async (held) => held.edit && includeAdditions(held));
+    let baseCommits: readonly LogEntry[] = [];
+    const outcome = await this.#attempt(signal, async (held) => {
+      const base = await fetchBase(worktrees, plan, signal);
+      const blocker = await prepareProposal(held, { base, isFinal: delivery === 'all' });
+      baseCommits = await this.#baseLackedBy(base);
+      return blocker;
+    });
     this.#outcome = outcome ?? (signal.aborted ? { kind: 'interrupted' } : undefined);
     if (this.#outcome !== undefined) {
       const { advice, reason, ...rest } = await this.#explain(this.#outcome);
@@ -237,17 +264,19 @@ export class Lander {
     }
     const specs = await Promise.all(tasks.filter(({ merged }) => merged).map(({ id }) => store.spec(id)));
     const verify = [...new Set(specs.flatMap((spec) => spec?.worktree?.verify ?? []))];
-    const { repository, root, run } = worktrees;
+    const { prePush, repository, root, run } = worktrees;
     const place = { repository, root, run, head: (await store.queue())?.head };
     const onRetry = (text: string): void => onEvent({ type: 'warning', text });
-    return landAsPullRequest(toolNamed('gh', repository, { onRetry, signal }), { place, plan, tasks, verify });
+    if (baseCommits.length > 0) this.#notices.add(`the result includes ${lackedText(baseCommits, plan.base)}`);
+    const work = { baseCommits, place, plan, prePush, signal, tasks, verify };
+    return landAsPullRequest(toolNamed('gh', repository, { onRetry, signal }), work, this.#retryCommand);
   }
 
   async #explain(
     outcome: NonNullable<Outcome>,
   ): Promise<{ readonly reason: string; readonly advice: readonly string[]; readonly verified?: false }> {
     const { hasEnded, run, worktrees } = this.#options;
-    const land = `raft-manager runs land ${run.id}`;
+    const land = this.#retryCommand;
     if (outcome.kind === 'interrupted') {
       return {
         reason: 'interrupted',
@@ -276,7 +305,7 @@ export class Lander {
     } catch (error) {
       if (signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
       if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE') && !isTransient(error)) throw error;
-      const advice = `to try again: raft-manager runs land ${this.#options.run.id}`;
+      const advice = `to try again: ${this.#retryCommand}`;
       return { kind: 'obstacle', reason: messageOf(error), advice };
     }
   }
@@ -287,12 +316,15 @@ export class Lander {
     return {
       place: { repository: worktrees.repository, root: worktrees.root, run: run.id },
       base: run.base ?? 'HEAD',
+      retryCommand: this.#retryCommand,
+      checkedCommits: this.#checkedCommits,
+      readWork: () => readResultWork(context, store),
       remote: settings.worktrees?.remote,
       environment: context.environment,
       stateDir: context.project.state,
       verifyJobs: settings.roster.verifyJobs,
       onNotice: (notice) => this.#notices.add(notice),
-      ...{ hasEnded, onEvent, signal, store },
+      ...{ hasEnded, onEvent, signal, store, worktrees },
     };
   }
 
@@ -301,29 +333,34 @@ export class Lander {
     return `${(await store.queue())?.head} ${await tipOf(worktrees, into)}`;
   }
 
-  /** False if that is not known. */
-  async #containsTarget(into: string): Promise<boolean> {
-    const { store, worktrees } = this.#options;
-    const [queue, target] = await Promise.all([store.queue(), tipOf(worktrees, into)]);
-    if (target === undefined) return true;
-    return queue !== undefined && isMergedInto(worktrees, target, queue.head).catch(() => false);
+  /** Whether the target is missing, or still the commit from which the run started. */
+  async #isUnmoved(into: string): Promise<boolean> {
+    const { run, worktrees } = this.#options;
+    return [undefined, run.base].includes(await tipOf(worktrees, into));
   }
-}
 
-function isMismatch(outcome: Outcome): outcome is Mismatch {
-  return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
-}
+  /** The commits that the head builds on and `branch` lacks. */
+  async #baseLackedBy(branch: NamedCommit | undefined): Promise<readonly LogEntry[]> {
+    const { context, store, worktrees } = this.#options;
+    const head = (await store.queue())?.head;
+    if (branch === undefined || head === undefined) return [];
+    return (await divideResult(worktrees, { head, target: branch.commit }, await readResultWork(context, store))).base;
+  }
 
-const MAX_NAMED_FILES = 5;
-
-function filesText(files: readonly string[]): string {
-  const more = files.length > MAX_NAMED_FILES ? ` and ${files.length - MAX_NAMED_FILES} more files` : '';
-  return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
+  /** With the options that the run does not store. */
+  get #retryCommand(): string {
+    const { run, worktrees } = this.#options;
+    const { into = null, pullRequest, withBase } = worktrees;
+    const isStoredTarget = pullRequest === undefined && into === run.into;
+    const command = isStoredTarget ? `raft-manager runs land ${run.id}` : landCommand(worktrees);
+    return typeof withBase === 'boolean' ? `${command} --${withBase ? '' : 'no-'}with-base` : command;
+  }
 }
 
 async function landAsPullRequest(
   gh: Tool,
   work: PullRequestWork,
+  retryCommand: string,
 ): Promise<Pick<Landing, 'lines' | 'pullRequest' | 'record'>> {
   const { openPullRequest } = await import('../integrations/github/pull-request.ts');
   try {
@@ -331,7 +368,6 @@ async function landAsPullRequest(
     return { pullRequest: url, lines: [`${change} pull request ${url}`], record: { pullRequest: url } };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    const command = `raft-manager runs land ${work.place.run} --pr --into ${shellWord(work.plan.base)}`;
-    return { lines: [error.message, `to try again: ${command}`], record: { error: error.message } };
+    return { lines: [error.message, `to try again: ${retryCommand}`], record: { error: error.message } };
   }
 }

@@ -33,7 +33,7 @@ export interface ResumeChoice {
 }
 
 /** The options of a run that can change when it is resumed. */
-export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr' | 'review' | 'sandbox' | 'sandboxHosts'>;
+export type ResumeOptions = Pick<PlanOptions, 'compactEtcd' | 'pr' | 'prePush' | 'review' | 'sandbox' | 'sandboxHosts'>;
 
 /**
  * Plans the continuation of a stopped run, with the edits made to its task file since then.
@@ -48,7 +48,7 @@ export async function planResume(
 ): Promise<PlannedRun> {
   const { environment, project } = context;
   const { folder, run } = await withCatalog(context, (catalog) => findStopped(catalog, which, context));
-  const stored = settingsOf(project, run);
+  const stored = withPrePush(settingsOf(project, run), options);
   const settings = options.pr ? await withPullRequest(stored, run) : stored;
   const { roster } = settings;
   const retentionMs = chooseRetention(options, { ...roster, isNew: false }, environment);
@@ -200,6 +200,13 @@ function mergingAfter(
     warn(`ignoring the change of \`history\`: the run keeps \`history: ${history ?? 'linear'}\``);
   }
   return { given, effective: present({ history, batch: wanted.batch }) };
+}
+
+function withPrePush(settings: RunSettings, { prePush }: ResumeOptions): RunSettings {
+  const { worktrees } = settings;
+  return prePush === false && worktrees !== undefined
+    ? { ...settings, worktrees: { ...worktrees, prePush } }
+    : settings;
 }
 
 async function withPullRequest(settings: RunSettings, { into }: RunJson): Promise<RunSettings> {

@@ -67,6 +67,11 @@ const schema = z.object({
       remote: z.exactOptional(z.string()),
       /** Present if the result is delivered as a pull request. */
       pullRequest: z.exactOptional(z.object({ remote: z.string(), base: z.string() })),
+      /** As in `RunWorktrees`. */
+      prePush: z.exactOptional(z.boolean()),
+      withBase: z.exactOptional(z.object({ base: z.string(), target: z.string(), branch: name })),
+      /** The runs on whose result this one starts, oldest first. Their work lands with it. */
+      continues: z.exactOptional(z.readonly(z.array(z.string()))),
     }),
   ),
 });
@@ -112,6 +117,7 @@ export function settingsOf(project: Project, { id, key, settings }: RunJson): Ru
 export function worktreesOf(project: Project, run: RunJson): RunWorktrees | undefined {
   const { worktrees } = settingsOf(project, run);
   if (worktrees === undefined) return undefined;
-  const { pullRequest, repository, root } = worktrees;
-  return { repository, root, run: run.id, ...present({ into: run.into ?? undefined, pullRequest }) };
+  const { branch, prePush, pullRequest, repository, root, withBase } = worktrees;
+  const delivery = present({ branch, into: run.into ?? undefined, prePush, pullRequest, withBase });
+  return { repository, root, run: run.id, ...delivery };
 }

@@ -8,9 +8,9 @@ import type { TaskSpec } from '../tasks/command.ts';
 import { sandboxSpecOf } from '../tasks/sandbox.ts';
 import type { RunPlace } from '../workspace/place.ts';
 
-/** `flaky`: how the first of two runs failed. `unchecked`: no task has a `verify`. */
+/** `flaky`: how the first of two runs failed. */
 export type Verdict =
-  | { readonly kind: 'passed' | 'unchecked'; readonly flaky?: string }
+  | { readonly kind: 'passed'; readonly flaky?: string }
   | { readonly kind: 'failed'; readonly reason: string; readonly output: string };
 
 interface Check {

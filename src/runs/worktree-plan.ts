@@ -18,6 +18,7 @@ import { type SandboxSpec, sandboxSpecOf } from '../tasks/sandbox.ts';
 import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
+import { reviewBase } from './landing-base.ts';
 import type { RunSettings } from './settings.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
@@ -36,6 +37,10 @@ export interface WorktreeOptions extends MergeOptions, CheckKeys, SandboxSpec {
   readonly into?: string;
   /** Open a pull request for the result. */
   readonly pr?: true;
+  /** False skips the user's pre-push hook for the pull request. */
+  readonly prePush?: boolean;
+  /** Also land the commits of the run's base that `into` lacks when the run starts. */
+  readonly withBase?: boolean;
   /** The parent directory of the worktrees. */
   readonly worktrees?: string;
 }
@@ -67,7 +72,7 @@ export function taskDefaults(options: WorktreeOptions & { readonly retries?: num
 
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const keys = ['pr', 'verify', 'setup', 'into', 'remote', 'history', 'batch', ...CHECK_KEYS] as const;
+  const keys = ['pr', 'verify', 'setup', 'into', 'withBase', 'remote', 'history', 'batch', ...CHECK_KEYS] as const;
   // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
   const unused = keys.find((name) => options[name] !== undefined && options[name] !== false);
   if (unused !== undefined) throw flagNeedsWorktrees(unused);
@@ -99,20 +104,26 @@ export async function planWorktrees(
     worktrees: options.worktrees,
   });
   for (const note of notes) warn(note);
-  const { remote } = options;
+  const { prePush, remote } = options;
   const into = options.into ?? file.into;
   if (into !== undefined) await checkBranchName({ repository }, into);
   const pullRequest = options.pr ? await findPullRequestTarget(repository, into) : undefined;
   const given = mergeOptionsOf(options);
   const effective = { ...mergeOptionsOf(file), ...given };
   const branch = await currentBranch({ repository });
+  const review = await reviewBase({ base, branch, into, pullRequest, repository, withBase: options.withBase });
+  if (review.warning !== undefined) warn(review.warning);
   const directory = repository === realPathOf(cwd) ? undefined : directoryOf(cwd);
   const taskFile = inWorktrees(file, { run, base, ...present({ directory, remote }), ...effective });
   for (const warning of await checkTasksIn(repository, taskFile.tasks, environment)) warn(warning);
   return {
     taskFile,
     base,
-    worktrees: { repository, root, ...present({ branch, directory, pullRequest, remote }) },
+    worktrees: {
+      repository,
+      root,
+      ...present({ branch, directory, prePush, pullRequest, remote, withBase: review.approval }),
+    },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
 }

@@ -53,6 +53,11 @@ export function basicVariables(): Variables {
   return { ...select((name) => BASIC.test(name) || RESTRICTIONS.test(name)), SSH_ASKPASS_REQUIRE: 'never' };
 }
 
+/** All variables, for a hook that runs in the user's checkout, except those that could name another repository or git. */
+export function userVariables(): Variables {
+  return { ...select((name) => name !== 'PATH' && !name.startsWith('GIT_')), ...connectionVariables() };
+}
+
 /** The user's SSH, proxy, certificate and credential variables. They override `basicVariables`. */
 export function connectionVariables(): Variables {
   const further = new Set(process.env[FURTHER_VARIABLES]?.split(',').map((name) => name.trim()));

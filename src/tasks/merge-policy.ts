@@ -217,28 +217,22 @@ function keyOf(requests: readonly RequestView[]): string {
   return requests.map(({ index }) => index).join();
 }
 
-function isPerTask({ worktree: { setup = '', verify: command = '' } }: CheckedTask): boolean {
+function isPerTask({ worktree: { setup = '', verify: command = '' } }: Pick<CheckedTask, 'worktree'>): boolean {
   return PER_TASK.test(`${setup}\n${command}`);
 }
 
 /** Equal for tasks that may share a batch. */
 function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string } }): string {
-  const { batch, directory, history = 'linear', remote, setup, testReport, verify: command } = task.worktree;
+  const { batch, history = 'linear', remote } = task.worktree;
+  return JSON.stringify([checkKey(task), batch, history, remote, task.work.onto]);
+}
+
+/** Equal for tasks whose `setup` and `verify` do the same on the same files. */
+export function checkKey(task: Pick<CheckedTask, 'env' | 'envFrom' | 'taskId' | 'worktree'> & SandboxSpec): string {
+  const { directory, setup, testReport, verify: command } = task.worktree;
   const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
-  const own = isPerTask(task) ? task.taskId : undefined;
-  return JSON.stringify([
-    setup,
-    command,
-    directory,
-    variables,
-    batch,
-    history,
-    remote,
-    task.work.onto,
-    own,
-    testReport,
-    confinementKey(task),
-  ]);
+  const checkedTask = isPerTask(task) ? task.taskId : undefined;
+  return JSON.stringify([setup, command, directory, variables, checkedTask, testReport, confinementKey(task)]);
 }
 
 /** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined if they run outside any. */

@@ -2,9 +2,10 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
 import { listCheckouts } from './checkouts.ts';
-import { lockError } from './infrastructure.ts';
+import { lockError, transientError } from './infrastructure.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { uncommittedFiles } from './marks.ts';
+import { operationOn } from './operation.ts';
 import { commitOf, gitAt, idOf, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 import { pathsInTheWay } from './submodule-files.ts';
 
@@ -57,9 +58,14 @@ export async function advanceBranch(
 
 /** The command with which the user merges `source` into a branch. */
 export async function mergeCommand(place: Repository, name: string, source: string): Promise<string> {
+  return `${await switchCommand(place, name)} && git merge ${source} --no-overwrite-ignore`;
+}
+
+/** The command that takes the user to a branch, in the worktree that has it checked out. */
+export async function switchCommand(place: Repository, name: string): Promise<string> {
   const branch = shortName(name);
   const checkout = (await checkoutOf(place, branch)) ?? place.repository;
-  return `cd ${shellWord(checkout)} && git switch ${shellWord(branch)} && git merge ${source} --no-overwrite-ignore`;
+  return `cd ${shellWord(checkout)} && git switch ${shellWord(branch)}`;
 }
 
 /** Whether two commits have the same tree. */
@@ -70,7 +76,8 @@ export async function haveSameFiles(place: Repository, commits: readonly [string
 
 /**
  * Moves a branch forward to `to`, which contains it. Where it is checked out, its files move with it, and only if none of
- * them has changes. Marks of `--write-back` are kept, in files that `to` does not change.
+ * them has changes. Marks of `--write-back` are kept, in files that `to` does not change. A branch stays while a rebase, a
+ * merge or a similar operation is in progress on it.
  *
  * @returns undefined when it has moved.
  * @throws SwarmError BAD_INPUT when another process moved it meanwhile.
@@ -81,6 +88,9 @@ export async function moveForward(
   { from, to }: { readonly from: string; readonly to: string },
 ): Promise<Obstacle | undefined> {
   const checkout = await checkoutOf(place, branch);
+  // After the checkout is known: a rebase that starts in between would make the branch look unused.
+  const operation = await operationOn(place, branch);
+  if (operation !== undefined) return { reason: operation, command: await mergeCommand(place, branch, to) };
   if (checkout === undefined) {
     await gitAt(place, ['update-ref', '-m', 'raft-manager: merge', `refs/heads/${branch}`, to, from]);
     return undefined;
@@ -105,6 +115,9 @@ export async function moveForward(
     const advice = `the merge would replace files of a submodule or nested repository in ${checkout}; move them away first: ${inTheWay.slice(0, MAX_NAMED_PATHS).join(', ')}`;
     return { reason: advice, command };
   }
+  // A fast-forward takes no expected commit: it would undo a reset, and move whatever is checked out by now.
+  const { stdout } = await runGit(['rev-parse', 'HEAD', '--symbolic-full-name', 'HEAD'], { cwd: checkout });
+  if (stdout !== `${from}\nrefs/heads/${branch}\n`) throw transientError(`HEAD of ${checkout} has changed meanwhile`);
   // By default git replaces an ignored file of the user with a committed one of the same name.
   const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {

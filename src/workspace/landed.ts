@@ -7,7 +7,7 @@ import { MERGE_FILE_EXIT_CODES, withIndexOf } from './temporary-index.ts';
 type Repository = Pick<RunPlace, 'repository'>;
 
 /** Local and remote-tracking branches, except those of runs: a result that was only pushed has not landed. */
-const USER_BRANCHES = ['--exclude=raft/*', '--branches', '--exclude=*/raft/*', '--remotes'];
+export const USER_BRANCHES = ['--exclude=raft/*', '--branches', '--exclude=*/raft/*', '--remotes'];
 
 /** The paths only select candidates, so a part of them suffices. The limit keeps the command line short. */
 const MAX_PATHS = 200;

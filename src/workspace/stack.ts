@@ -1,3 +1,4 @@
+import { updateMessage } from './base-commits.ts';
 import { isMergedInto, type RunPlace, type Worktree } from './place.ts';
 import { type Rewrite, replay, rewritableCommits } from './restack.ts';
 import { taskTrailer } from './trailer.ts';
@@ -218,6 +219,5 @@ function commitUpdate(
   { merger }: Context,
   { onto, tip, tree }: { readonly tip: Tip; readonly onto: Commit; readonly tree: string },
 ): Promise<Tip> {
-  const message = `Merge commit '${onto.id.slice(0, 12)}': ${subjectOf(onto)}\n`;
-  return merger.write({ tree, parents: [tip.id, onto.id], message });
+  return merger.write({ tree, parents: [tip.id, onto.id], message: updateMessage(onto.id, subjectOf(onto)) });
 }

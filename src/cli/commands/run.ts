@@ -56,6 +56,7 @@ const WITH_RESUME: readonly string[] = [
   'budgetUsd',
   'compactEtcd',
   'pr',
+  'prePush',
   'review',
   'sandbox',
   'sandboxHosts',

@@ -16,6 +16,7 @@ import { checkReportFile, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { claimantName } from '../task-requests.ts';
 import { historyLines, runTable } from '../view/runs.ts';
+import { prePushOption } from '../worktree-options.ts';
 
 const RUN = 'run id, or a unique prefix';
 
@@ -37,6 +38,9 @@ export function defineRuns(runs: Command): void {
       .argument('<run>', RUN)
       .option('--into <branch>', "branch to land on (default: the run's target, or the current branch)")
       .option('--pr', 'push the result and open or update a pull request with gh; --into sets its base')
+      .addOption(prePushOption())
+      .option('--with-base', 'also land the commits that the run builds on and the target lacks')
+      .option('--no-with-base', 'land only the work of the tasks, even if the run was started with --with-base')
       .action(landRun),
     withReach(new Command('delete'), 'raft-manager runs delete plan-1226-0605')
       .description(
@@ -66,6 +70,7 @@ function resumeCommand(): Command {
     .description('resume a stopped run, and retry its failed and parked tasks')
     .argument('[run]', `${RUN} (default: the latest stopped run)`)
     .option('--pr', 'push the result and open or update a pull request with gh')
+    .addOption(prePushOption())
     .action(resumeRun);
   for (const option of [...budgetOptions(), compactOption()]) command.addOption(option);
   return withReach(command, 'raft-manager runs resume plan-1226-0605 --detach --budget-usd 20');
@@ -109,7 +114,10 @@ async function cancelRun(name: string, options: ReachOptions): Promise<void> {
   printResult(options, publicRun(run), () => [`run ${run.id} is cancelled`, ...land]);
 }
 
-async function landRun(name: string, options: ReachOptions & Pick<LandOptions, 'into' | 'pr'>): Promise<void> {
+async function landRun(
+  name: string,
+  options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
+): Promise<void> {
   const service = new RunService(await runContext(options));
   const { id, key } = (await service.get(name)).run;
   const interrupts = new Interrupts();
@@ -117,6 +125,9 @@ async function landRun(name: string, options: ReachOptions & Pick<LandOptions, '
     const { into, lines, pullRequest, result } = await service.land(key, {
       into: options.into,
       pr: options.pr,
+      // It is true unless the flag is given, which must not override the setting of the run.
+      prePush: options.prePush ? undefined : false,
+      withBase: options.withBase,
       signal: interrupts.signal,
       onEvent(event) {
         if (event.type === 'verify-output') process.stderr.write(event.text);

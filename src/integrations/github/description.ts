@@ -10,6 +10,8 @@ export interface Work {
   readonly tasks: readonly TaskJson[];
   /** The commands that had to pass. */
   readonly verify: readonly string[];
+  /** The commits that the work builds on and the base branch lacks. */
+  readonly baseCommits?: readonly { readonly id: string; readonly subject: string }[];
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
@@ -73,10 +75,14 @@ class Room {
 }
 
 /** The lists take their room in the order of their importance. */
-function generatedLines({ tasks, verify }: Work, path: string, room: Room): readonly string[] {
+function generatedLines({ baseCommits = [], tasks, verify }: Work, path: string, room: Room): readonly string[] {
   const merged = tasks.filter((task) => task.merged);
   const { notes, totals, verified } = summarizeEvidence(tasks);
   const listed = taskLines(merged, path, room);
+  const commits = room.take(
+    baseCommits.map(({ id, subject }) => `- ${id.slice(0, 12)} ${markdownText(subject)}`),
+    0.1,
+  );
   const open = tasks.filter((task) => !task.merged && task.state !== 'completed');
   const excluded = room.take(
     open.map(
@@ -107,6 +113,7 @@ function generatedLines({ tasks, verify }: Work, path: string, room: Room): read
   return [
     HEADING,
     ...listed,
+    ...(commits.length === 0 ? [] : ['', '### Earlier commits that are not from this run', ...commits]),
     '',
     '### Evidence',
     ...evidence,

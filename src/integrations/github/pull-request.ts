@@ -1,13 +1,13 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
-import { uploadLfsObjects } from '../../workspace/lfs.ts';
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
 import { bodyOf, type Work } from './description.ts';
+import { publish } from './push.ts';
 import { titleText } from './text.ts';
 
 /** The remote and base branch of a pull request, determined when the run starts. */
@@ -58,6 +58,10 @@ export interface PullRequest {
 export interface PullRequestWork extends Work {
   readonly place: RunPlace;
   readonly plan: PullRequestPlan;
+  /** False skips the user's pre-push hook. */
+  readonly prePush?: boolean | undefined;
+  /** Aborts that hook. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -66,7 +70,8 @@ export interface PullRequestWork extends Work {
  *
  * @throws SwarmError if git or `gh` fails, with a message that says which step failed.
  */
-export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: PullRequestWork): Promise<PullRequest> {
+export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<PullRequest> {
+  const { place, plan, prePush, signal, tasks } = work;
   const { base, remote } = plan;
   const branch = resultBranch(place.run);
   let step = 'open a pull request';
@@ -78,9 +83,8 @@ export async function openPullRequest(gh: Tool, { place, plan, tasks, verify }: 
     const open = (await pulls.find(branch)) ?? (await findContinued(pulls, place, commit));
     if (open !== undefined) step = `update pull request ${open.url}`;
     const head = open?.headRefName ?? branch;
-    await uploadLfsObjects(place, [{ ref: `refs/heads/${head}`, to: commit }], { remote });
-    await gitAt(place, ['push', '--quiet', '--no-verify', remote, `${commit}:refs/heads/${head}`]);
-    const describe = (before?: string): string => bodyOf({ tasks, verify }, repository.path, before);
+    await publish(place, { commit, prePush, ref: `refs/heads/${head}`, remote, signal });
+    const describe = (before?: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       return { url: await pulls.create({ head, title: titleOf(tasks), body: describe() }), change: 'opened' };
     }

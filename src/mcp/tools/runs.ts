@@ -121,13 +121,15 @@ export const runControlTools: readonly Tool[] = [
       run: z.string(),
       into: z.string().optional().describe('default: the current branch'),
       pr: z.boolean().optional(),
+      withBase: z.boolean().optional().describe('only if the user says so'),
     }),
     output: z.object({ lines: z.array(z.string()) }),
-    async run({ into, pr, run }, { reportProgress, session, signal }) {
+    async run({ into, pr, run, withBase }, { reportProgress, session, signal }) {
       const { delegated, warnings } = await session.runs();
       const { lines, ...landing } = await delegated.land(run, {
         into,
         pr: pr || undefined,
+        withBase,
         signal,
         onEvent(event) {
           if (event.type === 'verify-output') reportProgress(plainLines(event.text).at(-1) ?? '', MAX_VERIFY_SECONDS);

@@ -28,6 +28,19 @@ export interface RunWorktrees {
   readonly into?: string;
   /** Present if the result is delivered as a pull request instead. */
   readonly pullRequest?: { readonly remote: string; readonly base: string };
+  /** False if the user's pre-push hook does not run for the pull request. */
+  readonly prePush?: boolean;
+  /** The branch that was checked out when the run started. */
+  readonly branch?: string;
+  /** Whether, or which, commits land that the run builds on and its target lacks. Default: none. */
+  readonly withBase?: boolean | BaseApproval;
+}
+
+/** Approves the commits `target..base`, as long as `branch` is not rewritten. */
+export interface BaseApproval {
+  readonly base: string;
+  readonly target: string;
+  readonly branch?: string;
 }
 
 /** `order.json`: what a host needs to resume an unfinished run, besides the log. */

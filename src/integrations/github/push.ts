@@ -1,0 +1,52 @@
+/** Publishes the commits of a pull request. */
+import { SwarmError } from '../../protocol/errors.ts';
+import { gitFolderOf, runGit } from '../../shell/git.ts';
+import { userVariables } from '../../shell/git-environment.ts';
+import { plainLines } from '../../shell/plain-text.ts';
+import { hasPrePushHook } from '../../workspace/git-hooks.ts';
+import { uploadLfsObjects } from '../../workspace/lfs.ts';
+import { gitAt, type RunPlace } from '../../workspace/place.ts';
+import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
+
+interface Push {
+  readonly remote: string;
+  readonly commit: string;
+  /** The full name of the branch in the remote. */
+  readonly ref: string;
+  /** False skips the user's pre-push hook. */
+  readonly prePush?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const MAX_HOOK_LINES = 20;
+
+/** @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`. */
+export async function publish(place: RunPlace, { commit, prePush, ref, remote, signal }: Push): Promise<void> {
+  const target = ['--no-follow-tags', '--', remote, `${commit}:${ref}`];
+  if (prePush !== false && (await hasPrePushHook(place.repository))) await runPrePush(place, target, signal);
+  await uploadLfsObjects(place, [{ ref, to: commit }], { remote });
+  await gitAt(place, ['push', '--quiet', '--no-verify', ...target]);
+}
+
+/**
+ * Runs the hook as the user's own push would: in their checkout, with their variables. It is a dry run, because LFS objects
+ * must be uploaded after the hook has agreed, and before the push.
+ */
+async function runPrePush(place: RunPlace, target: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+  const cwd = place.repository;
+  const bare = gitFolderOf(cwd) === undefined ? [`--git-dir=${cwd}`] : [];
+  const { exitCode, output, stdout } = await runGit([...bare, 'push', '--dry-run', '--porcelain', ...target], {
+    cwd,
+    hooks: 'configured',
+    environment: { ...userVariables(), GIT_LFS_SKIP_PUSH: '1' },
+    exitCodes: [1],
+    signal,
+    timeoutMs: STEP_TIMEOUT_MS,
+  });
+  if (exitCode === 0) return;
+  // Git reports the status of a ref only after the hook has passed.
+  const cause = /^!\t/m.test(stdout)
+    ? 'git push was rejected'
+    : 'your pre-push hook refused the push (--no-pre-push skips it)';
+  throw new SwarmError('BAD_INPUT', [`${cause}:`, ...plainLines(output.trim()).slice(-MAX_HOOK_LINES)].join('\n'));
+}

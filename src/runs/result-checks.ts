@@ -1,0 +1,77 @@
+/** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
+import type { TaskSpec } from '../tasks/command.ts';
+import { bareId } from '../tasks/task-id.ts';
+import { divideResult } from '../workspace/base-commits.ts';
+import { commitOf, privatePrefix } from '../workspace/place.ts';
+import { updateRefs } from '../workspace/refs.ts';
+import { transplant } from '../workspace/transplant.ts';
+import type { HeldResult } from './held-result.ts';
+import type { ResultWork } from './result-work.ts';
+
+/** `check`: the task whose commands failed. */
+export interface FailedCheck {
+  readonly kind: 'failed';
+  readonly check: TaskSpec;
+  readonly reason: string;
+  readonly output: string;
+}
+
+/** `unchecked`: no task has a `verify`. `notices`: about failures that do not block. */
+interface PassedChecks {
+  readonly kind: 'passed' | 'unchecked';
+  readonly flaky: string | undefined;
+  readonly notices: readonly string[];
+}
+
+/**
+ * Stops at the first failure that blocks. A later task may have made the check of an earlier one obsolete, so one that also
+ * fails on the result before its update does not block. That of the last task always does, or a broken tool would excuse all.
+ *
+ * @throws as `HeldResult.verify`.
+ */
+export async function verifyAll(result: HeldResult, commit: string): Promise<FailedCheck | PassedChecks> {
+  const { checks } = await result.work();
+  const notices: string[] = [];
+  let flaky: string | undefined;
+  for (const check of checks) {
+    const verdict = await result.verify(commit, check);
+    if (verdict.kind !== 'failed') flaky ??= verdict.flaky;
+    else if (check === checks[0] || !(await failedBefore(result, check))) return { ...verdict, check };
+    else {
+      const subject = `the verify of task ${bareId(check.id)} fails, as it did before the result was updated`;
+      notices.push(`${subject}: ${verdict.reason}`);
+    }
+  }
+  return { kind: checks.length === 0 ? 'unchecked' : 'passed', flaky, notices };
+}
+
+async function failedBefore(result: HeldResult, check: TaskSpec): Promise<boolean> {
+  const before = await resultBeforeUpdates(result);
+  if (before === undefined) return false;
+  result.say('verifying the result as it was before the update');
+  return (await result.verify(before, check)).kind === 'failed';
+}
+
+/** The tasks' work on the commit at which the run started. Undefined if it cannot be reconstructed. */
+async function resultBeforeUpdates(result: HeldResult): Promise<string | undefined> {
+  const { place } = result;
+  const work = await result.work();
+  const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;
+  const start = work.origin.base === null ? undefined : await commitOf(place, work.origin.base);
+  if (head === undefined || start === undefined) return undefined;
+  const division = await divideResult(place, { head, target: start }, work);
+  if (division.base.length === 0) return head;
+  const copy = await transplant(place, division, start);
+  return copy.kind === 'updated' ? copy.commit : undefined;
+}
+
+/** Keeps the head from before an agent adapts it, so that a check which that agent breaks is not taken for obsolete. */
+export async function pinUnreconciled(result: HeldResult): Promise<void> {
+  const work = await result.work();
+  if (work.isReconciled) return;
+  await updateRefs(result.place, [{ ref: unreconciledRef(work), to: (await result.read()).head }]);
+}
+
+function unreconciledRef({ origin }: ResultWork): string {
+  return `${privatePrefix(origin.id)}unreconciled`;
+}
