@@ -54,7 +54,7 @@ import type { TaskTracer, TracerOptions } from './swarm/telemetry/task-tracer.ts
 import { createAttemptRunner } from './swarm/worker/attempt.ts';
 import type { AttemptOptions } from './swarm/worker/attempt-options.ts';
 import { agentsOf } from './swarm/worker/instance-agents.ts';
-import { mergeSettingsOf } from './swarm/worker/queue-workspace.ts';
+import { mergeSettingsOf, resultFollowerOf } from './swarm/worker/queue-workspace.ts';
 import { LATEST_LEVEL } from './tasks/level.ts';
 import { type ApplyResult, TaskMachine } from './tasks/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from './tasks/task.ts';
@@ -154,6 +154,7 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     ...workerSettings(definition, executor),
     plugins: [
       ...siblingPlugins(roster),
+      resultFollowerOf(attempts),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,

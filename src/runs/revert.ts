@@ -7,6 +7,8 @@ import { recordOf } from '../swarm/client/task-requests.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
+import type { WorktreeSpec } from '../tasks/worktree.ts';
+import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch } from '../workspace/place.ts';
 import { type TaskEntry, withCatalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
@@ -111,7 +113,7 @@ function describe({ dependents, isNewRun, reverts, warnings }: Started, { run, t
   const into = run?.result?.into ?? null;
   const branch = into ?? resultBranch(worktree?.run ?? '');
   const error = isMerged ? landingError(task, run) : mergeError(task, run);
-  const next = isMerged && into === null && error === null ? nextStep(branch, run) : null;
+  const next = isMerged && into === null && error === null && worktree != null ? nextStep(worktree, run) : null;
   return {
     taskId,
     runId,
@@ -141,8 +143,8 @@ function mergeError({ id, reason, state }: TaskDetail, run: RunJson | undefined)
   return `${cause}, but its run has stopped; resume it with "raft-manager runs resume ${run.id}"`;
 }
 
-function nextStep(branch: string, run: RunJson | undefined): string | null {
-  if (run?.branch !== branch) return `to merge the result: git merge ${branch} --no-overwrite-ignore`;
+function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | null {
+  if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
   if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
   return hasEnded(run.state) ? `to land the result with the revert: raft-manager runs land ${run.id}` : null;
 }

@@ -20,6 +20,7 @@ import {
 } from '../workspace/later-base.ts';
 import { commitOf, type RunPlace, resultBranch, taskBranch } from '../workspace/place.ts';
 import { isAncestor } from '../workspace/task-start.ts';
+import { baseWarnings } from './manual-merge.ts';
 import type { RunSettings } from './settings.ts';
 import type { Target } from './submit-target.ts';
 
@@ -96,12 +97,14 @@ export async function joinResult(target: Target, place: RunPlace, request: Resul
   }
   const merging = earlier === undefined ? request.merging : inherit(place.run, earlier, request);
   const { base, notes } = await chooseBase(place, { start, latest });
+  const isRestarted = base === latest.commit && isSpent && (await restart());
   if (base === latest.commit && !dryRun) {
-    if (isSpent) await restart();
     if (remote !== undefined) await pushBase(place, base, remote);
     await recordOrigin(place, { commit: base, branch: start.branch ?? latest.branch });
   }
-  return { place: { ...branches, base, ...merging }, notes };
+  const { local, pushed: tip = local } = tips;
+  const warnings = isRestarted ? [] : await baseWarnings(place, { base, checkout: latest, tip });
+  return { place: { ...branches, base, ...merging }, notes: [...notes, ...warnings] };
 }
 
 interface ResultState {
@@ -181,7 +184,7 @@ async function chooseBase(
   const cause = isSameBranch
     ? `builds on ${start.commit.slice(0, 12)}, which ${name} does not contain`
     : `builds on branch ${start.branch}`;
-  const remedy = `To work on ${name}, merge the result into it first, or start a new run`;
+  const remedy = `To work on ${name}, start a new run, or merge the result into it first`;
   return { ...kept, notes: [`new tasks do not see the commits of ${name}: ${result} ${cause}. ${remedy}`] };
 }
 

@@ -14,8 +14,10 @@ import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { currentBranch, moveTakenResult } from '../workspace/branches.ts';
 import { checkRepository, findRepository } from '../workspace/check.ts';
 import { recordOrigin } from '../workspace/later-base.ts';
-import { commitOf, resultBranch } from '../workspace/place.ts';
+import { resultMergeCommand } from '../workspace/local-result.ts';
+import { commitOf } from '../workspace/place.ts';
 import { fetchRun, pushResult } from '../workspace/remote.ts';
+import { checkResult } from './manual-merge.ts';
 import { settingsOf } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';
 import { type Branches, inherit, joinResult, joinRun } from './submit-base.ts';
@@ -101,9 +103,12 @@ async function chooseBranches(target: Target, request: BranchRequest): Promise<B
     return joinRun({ ...run, base: run.base }, settingsOf(project, run), { dryRun, merging, remote });
   }
   const { notes, place } = await planOutsideRuns(target, request);
-  if (run === undefined || joined !== undefined) return { notes, place };
-  const branch = resultBranch(place.run);
-  const note = `run ${run.id} was started without worktrees, so it will not land this work; when the tasks have completed, run: git merge ${branch}`;
+  if (joined !== undefined || (run === undefined && place.remote === undefined)) return { notes, place };
+  const cause =
+    run === undefined
+      ? `the result is in remote ${place.remote}`
+      : `run ${run.id} was started without worktrees, so it will not land this work`;
+  const note = `${cause}; when the tasks have completed, run: ${resultMergeCommand(place)}`;
   return { place, notes: [...notes, note] };
 }
 
@@ -116,7 +121,10 @@ async function planOutsideRuns(target: Target, request: BranchRequest): Promise<
   const { remote = earlier?.remote } = request;
   if (earlier !== undefined && (level < QUEUE_LEVEL || !(await hasCommit(cwd, earlier.base)))) {
     const kept = { run: earlier.run, base: earlier.base, ...present({ remote }) };
-    return { place: { ...kept, ...inherit(earlier.run, earlier, request) }, notes: [] };
+    return {
+      place: { ...kept, ...inherit(earlier.run, earlier, request) },
+      notes: dryRun ? [] : await checkResult(cwd, kept),
+    };
   }
   if (level < QUEUE_LEVEL) return planWithoutQueue(request);
   const { base, repository, root } = await checkRepository(cwd);
@@ -155,7 +163,8 @@ async function planWithoutQueue({ cwd, dryRun, remote }: BranchRequest): Promise
     await moveTakenResult(place, base);
     if (remote !== undefined) await pushResult(place, remote, { commit: base });
   }
-  return { place: { run: SINGLE_TASKS, base, ...present({ remote }) }, notes: [] };
+  const result = { run: SINGLE_TASKS, base, ...present({ remote }) };
+  return { place: result, notes: dryRun ? [] : await checkResult(cwd, result) };
 }
 
 async function planFileBranches(file: string, { cwd, merging, remote }: BranchRequest): Promise<Branches> {

@@ -2,6 +2,7 @@
 import { runGit } from '../shell/git.ts';
 import { currentBranch } from './branches.ts';
 import { hasLanded } from './landed.ts';
+import { operationOn } from './operation.ts';
 import { commitOf, gitAt, isMergedInto, privatePrefix, type RunPlace } from './place.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
 import { hasObjects, listRemote, pushRefs } from './remote-refs.ts';
@@ -86,19 +87,20 @@ export async function hasLandedIn(place: Pick<RunPlace, 'repository'>, tip: stri
 /**
  * Points the result branch at `base`. Only for a result without a merge queue and without work that `base` lacks.
  *
- * @returns false if the branch is checked out, or has moved since `tips` were read.
+ * @returns false if the branch is checked out or being rebased, or has moved since `tips` were read.
  */
 export async function restartResult(
   place: RunPlace,
   { isCheckedOut, local, pushed }: ResultTips,
   { base, remote }: { readonly base: string; readonly remote: string | undefined },
 ): Promise<boolean> {
-  if (isCheckedOut && local !== base) return false;
   const ref = `${branchPrefix(place.run)}result`;
+  const wouldMove = local !== undefined && local !== base;
+  if (wouldMove && (isCheckedOut || (await operationOn(place, ref)) !== undefined)) return false;
   if (remote !== undefined && pushed !== base) {
     if (!(await pushRefs(place, [{ ref, from: pushed ?? null, to: base }], { remote }))) return false;
   }
-  if (local === undefined || local === base) return true;
+  if (!wouldMove) return true;
   const pin = `${privatePrefix(place.run)}head`;
   const unpin = (await commitOf(place, pin)) === local ? [{ ref: pin, from: local, to: undefined }] : [];
   return updateRefs(place, [{ ref, from: local, to: base }, ...unpin]);

@@ -3,6 +3,7 @@ import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import { moveForward } from './branches.ts';
 import { transientError } from './infrastructure.ts';
+import { operationOn } from './operation.ts';
 import { isMergedInto, privatePrefix, type RunPlace, resultBranch, taskBranch } from './place.ts';
 import { branchPrefix, type Ref, type RefUpdate, readRefs, updateRefs } from './refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs, type RemoteOptions } from './remote-refs.ts';
@@ -33,7 +34,8 @@ export interface FollowOptions extends SharedOptions {
 /** Attempts to update a ref that other processes move concurrently. */
 const MAX_ATTEMPTS = 3;
 
-function refsOf({ run }: RunPlace): Readonly<Record<'result' | 'pin' | 'behind', string>> {
+/** The full names of the local refs that follow the head. */
+export function refsOf({ run }: RunPlace): Readonly<Record<'result' | 'pin' | 'behind', string>> {
   const prefix = privatePrefix(run);
   return { result: `${branchPrefix(run)}result`, pin: `${prefix}head`, behind: `${prefix}behind` };
 }
@@ -61,7 +63,7 @@ export async function readResultTip(
 }
 
 /** The tip of the remote's result branch, whose objects are here afterwards. */
-async function fetchResult(place: RunPlace, options: RemoteOptions): Promise<string | undefined> {
+export async function fetchResult(place: RunPlace, options: RemoteOptions): Promise<string | undefined> {
   const { result } = refsOf(place);
   const tip = (await listRemote(place, result, options)).get(result);
   if (tip === undefined || (await hasObjects(place, [tip], options))) return tip;
@@ -129,7 +131,7 @@ export async function dropStaging(
 
 /**
  * Points the result branch at the head, locally and in the remote. Foreign commits on it are kept on another branch. A
- * checked-out branch moves only by a fast-forward with its files.
+ * checked-out branch moves only by a fast-forward with its files, and one that is being rebased or bisected stays.
  *
  * A stale caller does no harm. A fast-forward to an earlier head loses nothing. Every other update reads the ref, calls
  * `confirm` and then swaps from the value read, so it cannot undo the update of a successor.
@@ -173,6 +175,8 @@ async function moveBranch(
   { head, relation, signal }: FollowOptions & { readonly relation: Relation },
 ): Promise<readonly string[] | string | false> {
   if (branch?.checkout !== undefined) return (await moveCheckout(place, branch, { head, relation })) ?? [];
+  const operation = await operationOn(place, refsOf(place).result);
+  if (operation !== undefined) return `${notUpdatedText(place)}: ${operation}.`;
   const { notices, rescue } = rescueOf(place, relation === 'foreign' ? branch?.commit : undefined, '');
   const move = { ref: refsOf(place).result, from: branch?.commit ?? null, to: head };
   return (await updateRefs(place, [...rescue, move], { signal })) && notices;
@@ -226,6 +230,10 @@ function rescueOf(
   return { rescue: [{ ref, to: foreign }], notices: [notice] };
 }
 
+function notUpdatedText(place: RunPlace): string {
+  return `${resultBranch(place.run)} was not updated to the result, which is ${refsOf(place).pin}`;
+}
+
 /** Returns a notice if the branch must stay where it is. */
 async function moveCheckout(
   place: RunPlace,
@@ -233,7 +241,7 @@ async function moveCheckout(
   { head, relation }: { readonly head: string; readonly relation: Relation },
 ): Promise<string | undefined> {
   const branch = resultBranch(place.run);
-  const intro = `${branch} was not updated to the result, which is ${refsOf(place).pin}`;
+  const intro = notUpdatedText(place);
   if (!existsSync(checkout)) {
     return `${intro}: it is checked out in ${checkout}, which does not exist. If that was deleted, run: git worktree prune`;
   }

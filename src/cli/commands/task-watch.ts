@@ -1,5 +1,6 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { withCatalog } from '../../runs/catalog.ts';
+import { checkResultOf } from '../../runs/manual-merge.ts';
 import { defaultRun, findTask, listTasks } from '../../runs/task-access.ts';
 import { waitForRun } from '../../runs/wait.ts';
 import { ClusterClient } from '../../swarm/client/client.ts';
@@ -42,6 +43,7 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
   }
   if (end === 'stopped') printEnd({ ...last, id }, options);
   if (last.state !== 'completed') process.exitCode = EXIT.failed;
+  for (const warning of await checkResultOf(process.cwd(), { ...task, merged: last.merged })) warn(warning);
 }
 
 async function watchRun(name: string, options: RunChoice): Promise<void> {

@@ -5,15 +5,21 @@ import { locateWorktrees } from '../../workspace/check.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import type { MergeSettings } from '../merge-queue/keeper.ts';
+import { ResultFollower } from '../merge-queue/result-follower.ts';
+import type { PluginFactory } from '../server/instance-plugin.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 
 export function mergeSettingsOf(options: AttemptOptions): MergeSettings {
-  const { verifyJobs: jobs, workspace, worktrees } = options;
-  const placeOf = async (run: string): Promise<RunPlace> => ({
-    ...(await locateWorktrees(workspace, { worktrees })),
-    run,
-  });
-  return { jobs, openWorkspace: (queue) => workspaceOf(options, () => placeOf(queue)) };
+  return { jobs: options.verifyJobs, openWorkspace: (queue) => workspaceOf(options, () => placeOf(options, queue)) };
+}
+
+/** The plugin that updates the result branches of the instance's clone. */
+export function resultFollowerOf(options: AttemptOptions): PluginFactory {
+  return (host) => new ResultFollower({ ...host, placeOf: (run) => placeOf(options, run) });
+}
+
+async function placeOf({ workspace, worktrees }: AttemptOptions, run: string): Promise<RunPlace> {
+  return { ...(await locateWorktrees(workspace, { worktrees })), run };
 }
 
 export function workspaceOf(options: AttemptOptions, place: () => Promise<RunPlace>): GitWorkspace {

@@ -98,7 +98,8 @@ test('a run that the release left between a merge and its record resumes without
   const agent = writeAgentFile(project, scripts);
   await ok(older, ['hooks', 'allow', agent]);
   for (const name of ['open', 'armed-post-hook']) project.write(name, '');
-  const workers = ['--agent-file', agent, '--lease', '5s', ...executorOf(scripts)];
+  // The leases of the killed workers must not delay the level that the run needs.
+  const workers = ['--agent-file', agent, '--lease', '1h', ...executorOf(scripts)];
   older.start(['run', project.plan(planWith(scripts)), '--into', 'main', ...workers]);
   await eventually('the post hook of a merged task', () => project.read('blocked') !== '');
   await killAll(project.folder);

@@ -46,6 +46,14 @@ const setUp = preparedOnce(async () => {
 });
 
 describe('followHead', () => {
+  test('leaves a branch that is being rebased', async () => {
+    const { git, one, place, two } = await setUp();
+    await followHead(place, { head: one, confirm });
+    git('-c', 'sequence.editor=echo break >', 'rebase', '--quiet', '--interactive', 'main', RESULT);
+    expect(await followHead(place, { head: two, confirm })).toContain('git rebase is in progress');
+    expect([git('rev-parse', RESULT), git('rev-parse', PIN)]).toEqual([one, two]);
+  });
+
   test('fast-forwards without a log write, and a stale caller cannot go back', async () => {
     const { base, git, one, place, tips, two } = await setUp();
     expect(await followHead(place, { head: two, remote, confirm: stale })).toBeUndefined();
