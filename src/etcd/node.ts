@@ -153,6 +153,9 @@ export class EtcdNode<Result> implements ReplicatedLog<Result> {
       const isAllowed = !this.#isStopped && isLeading && leader !== undefined && condition([]);
       const seen = this.#log.state.revision;
       const error = isAllowed ? await this.#record('command', command, leader.term, seen) : notAppended();
+      // Another value came first, so the condition decides again.
+      const isOvertaken = isAllowed && error?.code === 'PROPOSAL_DROPPED' && this.#log.state.revision > seen;
+      if (isOvertaken) return this.proposeIf(command, condition, done);
       done(error === undefined ? { ok: true, value: undefined } : { ok: false, error });
     };
     this.#clock.defer(() => this.#run(append));
