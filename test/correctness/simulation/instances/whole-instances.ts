@@ -21,6 +21,7 @@ import { type AttemptRunner, createAttemptRunner } from '../../../../src/swarm/w
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { type ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
+import { announcedUpgrade } from '../../../../src/tasks/upgrade.ts';
 import { createPeerMonitor } from '../../../../src/transport/inbound-filter.ts';
 import type { Transport } from '../../../../src/transport/port.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
@@ -257,6 +258,7 @@ export class WholeInstances {
       onApplied: (entry, result) => {
         if (result === undefined) return;
         ledger.onApplied(entry, result, machine);
+        if (announcedUpgrade(machine)?.isDraining) count('commands during a drain', 1);
         // A member that was removed may still hear what follows, and stops at a command that it does not know.
         const isMember = isFormer && members(instance.status().configuration).includes(id);
         if (isMember && machine.level > LATEST_LEVEL - 1) {
