@@ -13,6 +13,7 @@ import { attributeRepositories } from './nested-repositories.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
+import { includeAllFiles } from './sparse-checkout.ts';
 import { Checkout } from './test-results/checkout.ts';
 import { TestOutputReader } from './test-results/output.ts';
 import { watchReports } from './test-results/reports.ts';
@@ -137,7 +138,9 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
   const run = () => attributeRepositories(worktree, () => runStep(worktree, step)).finally(unshare);
   const result = resultOf(await asSetup(worktree, run), step);
-  if (result.kind === 'passed') await changeRecord(worktree.record, { prepared });
+  if (result.kind !== 'passed') return result;
+  await includeAllFiles(worktree);
+  await changeRecord(worktree.record, { prepared });
   return result;
 }
 

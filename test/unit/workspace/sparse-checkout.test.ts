@@ -4,10 +4,11 @@ import { expect, test } from 'vitest';
 import { checkRepository } from '../../../src/workspace/check.ts';
 import { makeClean } from '../../../src/workspace/clean-checkout.ts';
 import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
+import { runSetup } from '../../../src/workspace/step.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { committed, read, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
 
-const FILES = { 'lib/a': 'a', 'lib/b': 'b', 'shop/c': 'c', 'shop/ü d': 'd', 'web/e': 'e' };
+const FILES = { readme: '', 'lib/a': 'a', 'lib/b': 'b', 'shop/c': 'c', 'shop/ü d': 'd', 'web/e': 'e' };
 const CONE = ['sparse-checkout init --cone', 'sparse-checkout set lib'];
 const MODES = [
   { why: 'cone mode', commands: CONE },
@@ -39,7 +40,7 @@ test.each([...MODES, { why: 'a shared setting', commands: ['config core.sparseCh
       release();
       expect(missingIn(path)).toEqual([]);
     }
-    expect(missingIn(top)).toHaveLength(3);
+    expect(missingIn(top)).toContain('shop/c');
     expect(settings()).toEqual(before);
   },
 );
@@ -69,6 +70,22 @@ test('checkouts that a command has narrowed have all files at their next use', a
   worktree.release();
   (await openWorktree(place, 't')).release();
   expect([checkout.path, worktree.path].flatMap(missingIn)).toEqual([]);
+});
+
+test('a setup that narrows the checkout hides nothing from verify', async () => {
+  const checkout = await openCheckout((await startedRun(FILES)).place);
+  const command = ['mkdir -p "$(git rev-parse --git-dir)/info"', ...CONE].join(' && git ');
+  const environment = { PATH: process.env.PATH ?? '' };
+  const result = await runSetup(checkout, {
+    command,
+    environment,
+    confinement: undefined,
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+  });
+  checkout.release();
+  expect(result.kind, result.output).toBe('passed');
+  expect(missingIn(checkout.path)).toEqual([]);
 });
 
 test('a sparse partial clone announces the download of the other files', async () => {
