@@ -12,7 +12,7 @@ export interface Upgrade {
 }
 
 /** Work under a lease: an attempt, a claimed task, or a merge queue that has a holder. */
-export interface Operation {
+interface Operation {
   /** For users: `task ID` or `merge queue NAME`. */
   readonly name: string;
   /** The log index at which it began. */
