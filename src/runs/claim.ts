@@ -163,11 +163,13 @@ async function tryToComplete(
   }
   if (verdict.kind === 'needs-review' && verdict.code !== 'RESERVED') {
     const { code, reason, work } = verdict;
+    await delivery.endDaemons();
     await fail(context, claim, { ...reported, code, reason, next: 'park', ...present({ work }) });
     const remedy = 'A user decides with "raft-manager review"';
     return new SwarmError(code, lines(`${claim.taskId} is parked and needs review: ${reason}\n${remedy}`), { path });
   }
   const feedback = await feedbackOf(delivery, verdict);
+  await delivery.restoreDaemons();
   await attempt.save();
   if (verdict.kind === 'retry') await verdict.onTold?.();
   const text = `${claim.taskId} is not completed and stays claimed.\n${feedback}\nWorktree: ${path}`;

@@ -115,13 +115,14 @@ const MAX_ROUNDS = 100;
  *
  * A pid namespace would end them as surely. But in one the holders of our locks look dead (`storage/folder-lock.ts`), and
  * an agent that calls `raft-manager` there could start a second swarm on the same data.
+ *
+ * @param spared - as for `findMarked`.
  */
-export async function endMarked(mark: Mark, graceMs: Millis = GRACE_MS): Promise<void> {
-  if (process.platform !== 'linux') return;
+export async function endMarked(mark: Mark, graceMs: Millis = GRACE_MS, spared?: RegExp): Promise<void> {
   const killAt = performance.now() + graceMs;
   const told = new Set<number>();
   for (let round = 0; round < MAX_ROUNDS; round += performance.now() < killAt ? 0 : 1) {
-    const found = await findMarked(mark);
+    const found = await findMarked(mark, spared);
     if (found.length === 0) return;
     const isOver = performance.now() >= killAt;
     for (const pid of found) {
@@ -147,23 +148,39 @@ export async function recentSessions(mark: Mark, withinMs: Millis): Promise<read
   });
 }
 
-async function findMarked(mark: Mark): Promise<readonly number[]> {
-  const words = Object.entries(mark).map(([name, value]) => Buffer.from(`\0${name}=${value}\0`).toString('latin1'));
+/**
+ * The other processes of this user that have these variables; an undefined value matches any. Linux only: none elsewhere.
+ *
+ * @param spared - matches the command lines to leave out, in which each argument ends with NUL.
+ */
+export async function findMarked(mark: Partial<Mark>, spared?: RegExp): Promise<readonly number[]> {
+  if (process.platform !== 'linux') return [];
+  const words = Object.entries(mark).map(([name, value]) =>
+    Buffer.from(`\0${name}=${value === undefined ? '' : `${value}\0`}`).toString('latin1'),
+  );
   invariant(words.length > 0, 'an empty mark would match every process');
-  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
+  const pids = ((await readdir('/proc').catch(ifMissing)) ?? []).filter(
+    (name) => /^\d+$/.test(name) && Number(name) !== process.pid,
+  );
   const environments = await Promise.all(pids.map(readEnvironment));
-  return pids.filter((_pid, at) => words.every((word) => `\0${environments[at]}`.includes(word))).map(Number);
+  return pids
+    .filter((_pid, at) => words.every((word) => `\0${environments[at]}`.includes(word)))
+    .filter((pid) => !spared?.test(readIfThere(`/proc/${pid}/cmdline`) ?? ''))
+    .map(Number);
 }
 
 /** The variables that the ancestors of this process were started with, the parent first. Linux only: none elsewhere. */
 export async function* ancestorEnvironments(): AsyncGenerator<Readonly<Record<string, string>>> {
   if (process.platform !== 'linux') return;
-  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) {
-    const entries = Buffer.from(await readEnvironment(String(pid)), 'latin1')
-      .toString()
-      .split('\0');
-    yield Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
-  }
+  for (let pid = process.ppid; pid > 0; pid = infoOf(pid)?.parent ?? 0) yield await variablesOf(pid);
+}
+
+/** The variables that a process was started with. Empty if it has ended or belongs to another user, and without /proc. */
+export async function variablesOf(pid: number): Promise<Readonly<Record<string, string>>> {
+  const entries = Buffer.from(await readEnvironment(String(pid)), 'latin1')
+    .toString()
+    .split('\0');
+  return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
 }
 
 /** Empty for a process that has ended, or belongs to another user. */

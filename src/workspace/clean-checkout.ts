@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
+import { endDaemons } from './daemons.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { changeRecord } from './record.ts';
 import { removeAll } from './remove-all.ts';
@@ -15,6 +16,7 @@ import { type OpenOptions, populate, writeExcludes } from './worktree.ts';
  */
 export async function makeClean(worktree: Worktree, commit: string, { signal }: OpenOptions = {}): Promise<void> {
   const { path, place, record } = worktree;
+  await endDaemons(worktree);
   await changeRecord(record, { prepared: undefined });
   await removeAll((await readdir(path)).filter((name) => name !== '.git').map((name) => join(path, name)));
   // The index can mark files as not to be checked out.

@@ -6,6 +6,7 @@ import { rm } from '../shell/files.ts';
 import { runProgram } from '../shell/program.ts';
 import { holderOf } from '../storage/folder-lock.ts';
 import { archiveWork, pruneArchives, type TaskArchive } from './archive.ts';
+import { endAbandonedDaemons, endDaemons } from './daemons.ts';
 import { discardIsolation } from './isolation/directory.ts';
 import { hasLanded } from './landed.ts';
 import { lockOneOf } from './locks.ts';
@@ -177,6 +178,7 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
     const remedy = 'cancel them first with "raft-manager task cancel", or their run with "raft-manager runs cancel"';
     throw new SwarmError('WRONG_STATE', `unfinished tasks still need the branches of ${only}; ${remedy}`);
   }
+  await endAbandonedDaemons(repository);
   const all: CleanedRun[] = [];
   const isSelected = (run: string): boolean => only === undefined || run === only;
   const refsByRun = await readRunRefs({ repository });
@@ -246,6 +248,7 @@ async function removeOne(repository: string, found: Found, { active, force, resu
   const { branch, path, record, risk, state, task, usedBy } = found;
   if (usedBy !== null) return { reason: `it is in use by process ${usedBy}` };
   if (active.has(branch)) return { reason: 'its task is claimed' };
+  if ((await readRecord(record))?.claim !== undefined) await endDaemons({ record });
   // The folder for merges has no work of its own.
   if (isAtRisk(state) && task !== null && !force) return { reason: risk ?? UNMERGED };
   if (!existsSync(recordFile(record))) return {};
@@ -389,6 +392,7 @@ async function locate(repository: string, run: string, name: string): Promise<Lo
 async function removeFolder(repository: string, record: string, ignored?: readonly string[]): Promise<Removal> {
   const known = await readRecord(record);
   if (known === undefined) return {};
+  await endDaemons({ record });
   const isOwn = await isRegistered(record, known);
   const state = stateOf(known.path, gitFolder(repository), isOwn);
   if (state === 'foreign' && isOwn)

@@ -26,6 +26,8 @@ const recordSchema = z.object({
   base: commitId.optional(),
   /** Hash of the last successful `setup` command and of the dependency files it used. */
   prepared: z.string().optional(),
+  /** True if that `setup` left processes running. */
+  needsDaemons: z.boolean().optional(),
   /** The name of its directory in the run's archive, once it has one. See `archiveWork`. */
   archive: z
     .string()

@@ -6,6 +6,7 @@ import { withSandboxCause } from '../sandbox/blocked.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
 import type { Confinement } from './confinement.ts';
+import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
 import { runIsolated } from './isolation/environment.ts';
 import { unshareFiles } from './isolation/shared-files.ts';
@@ -28,7 +29,7 @@ export interface Step {
   readonly directory?: string | undefined;
   /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
   readonly report?: string | undefined;
-  /** The whole environment; `RAFT_SLOT` is added. */
+  /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
   readonly environment: Readonly<Record<string, string>>;
   /** Undefined only for a task without `sandbox: strict`. */
   readonly confinement: Confinement | undefined;
@@ -122,25 +123,27 @@ const DEPENDENCIES = [
 
 /**
  * Runs `setup` in a worktree, unless it has succeeded there and the files that name dependencies are still the same. Call
- * it before each use: also after a merge, the packages of others may be missing.
+ * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
+ * `endDaemons`, after which it is needed again.
  */
 export async function runSetup(worktree: Worktree, step: Step): Promise<StepResult> {
   const paths = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
   const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...paths], { signal: step.signal });
   const prepared = createHash('sha256').update(`${step.command}\0${stdout}`).digest('hex');
-  const earlier = (await readRecord(worktree.record))?.prepared;
-  if (earlier === prepared) return NOT_NEEDED;
+  const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
+  if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
+  await endDaemons(worktree);
   // A setup that fails or is killed may have removed what the earlier one installed.
   if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
   await removeDependencyLinks(worktree);
   const startedAt = Date.now();
   // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
   const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
-  const run = () => attributeRepositories(worktree, () => runStep(worktree, step)).finally(unshare);
+  const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
   const result = resultOf(await asSetup(worktree, run), step);
   if (result.kind !== 'passed') return result;
   await includeAllFiles(worktree);
-  await changeRecord(worktree.record, { prepared });
+  await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
   return result;
 }
 
@@ -148,7 +151,7 @@ const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined,
 
 /**
  * Runs `verify` in a clean checkout, where its output stays. At most `jobs` (default 1) run at a time on this machine,
- * over all processes of this user; waiting does not count for the timeout.
+ * over all processes of this user; waiting does not count for the timeout. Its daemons end before the next one starts.
  *
  * @throws SwarmError STOPPED after `signal` while it waits.
  */
@@ -163,13 +166,13 @@ export async function runVerify(worktree: Worktree, step: Step & { readonly jobs
       ? runAndReadOutput(worktree, step)
       : runAndReadReports(worktree, step, step.report));
   } finally {
-    release();
+    await endDaemons(worktree, 'verify').finally(release);
   }
 }
 
 async function runAndReadReports(worktree: Worktree, step: Step, pattern: string): Promise<StepResult> {
   const readReports = await watchReports(worktree, { pattern, directory: step.directory ?? '', signal: step.signal });
-  const result = resultOf(await runStep(worktree, step), step);
+  const result = resultOf(await runStep(worktree, step, 'verify'), step);
   if (result.kind !== 'passed' && result.kind !== 'failed') return result;
   const outcome = await readReports();
   if ('tests' in outcome) return withTests(result, outcome.tests);
@@ -185,7 +188,7 @@ async function runAndReadOutput(worktree: Worktree, step: Step): Promise<StepRes
   };
   // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
   const command = `exec 2>&1; ${step.command}`;
-  return withTests(resultOf(await runStep(worktree, { ...step, command, onOutput }), step), reader.end());
+  return withTests(resultOf(await runStep(worktree, { ...step, command, onOutput }, 'verify'), step), reader.end());
 }
 
 function withTests(result: StepResult, tests: TestResults | undefined): StepResult {
@@ -195,12 +198,13 @@ function withTests(result: StepResult, tests: TestResults | undefined): StepResu
   return { ...result, tests, kind: 'could-not-start', reason };
 }
 
-function runStep(worktree: Worktree, step: Step): Promise<ProgramResult> {
+function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Promise<ProgramResult> {
+  const mark = daemonMark(worktree, kind === 'setup' ? step : kind);
   return runBash({
     ...step,
     script: step.command,
     // Without a terminal, runners must neither watch for changes nor write missing snapshots.
-    environment: { CI: 'true', ...step.environment, RAFT_SLOT: String(worktree.slot) },
+    environment: { CI: 'true', ...step.environment, ...mark, RAFT_SLOT: String(worktree.slot) },
     cwd: join(worktree.path, step.directory ?? ''),
     launch: (run) => runIsolated(worktree, step.confinement, run),
   });

@@ -19,7 +19,7 @@ import { stackWork, updateResult } from '../../workspace/stack.ts';
 import { worktreeOf } from '../../workspace/task-work.ts';
 import { confinementOf } from '../worker/task-confinement.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
-import { checkSetup, checkVerify } from './check.ts';
+import { checkClean } from './clean-check.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { StoredTestHistory } from './test-history.ts';
 
@@ -96,12 +96,8 @@ export class GitWorkspace implements MergeWorkspace {
       FENCE: String(task.lease?.fence ?? 0),
     };
     const confinement = confinementOf(task, { environment: own, swarmRoot, workspace: checkout.place.repository });
-    const step = { ...options, confinement, environment, ...present({ directory }) };
-    const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, step);
-    const outcome: CheckOutcome =
-      failure === undefined
-        ? await checkVerify(checkout, verify, { ...step, jobs, ...present({ report }) })
-        : { kind: 'failed', failure };
+    const step = { ...options, confinement, environment, ...present({ directory, report }) };
+    const outcome = await checkClean(checkout, { ...step, commit, jobs, setup, verify });
     return compareWithWorktrees(checkout, stacked, outcome);
   }
 

@@ -11,11 +11,13 @@ import { clip } from '../../tasks/text.ts';
 import type { WorktreeResult } from '../../tasks/worktree.ts';
 import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../workspace/catch-up.ts';
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
+import { endDaemons } from '../../workspace/daemons.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
 import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { uncommittedWork } from '../../workspace/provenance.ts';
+import { readRecord } from '../../workspace/record.ts';
 import { setCheckpoint } from '../../workspace/reflog.ts';
 import { pushTask } from '../../workspace/remote.ts';
 import { applyDecisions } from '../../workspace/resolution.ts';
@@ -109,6 +111,18 @@ export class Delivery {
     return failure;
   }
 
+  /** Ends what `setup` has left running in the worktree. `prepare` and `feedback` start it again. */
+  async endDaemons(): Promise<void> {
+    const { spec, worktree } = this.#options;
+    if (spec.setup !== undefined) await endDaemons(worktree);
+  }
+
+  /** Runs `setup` again if its daemons have ended, for an agent that continues without `feedback`. */
+  async restoreDaemons(): Promise<void> {
+    const { needsDaemons, prepared } = (await readRecord(this.#options.worktree.record)) ?? {};
+    if (needsDaemons && prepared !== undefined) await this.#runSetup();
+  }
+
   /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet. */
   async earlierVerdict(): Promise<Verdict | undefined> {
     const { merger, worktree } = this.#options;
@@ -136,6 +150,8 @@ export class Delivery {
       const commit = await this.#commit(round);
       await this.noteSharedState();
       if (typeof commit === 'object') return commit;
+      // They would answer the tests of the clean checkout.
+      await this.endDaemons();
       if (commit === undefined || !isDeclared) return this.#withoutChange(round, commit);
       const verdict = await this.#submitRound(commit, round, passed);
       const isConflict = verdict.kind === 'retry' && verdict.about === 'conflict' && task.prompt !== undefined;
@@ -184,6 +200,7 @@ export class Delivery {
     const { merger, signal, spec, worktree } = this.#options;
     await merger.untilResumed(worktree.place);
     const head = await this.#refresh();
+    await this.endDaemons();
     await prepareForUpdate(worktree, head);
     await beginAgain(worktree, { head, base: spec.base, signal });
     await this.#runSetup();
@@ -371,6 +388,7 @@ export class Delivery {
   async #catchUp(): Promise<readonly Conflict[] | undefined> {
     const { confinement, environment, merger, report, signal, spec, worktree } = this.#options;
     const head = await this.#refresh();
+    await this.endDaemons();
     await prepareForUpdate(worktree, head);
     try {
       const update = { head, base: spec.base, confinement, environment, signal };

@@ -19,7 +19,7 @@ import { openCheckout } from '../../workspace/merge-checkout.ts';
 import { gitIn, type Worktree } from '../../workspace/place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../workspace/record.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
-import { checkSetup, checkVerify } from '../merge-queue/check.ts';
+import { checkClean } from '../merge-queue/clean-check.ts';
 import type { DeliveryOptions } from './delivery-options.ts';
 import { outputTail } from './worktree-feedback.ts';
 
@@ -95,11 +95,13 @@ async function runTrials(
     const judgement = await judgeEarlierTests(async (subject) => {
       runs += 1;
       report(ANNOUNCEMENTS[subject]);
-      await merger.patiently(async () => {
+      const checkedOut = await merger.patiently(async () => {
         const files = subject === 'earlier' ? tree : baseline;
-        await makeClean(checkout, subject === 'own' ? commit : await commitTree(checkout, files, commit), { signal });
+        const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
+        await makeClean(checkout, trial, { signal });
+        return trial;
       });
-      return runChecks(options, checkout, verify);
+      return runChecks(options, checkout, { commit: checkedOut, verify });
     });
     return { judgement, runs };
   } finally {
@@ -107,15 +109,17 @@ async function runTrials(
   }
 }
 
-async function runChecks(options: Options, checkout: Worktree, verify: string): Promise<Trial<Failure>> {
+async function runChecks(
+  options: Options,
+  checkout: Worktree,
+  check: Record<'commit' | 'verify', string>,
+): Promise<Trial<Failure>> {
   const { confinement, report: onOutput, signal, spec, verifyJobs: jobs } = options;
   const { directory, setup, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
-  const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
-  const failure = setup === undefined ? undefined : await checkSetup(checkout, setup, step);
-  if (failure !== undefined) return { failure, tests: undefined };
-  const outcome = await checkVerify(checkout, verify, { ...step, jobs, ...present({ report }) });
+  const step = { confinement, environment, onOutput, signal, ...present({ directory, report }) };
+  const outcome = await checkClean(checkout, { ...step, ...check, jobs, setup });
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
 }
 

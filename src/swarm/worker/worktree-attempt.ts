@@ -9,6 +9,7 @@ import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
 import { watchCheckout } from '../../workspace/changes.ts';
 import { checkWorktrees, findRepository } from '../../workspace/check.ts';
 import { type Confinement, guardSubmodules } from '../../workspace/confinement.ts';
+import { endDaemons } from '../../workspace/daemons.ts';
 import { whyNoDirectory } from '../../workspace/directory.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { detachSubmodules } from '../../workspace/planted-submodules.ts';
@@ -69,8 +70,10 @@ export async function openTaskWorktree(spec: WorktreeSpec, location: TaskLocatio
   try {
     // An earlier attempt may have been killed while its agent worked.
     if (confinement !== undefined && !worktree.isNew) await detachSubmodules(worktree);
-    if (remote !== undefined && !worktree.isNew)
+    if (remote !== undefined && !worktree.isNew) {
+      await endDaemons(worktree);
       await withOwnMoves(worktree, () => catchUp(worktree, remote, { signal }));
+    }
     return worktree;
   } catch (error) {
     worktree.release();
@@ -92,7 +95,11 @@ export class WorktreeAttempt {
     this.#delivery = new Delivery({ ...options, isRequested, reservedTimeoutMs: RESERVED_TIMEOUT_MS });
   }
 
-  async run(): Promise<AttemptOutcome> {
+  run(): Promise<AttemptOutcome> {
+    return this.#run().finally(() => this.#delivery.endDaemons());
+  }
+
+  async #run(): Promise<AttemptOutcome> {
     const { last, task, worktree } = this.#options;
     const taskId = bareId(task.id);
     const startedAt = performance.now();
