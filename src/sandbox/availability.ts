@@ -64,10 +64,12 @@ async function trySandbox(environment: Environment): Promise<string | undefined>
   if (failure.outcome === 'timed-out') probes.delete(environment.PATH);
   const lines = stderr.trim().split('\n');
   const cause = lines.find((line) => /^\w*Error\b/.test(line)) ?? (lines[0] || failure.reason);
-  return `the sandbox cannot start (${cause}); ${remedy()}`;
+  return `the sandbox cannot start (${cause}); ${remedy(cause)}`;
 }
 
-function remedy(): string {
+function remedy(cause: string): string {
+  if (/\.sock\b|bridge sockets/.test(cause))
+    return 'it could not create its sockets; set TMPDIR to a writable directory with a short path';
   const isRestricted =
     readSettings('/proc/sys/kernel/apparmor_restrict_unprivileged_userns')?.toString().trim() === '1';
   if (isRestricted)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
-import { isWithin, makeTemporaryFolder, mkdir } from '../shell/files.ts';
+import { isWithin, makeTemporaryFolder, mkdir, socketRoot } from '../shell/files.ts';
 import { endMarked, processStart } from '../shell/processes.ts';
 import { failureOf, type ProgramResult, type ProgramRun, runProgram } from '../shell/program.ts';
 import { pnpmVariables } from './caches.ts';
@@ -54,7 +54,7 @@ export async function confine(
 ): Promise<Confined> {
   const problem = policyProblem(policy);
   if (problem !== undefined) throw new SwarmError('SANDBOX_UNAVAILABLE', problem);
-  const folder = await makeTemporaryFolder();
+  const folder = await makeTemporaryFolder(socketRoot());
   const temporary = policy.temporary ?? join(folder, 'tmp');
   await mkdir(temporary, { recursive: true, mode: 0o700 });
   const writable = [...policy.writable, temporary].map(canonical);

@@ -6,12 +6,24 @@ const IN_HOME = [
   ...['.aws', '.azure', '.kube', '.docker', '.oci', '.boto', '.s3cfg', '.vault-token', '.terraformrc'],
   ...['.terraform.d/credentials.tfrc.json', '.pulumi/credentials.json', '.fly/config.yml', '.cache/huggingface/token'],
   ...['.bash_history', '.zsh_history', '.mozilla', 'Library/Keychains', 'Library/Cookies'],
-  ...['.claude.json', '.gemini/oauth_creds.json', '.gemini/.env', '.anthropic'],
+  ...['.claude.json', '.anthropic'],
 ];
 
 const IN_CONFIG = [
   ...['gh', 'hub', 'glab-cli', 'git/credentials', 'github-copilot', 'gcloud', 'doctl', 'op', 'rclone', 'sops'],
   ...['containers/auth.json', 'anthropic', 'google-chrome', 'chromium'],
+];
+
+/** In the directory of Codex, besides `auth.json`: its logins to MCP servers, and its encrypted ones. */
+export const CODEX_LOGINS: readonly string[] = ['.credentials.json', 'secrets'];
+
+/** In the directory of Gemini CLI: its logins to models, MCP servers and remote agents. */
+export const GEMINI_LOGINS: readonly string[] = [
+  'oauth_creds.json',
+  '.env',
+  'gemini-credentials.json',
+  'mcp-oauth-tokens.json',
+  'a2a-oauth-tokens.json',
 ];
 
 /** Variables that name a file or directory with credentials. */
@@ -33,10 +45,11 @@ export function credentialPaths(environment: Environment, registries: readonly s
   return [
     ...user.inHome(...IN_HOME),
     ...user.config(...IN_CONFIG),
-    ...user.data('keyrings', 'opencode/auth.json'),
+    ...user.data('keyrings', 'opencode/auth.json', 'opencode/mcp-auth.json'),
     ...user.named(...VARIABLES).flatMap((list) => list.split(':').filter((path) => path.startsWith('/'))),
     ...user.under('CLAUDE_CONFIG_DIR', '.claude', '.credentials.json'),
-    ...user.under('CODEX_HOME', '.codex', 'auth.json'),
+    ...user.under('CODEX_HOME', '.codex', 'auth.json', ...CODEX_LOGINS),
+    ...user.under('GEMINI_CLI_HOME', '', ...GEMINI_LOGINS.map((name) => `.gemini/${name}`)),
     ...[...user.named('NETRC'), ...user.inHome('.netrc')].filter((file) => !hasRegistryLogin(file)),
     // The token of crates.io is needed only to publish.
     ...user

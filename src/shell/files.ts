@@ -5,7 +5,7 @@ import { lstat, readdir } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { promisify } from 'node:util';
-import { ifMissing, orElse, SwarmError } from '../protocol/errors.ts';
+import { ifMissing, isSystemError, orElse, SwarmError } from '../protocol/errors.ts';
 import { processStart } from './processes.ts';
 
 // Claude Code's hooks write files at every tool call: no schema library here.
@@ -152,9 +152,30 @@ export function isWithin(folder: string, path: string): boolean {
 /** `raft-manager-PID-NAMESPACE-XXXXXX`: names the process that made the folder, so that others can tell when it has ended. */
 const OWNED = /^raft-manager-(\d+)-(\d+)-[^-]+$/;
 
-/** Makes a private folder (0700) below the system's temporary one. The caller removes it. */
-export function makeTemporaryFolder(): Promise<string> {
-  return mkdtemp(join(realpathSync(tmpdir()), `raft-manager-${process.pid}-${pidNamespace()}-`));
+/** Makes a private directory (0700) in `root`, by default the system's temporary one. The caller removes it. */
+export function makeTemporaryFolder(root: string = realpathSync(tmpdir())): Promise<string> {
+  return mkdtemp(join(root, `raft-manager-${process.pid}-${pidNamespace()}-`));
+}
+
+/** The path of a Unix socket has at most 103 bytes on macOS, and 107 on Linux. The sandbox runtime's names take up to 35. */
+export const MAX_SOCKET_DIRECTORY_BYTES: number = 103 - 35;
+/** The name of our directory takes up to 39 bytes, and `/tmp` inside it 4. */
+const MAX_SOCKET_ROOT_BYTES = MAX_SOCKET_DIRECTORY_BYTES - 39 - 4;
+
+/** The root for temporary directories that get sockets: the system's, unless it is too long and a shorter one is writable. */
+export function socketRoot(): string {
+  const usable = [tmpdir(), '/tmp', '/var/tmp'].filter(isWritable).map((path) => realpathSync(path));
+  return usable.find((path) => Buffer.byteLength(path) <= MAX_SOCKET_ROOT_BYTES) ?? realpathSync(tmpdir());
+}
+
+function isWritable(path: string): boolean {
+  try {
+    fs.accessSync(path, fs.constants.W_OK);
+    return true;
+  } catch (error) {
+    if (isSystemError(error)) return false;
+    throw error;
+  }
 }
 
 let ownFolder: Promise<string> | undefined;
@@ -175,7 +196,10 @@ async function makeProcessFolder(): Promise<string> {
 
 /** Removes the temporary folders of processes that were killed before they could do so. */
 export async function removeAbandonedFolders(): Promise<void> {
-  const root = realpathSync(tmpdir());
+  for (const root of new Set([realpathSync(tmpdir()), socketRoot()])) await removeAbandonedIn(root);
+}
+
+async function removeAbandonedIn(root: string): Promise<void> {
   for (const name of await readdir(root)) {
     const [, pid, namespace] = OWNED.exec(name) ?? [];
     if (pid === undefined || namespace !== pidNamespace() || processStart(Number(pid)) !== undefined) continue;

@@ -5,7 +5,7 @@ import { sandboxProblem } from '../../sandbox/availability.ts';
 import { policyProblem } from '../../sandbox/confine.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
 import { removeTemporary } from '../../sandbox/temporary.ts';
-import { makeTemporaryFolder } from '../../shell/files.ts';
+import { makeTemporaryFolder, socketRoot } from '../../shell/files.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { isPrompt } from '../../tasks/task.ts';
 import { locateProject } from '../data-dir/layout.ts';
@@ -56,7 +56,7 @@ export async function openSandbox(
   const protectedFiles = [definition.source.path];
   const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
   if (mode === 'auto' && policyProblem(base) !== undefined) return undefined;
-  const temporary = await makeTemporaryFolder();
+  const temporary = await makeTemporaryFolder(socketRoot());
   const policy = { ...base, temporary, writable: [...base.writable, temporary] };
   return { policy, release: () => removeTemporary(temporary) };
 }

@@ -41,7 +41,10 @@ async function setUp(project: (top: string) => Files = () => ({})) {
   writeFiles(checkout, { ...PROJECT, ...project(top) });
   addWorktree({ checkout, tree });
   writeFiles(checkout, { '.raft-manager/swarm/token': SECRET });
-  const environment = { PATH: process.env.PATH ?? '', HOME: home };
+  // Too long for the path of a socket.
+  const temporary = join(top, 't'.repeat(110));
+  mkdirSync(temporary);
+  const environment = { PATH: process.env.PATH ?? '', HOME: home, TMPDIR: temporary };
   const stateDirs = [join(checkout, '.raft-manager')];
   const sandbox = sandboxPolicy({ mode: 'auto', unasked: true, root: tree, stateDirs, environment });
   const task = (changed: Partial<Execution>) =>

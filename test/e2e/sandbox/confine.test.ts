@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { wrapBubblewrap } from '../../../src/executors/agent-cli/confinement/nested-bubblewrap.ts';
 import { sandboxProblem } from '../../../src/sandbox/availability.ts';
 import { confine } from '../../../src/sandbox/confine.ts';
@@ -32,6 +32,16 @@ test('a nested bubblewrap starts, also for root, and its command ends with it', 
   const lines = [`echo in | ${bwrap} sh -c 'cat; exit 7'; echo $?`, stopped('TERM'), stopped('KILL')];
   const { output, stdout } = await run([await wrapBubblewrap(top, environment), ...lines].join('\n'));
   expect(stdout, output).toBe('in\n7\nup\nup\n');
+});
+
+test('the sandbox starts with a long TMPDIR, and that of commands has room for the names of sockets', async () => {
+  const { run, top } = makeMachine();
+  const long = join(top, 't'.repeat(120));
+  mkdirSync(long);
+  vi.stubEnv('TMPDIR', long);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { output, stdout } = await run('printf %s "$TMPDIR"');
+  expect(stdout, output).toMatch(/^.{1,68}$/);
 });
 
 describe('files', () => {

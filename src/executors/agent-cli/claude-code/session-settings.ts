@@ -1,5 +1,7 @@
 /** Builds the value of `--settings` for one call of Claude Code. */
+
 import { join } from 'node:path';
+import { MAX_SOCKET_DIRECTORY_BYTES, socketRoot } from '../../../shell/files.ts';
 import { removeStalePlaceholders } from '../../../shell/placeholders.ts';
 import { grantedCommands } from '../../denials.ts';
 import type { ClientCall, ClientCommand } from '../client.ts';
@@ -66,12 +68,16 @@ async function additionsOf({ environment, execution, tempDir }: Call, mode: stri
     settings: { ...readRules(policy), ...sandboxOf(policy, execution, own) },
     notices: noticesOf(own),
     placeholders: missingPaths(execution, exactCommands(execution)),
-    ...(script !== undefined &&
-      environment.CLAUDE_ENV_FILE === undefined && {
-        files: { [ENV_FILE]: script },
-        environment: { CLAUDE_ENV_FILE: join(tempDir, ENV_FILE) },
-      }),
+    ...sandboxVariables({ environment, tempDir }, script),
   };
+}
+
+/** The client's sandbox listens on sockets in `TMPDIR`, and runs `script` before each command. */
+function sandboxVariables({ environment, tempDir }: Omit<Call, 'execution'>, script: string | undefined): Extras {
+  const isTooLong = Buffer.byteLength(environment.TMPDIR ?? '') > MAX_SOCKET_DIRECTORY_BYTES;
+  const temporary = isTooLong ? { TMPDIR: socketRoot() } : {};
+  if (script === undefined || environment.CLAUDE_ENV_FILE !== undefined) return { environment: temporary };
+  return { files: { [ENV_FILE]: script }, environment: { ...temporary, CLAUDE_ENV_FILE: join(tempDir, ENV_FILE) } };
 }
 
 function noticesOf({ enabledBy, widening: [file] }: SandboxSettings): readonly string[] {

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { CODEX_LOGINS } from '../../../sandbox/credentials.ts';
 import type { SandboxPolicy } from '../../../sandbox/policy.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
@@ -24,7 +25,7 @@ export const codexHome: ClientHome = {
       ...Object.values(table.parse(layer.model_providers)).map((provider) => table.parse(provider).base_url),
     ]);
     return {
-      login: [],
+      login: CODEX_LOGINS.map((name) => join(directory, name)),
       copied: { path: join(directory, 'auth.json') },
       writable: [await privateDirectory(join(directory, 'sessions'))],
       readable: await entriesExcept(directory, STATE),

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { GEMINI_LOGINS } from '../../../sandbox/credentials.ts';
 import { writeFile } from '../../../shell/files.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, readSettingsText } from '../settings-files.ts';
@@ -22,7 +23,7 @@ export const geminiHome: ClientHome = {
     const usesVertex = user.GOOGLE_GENAI_USE_VERTEXAI || user.GOOGLE_CLOUD_LOCATION;
     return {
       readable: [...(await entriesExcept(directory, STATE)), join(directory, 'tmp/bin')],
-      login: [join(directory, 'oauth_creds.json'), join(directory, '.env'), ...googleKeyFile(user)],
+      login: [...GEMINI_LOGINS.map((name) => join(directory, name)), ...googleKeyFile(user)],
       writable: [sessions, join(directory, 'oauth_creds.json')],
       readOnly: [join(sessions, MARKER)],
       hosts: [

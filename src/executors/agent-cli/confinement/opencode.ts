@@ -58,8 +58,8 @@ export const openCodeHome: ClientHome = {
     const accounts = await readSettingsFile(login);
     const installed = await Promise.all([cache, config, state].map((one) => entriesExcept(one, /^locks$/)));
     return {
-      readable: [...installed.flat(), join(data, 'bin'), join(data, 'mcp-auth.json')],
-      login: user.GOOGLE_CLOUD_PROJECT ? googleKeyFile(user) : [],
+      readable: [...installed.flat(), join(data, 'bin')],
+      login: [join(data, 'mcp-auth.json'), ...(user.GOOGLE_CLOUD_PROJECT ? googleKeyFile(user) : [])],
       copied: { path: login, accepts: isRefresh },
       writable: [sessions],
       hosts: await apiHosts(user, config, Object.keys(accounts)),

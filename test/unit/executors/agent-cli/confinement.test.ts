@@ -6,7 +6,7 @@ import { clientPolicy, HOMES } from '../../../../src/executors/agent-cli/confine
 import { LoginCopy } from '../../../../src/executors/agent-cli/confinement/login-copy.ts';
 import { receiverOf, shellScript } from '../../../../src/executors/agent-cli/confinement/shell-script.ts';
 import { gemini } from '../../../../src/executors/agent-cli/gemini/client.ts';
-import { mayRead, mayWrite, type SandboxPolicy } from '../../../../src/sandbox/policy.ts';
+import { mayRead, mayWrite, type SandboxPolicy, sandboxPolicy } from '../../../../src/sandbox/policy.ts';
 import { NO_USAGE } from '../../../../src/tasks/usage.ts';
 import { writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
@@ -82,6 +82,23 @@ describe('the policy of a confined client', () => {
     expect((await HOMES[client]?.access(request))?.hosts).not.toContain('models.example:443');
     writeFiles(home, { [name]: settings });
     expect((await HOMES[client]?.access(request))?.hosts).toContain('models.example:443');
+  });
+
+  test.each([
+    ['codex', '.codex/.credentials.json'],
+    ['codex', '.codex/secrets/mcp_oauth.age'],
+    ['gemini', 'moved/.gemini/oauth_creds.json'],
+    ['gemini', 'moved/.gemini/gemini-credentials.json'],
+    ['gemini', 'moved/.gemini/mcp-oauth-tokens.json'],
+    ['opencode', '.local/share/opencode/mcp-auth.json'],
+  ])('lets %s read %s, which commands cannot', async (client, name) => {
+    const [home, cwd] = [ownFolder(), ownFolder()];
+    writeFiles(home, { [name]: '{}' });
+    const user = { HOME: home, GEMINI_CLI_HOME: join(home, 'moved') };
+    const base = sandboxPolicy({ environment: user, mode: 'strict', root: cwd });
+    const access = await HOMES[client]?.access({ cwd, session, user });
+    const { policy } = clientPolicy(base, { access, client, user, copy: undefined, tempDir: ownFolder() });
+    expect([base, policy].map((one) => mayRead(one, join(home, name)))).toEqual([false, true]);
   });
 
   test('keeps credentials hidden and settings read-only if everything is in the home directory', async () => {
