@@ -11,6 +11,7 @@ import { nestedByNumber } from './checklist-order.ts';
 import { doneInTables } from './checklist-tables.ts';
 import { CRITERIA, isNumber, unindented } from './checklist-text.ts';
 import { unreadLines } from './checklist-unread.ts';
+import { indentedCodeLines } from './markdown-blocks.ts';
 import { emptySource, type Item, idFrom, type ParsedSource, type SkippedItem, slugOf } from './source.ts';
 
 export interface ListOptions {
@@ -66,7 +67,7 @@ export function itemsOfChecklist(
     leftOut: [...skipped, ...unread].sort((a, b) => (a.line ?? 0) - (b.line ?? 0)),
     done: new Set(all.filter(isClosed).map(keyOf)),
     others: new Set(),
-    warnings: [...listWarnings(all, imported), ...conflictWarnings(list, imported, partsOf), ...warnings],
+    warnings: [...listWarnings(list, imported), ...conflictWarnings(list, imported, partsOf), ...warnings],
     problems: [...list.problems, ...problems],
   };
 }
@@ -121,11 +122,17 @@ function nonTasksOf(roots: readonly Box[]): readonly (readonly [Box, string])[] 
 }
 
 /** Warnings about marks and lists that can be read in two ways. */
-function listWarnings(all: readonly Box[], imported: readonly Box[]): readonly string[] {
+function listWarnings({ blocks, boxes, lines }: KeyedList, imported: readonly Box[]): readonly string[] {
+  const all = [...boxes.values()];
+  const code = indentedCodeLines(lines, blocks);
   const dropped = all.filter(({ state }) => state === 'dropped');
   const worded = all.filter(({ mark, state }) => state === 'done' && mark === DONE_IN_WORDS);
   const criteria = imported.filter(({ caption, id }) => id === undefined && CRITERIA.test(caption));
   return [
+    ...warningFor(
+      imported.filter(({ index }) => code.has(index)),
+      'imported, although Markdown shows it as an indented code block; put an example between ``` lines, or indent a task less',
+    ),
     ...warningFor(dropped, '`[-]` is read as dropped, and counts as done; mark an item as `[ ]` to import it'),
     ...warningFor(
       worded,

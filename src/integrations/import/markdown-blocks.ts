@@ -97,6 +97,30 @@ export function indentOf(line: string): number {
   return columns;
 }
 
+/** The indexes of the lines that `outlineOf` reads although they are code: CommonMark, "Indented code blocks". */
+export function indentedCodeLines(lines: readonly string[], blocks: Outline['blocks']): ReadonlySet<number> {
+  const code = new Set<number>();
+  /** Where the text of each open list item starts. */
+  let columns: readonly number[] = [];
+  let isInParagraph = false;
+  for (const [index, line] of lines.entries()) {
+    const block = blocks[index];
+    if (line.trim() === '') isInParagraph = false;
+    const isContinued = block?.kind === 'text' ? isInParagraph : block?.start !== index;
+    if (block === undefined || isContinued) continue;
+    const indent = indentOf(line);
+    columns = columns.filter((column) => column <= indent);
+    if (!isInParagraph && indent >= (columns.at(-1) ?? 0) + 4) {
+      code.add(index);
+      continue;
+    }
+    if (block.kind === 'item')
+      columns = [...columns, indentOf(line.replace(/[^\s[]+/, (marker) => ' '.repeat(marker.length)))];
+    isInParagraph = ['item', 'text'].includes(block.kind);
+  }
+  return code;
+}
+
 /** List items and the blocks that contain no others, in the order of the text. */
 function leavesOf(node: Nodes): readonly Nodes[] {
   if (node.type === 'root' || node.type === 'list') return node.children.flatMap(leavesOf);
