@@ -9,6 +9,7 @@ import {
   isSeq,
   Lexer,
   Parser,
+  type Scalar,
   type YAMLError,
 } from 'yaml';
 import { printable } from './diagnostic.ts';
@@ -22,6 +23,8 @@ export type YamlValue =
       /** As written, without quotes: `1.10` stays `1.10`. */
       readonly text: string;
       readonly value: string | number | boolean;
+      /** Where it ends, if it is neither quoted nor a block. */
+      readonly plainEnd?: number;
     }
   | { readonly kind: 'list'; readonly at: number; readonly items: readonly YamlValue[] }
   | { readonly kind: 'map'; readonly at: number; readonly entries: YamlEntries };
@@ -201,10 +204,14 @@ function toValue(node: unknown, parentAt: number, found: Found): YamlValue {
   if (node.anchor !== undefined) found.anchors.add(node.anchor);
   if (isMap(node)) return { kind: 'map', at, entries: toEntries(node.items, at, found) };
   if (isSeq(node)) return { kind: 'list', at, items: node.items.map((item) => toValue(item, at, found)) };
-  const { source, value } = node;
-  if (typeof value === 'string') return { kind: 'scalar', at, text: value, value };
+  return toScalar(node, at);
+}
+
+function toScalar({ range, source, type, value }: Scalar, at: number): YamlValue {
+  const end = type === 'PLAIN' && range ? { plainEnd: range[1] } : {};
+  if (typeof value === 'string') return { kind: 'scalar', at, text: value, value, ...end };
   if (typeof value !== 'number' && typeof value !== 'boolean') return { kind: 'empty', at };
-  return { kind: 'scalar', at, text: source ?? String(value), value };
+  return { kind: 'scalar', at, text: source ?? String(value), value, ...end };
 }
 
 function toEntries(

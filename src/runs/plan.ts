@@ -17,6 +17,7 @@ import {
   checkWork,
   parseTaskFile,
   readTaskText,
+  type TaskFile,
 } from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { secretWarning } from '../tasks/secrets.ts';
@@ -88,8 +89,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   });
   if (!isEmbedded) checkWork(taskFile, await workforceFrom(options));
   checkVariables(taskFile, environment);
-  const warning = secretWarning(taskFile.tasks);
-  if (warning !== undefined) warn(warning);
+  for (const warning of warningsOf(taskFile)) warn(warning);
 
   for (const note of await checkStrict(taskFile.tasks, { environment, repository: worktrees?.repository })) warn(note);
 
@@ -104,6 +104,10 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   await checkReviews(taskFile.tasks, settings, environment);
   if (!isEmbedded) for (const text of await sandboxWarnings(taskFile.tasks, roster, environment)) warn(text);
   return { key, name, settings, tasks: taskFile.tasks, changed: [], ...present({ base, file, into, retentionMs }) };
+}
+
+function warningsOf({ tasks, warnings }: TaskFile): readonly string[] {
+  return warnings.concat(secretWarning(tasks) ?? []);
 }
 
 /** Task ids in groups. Each task depends on a task of the group before it, and on none of a later group. */

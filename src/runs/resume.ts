@@ -173,6 +173,7 @@ async function withEdits(
     return run;
   }
   const read = await readTaskFile(file, settings.besides);
+  for (const warning of read.warnings) warn(warning);
   const { directory, remote, repository } = settings.worktrees ?? {};
   const merging = mergingAfter(read, settings, warn);
   const taskFile =

@@ -99,6 +99,7 @@ interface ReadTasks extends MergeOptions {
   readonly file?: string;
   readonly into?: string;
   readonly executor?: string;
+  readonly fileWarnings?: readonly string[];
 }
 
 /** Validation depends on the run and the log, but standard input can be read only once. */
@@ -114,8 +115,8 @@ async function openTasks(source: SubmitRequest['tasks']): Promise<Reader> {
   const { parseTaskFile, readTaskText } = await import('../swarm/task-file/task-file.ts');
   const { name, text } = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
   return (besides) => {
-    const { batch, executor, history, into, origin } = parseTaskFile(name, text, besides);
-    return { tasks: origin.tasks, file: name, ...present({ batch, executor, history, into }) };
+    const { batch, executor, history, into, origin, warnings } = parseTaskFile(name, text, besides);
+    return { tasks: origin.tasks, file: name, fileWarnings: warnings, ...present({ batch, executor, history, into }) };
   };
 }
 
@@ -140,7 +141,14 @@ async function submitTo(
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
   const defaults = await defaultsFor(target, context);
-  const { executor, file, into, tasks, ...keys } = readFor(read, request, { otherwise: defaults, known });
+  const {
+    executor,
+    file,
+    fileWarnings = [],
+    into,
+    tasks,
+    ...keys
+  } = readFor(read, request, { otherwise: defaults, known });
   await checkLevelForChecks(
     target,
     tasks.map(({ spec, steps }) => ({ ...(steps ?? spec.worktree), ...sandboxSpecOf(spec) })),
@@ -162,6 +170,7 @@ async function submitTo(
   const notes = await checkPlacement(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
+    ...fileWarnings,
     ...(branches?.notes ?? []),
     ...notes,
     ...(into === undefined || into === target.run?.into

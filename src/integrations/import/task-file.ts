@@ -3,6 +3,7 @@ import { invariant } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { type CheckKeys, checkKeysOf } from '../../swarm/task-file/checks.ts';
+import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
 import { flagNeedsWorktrees, type MergeOptions, type TaskDefaults } from '../../swarm/task-file/fields.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
 import { parseTaskFile, type TaskFile } from '../../swarm/task-file/task-file.ts';
@@ -65,7 +66,8 @@ export function intoTaskFile(
   const hasTasks = list.items.length > 0;
   if (existing === undefined || !hasTasks) list.flow = !hasTasks;
   if (before === undefined) document.commentBefore = headerOf(document, parsed.origin, name);
-  const text = document.toString({ lineWidth: 0, blockQuote: 'literal' });
+  const after = document.toString({ lineWidth: 0, blockQuote: 'literal' });
+  const text = withCommentGaps({ after, before });
   checkSize(parsed, Buffer.byteLength(text));
   // The items are valid, but they may conflict with the keys and tasks that the user has added.
   if (hasTasks) parseTaskFile(before === undefined ? name : `${name} (after the import)`, text);

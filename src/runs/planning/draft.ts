@@ -66,7 +66,8 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
 async function plan(planning: Planning): Promise<GoalPlan> {
   const { cwd, into, out, revise, signal, warn, worktrees } = planning;
   if (revise !== undefined) checkedText(revise.text, 'revision');
-  const current = revise && (await readPlan(revise.plan, out, planning));
+  // Warnings have positions in the revised text.
+  const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
   const objective = current ?? (await readObjective(planning, cwd));
   const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);

@@ -1,10 +1,12 @@
 /** Writes the task file of a plan, and changes its tasks without touching what the user has added. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from 'yaml';
 import { invariant } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
+import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
 import type { AnsweredTask } from './answer.ts';
 import type { Choice } from './detect/choice.ts';
 import type { GoalRequest } from './goal-plan.ts';
@@ -110,7 +112,7 @@ export function withTasks(text: string, tasks: readonly AnsweredTask[], model?: 
       .filter((key) => !PLANNER_KEYS.some((own) => own === key) && (key !== 'model' || usual === undefined));
     return keys.length === 0 ? [] : { id, keys };
   });
-  return { text: yamlText(document), dropped };
+  return { text: withCommentGaps({ before: text, after: yamlText(document) }), dropped };
 }
 
 function update(entry: YAMLMap, task: AnsweredTask): void {

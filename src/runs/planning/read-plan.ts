@@ -19,9 +19,10 @@ export const DEFAULT_PLAN_FILE = 'plan.yaml';
 export async function readPlan(
   { choices: earlier = [], planner, specification, text, usage }: PlanDraft,
   name: string,
-  { environment }: Pick<RunContext, 'environment'>,
+  { environment, warn }: Pick<RunContext, 'environment' | 'warn'>,
 ): Promise<GoalPlan> {
-  const { defaults, executor, into, tasks } = parseTaskFile(name, text);
+  const { defaults, executor, into, tasks, warnings } = parseTaskFile(name, text);
+  for (const warning of warnings) warn(warning);
   const choiceOf = (what: Choice['what'], value: string | null): Choice =>
     earlier.find((one) => one.what === what && one.value === value) ?? {
       what,

@@ -11,6 +11,7 @@ import type { TaskSpec } from '../../tasks/command.ts';
 import { reportedCycles } from '../../tasks/cycles.ts';
 import { worktreeSpec } from '../../tasks/directory.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { findCuts } from './cut-text.ts';
 import { type Besides, type MergeOptions, type PlacedTask, readContent, type TaskDefaults } from './fields.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import type { Placed } from './values.ts';
@@ -23,6 +24,8 @@ export interface TaskFile extends MergeOptions {
   readonly executor?: ExecutorName;
   /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
   readonly defaults: TaskDefaults;
+  /** About text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
+  readonly warnings: readonly string[];
   /** For errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
   readonly origin: Origin;
 }
@@ -76,8 +79,16 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
   const { tasks, ...rest } = isBroken ? { tasks: [] } : readContent(root, problems, besides);
   checkGraph(tasks, { place, known: besides?.known ?? [] }, problems);
   const origin: Origin = { name, tasks, place };
+  const cuts = findCuts(text, root);
+  if (problems.length > 0) for (const cut of whileFew(problems, cuts)) if (cut.isEmpty) problems.push(cut);
   refuse(origin, problems);
-  return { tasks: tasks.map(({ spec }) => spec), defaults: {}, ...rest, origin };
+  return {
+    tasks: tasks.map(({ spec }) => spec),
+    defaults: {},
+    ...rest,
+    origin,
+    warnings: describe(origin, cuts).lines,
+  };
 }
 
 /** Later ones mostly follow from the first. */
@@ -160,6 +171,14 @@ function noneHasAll(spec: TaskSpec): string {
 
 function refuse(origin: Pick<Origin, 'name' | 'place'>, problems: readonly Problem[]): void {
   if (problems.length === 0) return;
+  const { lines, placed } = describe(origin, problems);
+  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: origin.name, problems: placed });
+}
+
+function describe(
+  origin: Pick<Origin, 'name' | 'place'>,
+  problems: readonly Problem[],
+): { readonly lines: readonly string[]; readonly placed: readonly (Place & Pick<Problem, 'message'>)[] } {
   const placed = [...problems].sort((a, b) => a.at - b.at).map(({ at, message }) => ({ ...origin.place(at), message }));
   const lines = placed
     .slice(0, MAX_TOLD)
@@ -167,7 +186,7 @@ function refuse(origin: Pick<Origin, 'name' | 'place'>, problems: readonly Probl
   const more = placed.length - lines.length;
   const least = placed.length < MAX_TASK_FILE_PROBLEMS ? '' : 'at least ';
   if (more > 0) lines.push(`${origin.name}: and ${least}${more} more problems`);
-  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: origin.name, problems: placed });
+  return { lines, placed };
 }
 
 /** Stops reading once the limit is exceeded, because the size of a pipe is unknown. */
