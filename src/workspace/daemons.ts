@@ -60,7 +60,7 @@ export async function endAbandonedDaemons(repository: string): Promise<void> {
 
 /** The daemons of one checkout, and the TCP ports on which they listen. */
 export interface Servers extends Checkout {
-  /** Of the checkout's directory. */
+  /** Of the checkout's record. */
   readonly name: string;
   readonly ports: readonly number[];
 }
