@@ -9,6 +9,7 @@ import {
   realpathSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -160,10 +161,15 @@ describe('a state folder without a mark', () => {
     expect(readFileSync(join(elsewhere(), 'notes'), 'utf8')).toBe('mine');
   });
 
-  test.runIf(process.getuid?.() === 0)('is refused when it is another user’s', () => {
+  test('is refused when it is another user’s', () => {
     layOut(top);
-    chownSync(join(stateOf(top), 'swarm/swarm.json'), 65_534, 65_534);
-    expect(whose(top)).toEqual({ kind: 'foreign', found: expect.stringContaining('uid 65534') });
+    const roster = join(stateOf(top), 'swarm/swarm.json');
+    // Only root can give a file away.
+    if (statSync(roster).uid === 0) chownSync(roster, 65_534, 65_534);
+    const { uid } = statSync(roster);
+    const getuid = vi.spyOn(process, 'getuid').mockReturnValue(0);
+    onTestFinished(() => getuid.mockRestore());
+    expect(whose(top)).toEqual({ kind: 'foreign', found: expect.stringContaining(`uid ${uid}`) });
   });
 
   test('is none when nothing in it is ours, whatever git tracks there', () => {

@@ -14,10 +14,10 @@ const SECRETS = {
   DATABASE_URL: 'db-not-for-tasks',
 };
 
-/** Writes the environment of its process and of every ancestor into a file. */
+/** Writes the environment of its process and of its ancestors into a file, up to the first one that it cannot read. */
 const LOOK = `
 p=$$
-while [ "$p" -gt 1 ]; do
+while [ "$p" -gt 1 ] && cat "/proc/$p/environ" >/dev/null 2>&1; do
   echo "== $(tr '\\0' ' ' <"/proc/$p/cmdline")"
   tr '\\0' '\\n' <"/proc/$p/environ"
   p=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$p/status")
