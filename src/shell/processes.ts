@@ -265,8 +265,9 @@ function hasEnded(state: string | undefined): boolean {
   return state?.startsWith('Z') === true || state?.startsWith('X') === true;
 }
 
+/** Where /proc is mounted with `hidepid`, the processes of other users are missing or cannot be read. */
 function readIfThere(path: string): string | undefined {
-  return orElse(() => readFileSync(path, 'utf8'), ifCode('ENOENT', 'ESRCH'));
+  return orElse(() => readFileSync(path, 'utf8'), ifCode('ENOENT', 'ESRCH', 'EACCES', 'EPERM'));
 }
 
 /** Encodes text as one word of a POSIX shell. */

@@ -12,8 +12,8 @@ export async function removeAll(paths: readonly string[]): Promise<void> {
   await runProgram(removal);
   const left = paths.filter(existsSync);
   if (left.length === 0) return;
-  // Folders that may not be written to, such as those of downloaded Go modules.
-  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+w', ...left], signal });
+  // Directories that may not be read or written to, such as those of downloaded Go modules.
+  await runProgram({ ...run, program: 'chmod', args: ['-R', 'u+rwX', ...left], signal });
   const { output } = await runProgram(removal);
   const path = left.find(existsSync);
   if (path !== undefined) throw new SwarmError('BAD_INPUT', `cannot remove ${path}: ${output.trim()}`);
