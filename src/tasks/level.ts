@@ -73,8 +73,9 @@ export const NEXT_TASK_LEVEL = 5;
 const BUDGET_FIELDS: readonly (keyof TaskSpec)[] = ['model', 'maxTurns', 'maxTokens', 'maxCostMicros'];
 
 /**
- * The highest level that this release understands. Everything new since level 5 belongs to level 6: add new commands
- * to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on `state.level`, as `session.ts` does.
+ * The highest level that this release understands. Level 6 is released, and therefore closed. The first command that
+ * needs it opens level 7: add new commands to `LEVELS` and new fields to `levelOf`, and make changed outcomes depend on
+ * `state.level`, as `session.ts` does.
  */
 export const LATEST_LEVEL = RUN_LEVEL;
 

@@ -21,6 +21,7 @@ import {
 } from './driver.ts';
 import { outliveEverybody } from './lasting-authority.ts';
 import { useLevel5 } from './level-5.ts';
+import { useLevel6 } from './level-6.ts';
 import type { Release } from './release.ts';
 
 export interface BusySwarmFacts {
@@ -71,6 +72,8 @@ export async function recordBusySwarm(release: Release, folder: string): Promise
     await work(swarm);
     hashes.push(await hashOf(swarm));
     await useLevel5(swarm);
+    hashes.push(await hashOf(swarm));
+    await useLevel6(swarm, state);
     hashes.push(await hashOf(swarm));
     await share(release, swarm);
     hashes.push(await hashOf(swarm));

@@ -16,6 +16,7 @@ import {
 } from './driver.ts';
 import { readKeys } from './etcd-prefix.ts';
 import { useLevel5 } from './level-5.ts';
+import { useLevel6 } from './level-6.ts';
 import type { Release } from './release.ts';
 import { type Answered, answerTo } from './session.ts';
 
@@ -38,6 +39,7 @@ export async function recordEtcdSwarm(release: Release, folder: string): Promise
   try {
     await release.run(['up', '--agents', '1', '--engine', etcd.engine], place);
     const facts = await withSwarm(release, join(folder, 'state'), async (swarm) => {
+      await useLevel6(swarm, join(folder, 'state'));
       await work(swarm);
       await hideAddresses(swarm);
       return { engine: etcd.engine, last: await hashOf(swarm), tasks: await tasksOf(swarm) };

@@ -46,13 +46,11 @@ async function claimNext(swarm: Swarm): Promise<void> {
 
 async function workInWorktree(swarm: Swarm): Promise<void> {
   const worktree = { run: 'plan', base: 'a'.repeat(40), setup: 'npm ci', verify: 'npm test', remote: 'origin' };
-  await swarm.execute(taskOf('merged', { run: 'true', requires: ['merging', 'worktree-work'], worktree }));
-  const work = { branch: 'raft/plan/task/merged', commit: 'b'.repeat(40), merged: false, verified: true };
+  await swarm.execute(taskOf('approved', { run: 'true', requires: ['merging', 'worktree-work'], worktree }));
+  const work = { branch: 'raft/plan/task/approved', commit: 'b'.repeat(40), merged: false, verified: true };
   const parked = { reason: 'deletes a test', next: 'park', code: 'NEEDS_APPROVAL' } as const;
-  await swarm.execute({ kind: 'fail', ...(await claimTask(swarm, 'merged')), ...RESULT, ...parked, work });
-  await swarm.execute({ kind: 'approve', taskId: 'merged', by: 'ann' });
-  const lease = await claimTask(swarm, 'merged');
-  await swarm.execute({ kind: 'complete', ...lease, ...RESULT, work: { ...work, merged: true } });
+  await swarm.execute({ kind: 'fail', ...(await claimTask(swarm, 'approved')), ...RESULT, ...parked, work });
+  await swarm.execute({ kind: 'approve', taskId: 'approved', by: 'ann' });
 }
 
 /** Only instances have accounts, so the claimant registers as one. */

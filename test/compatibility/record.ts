@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { recordBusySwarm } from './busy-swarm.ts';
 import { recordCrashedSwarm } from './crashed-swarm.ts';
 import { recordEtcdSwarm } from './etcd-swarm.ts';
-import { recordInterruptedRun } from './interrupted-run.ts';
+import { recordProjectRuns } from './project-runs.ts';
 import { pack, RECORDED_IN } from './recording.ts';
 import { recordRefusedSessions } from './refused-sessions.ts';
 import { buildRelease, openRelease } from './release.ts';
@@ -19,13 +19,13 @@ import { recordSurface } from './surface.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-/** The surface is last, because its commands run on the recordings of the busy swarm and the interrupted run. */
+/** The surface is last, because its commands run on the recordings of the busy swarm and of the runs. */
 const SUBJECTS = {
   'busy-swarm': recordBusySwarm,
   'refused-sessions': recordRefusedSessions,
   'crashed-swarm': recordCrashedSwarm,
   'etcd-swarm': recordEtcdSwarm,
-  'interrupted-run': recordInterruptedRun,
+  'project-runs': recordProjectRuns,
   surface: recordSurface,
 };
 

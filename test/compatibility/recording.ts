@@ -9,7 +9,7 @@ const RECORDINGS = join(import.meta.dirname, 'recordings');
 /** Commits of the recorded releases. */
 export const RELEASES: readonly string[] = readdirSync(RECORDINGS);
 
-/** The releases that have a recording of `subject`. The first release had neither etcd nor worktrees. */
+/** The releases that have a recording of `subject`. `interrupted-run` became `project-runs` with log level 6. */
 export function releasesWith(subject: string): readonly string[] {
   return RELEASES.filter((release) => existsSync(join(RECORDINGS, release, `${subject}.json`)));
 }
@@ -21,7 +21,7 @@ export const RECORDED_IN = '/tmp/raft-manager-recorded';
  * Files of raft-manager and git with absolute paths. Not `mark.json`: its path is signed, and a state folder at another
  * path is accepted as one that was moved.
  */
-const WITH_PATHS = /\/((swarm|run|worktree|trust)\.json|slot-\d+|gitdir|\.git)$/;
+const WITH_PATHS = /\/((swarm|run|worktree|trust|assignment|history)\.json|slot-\d+|gitdir|\.git)$/;
 
 /** Packs a folder without its log files for people. Throws if a file contains one of the `forbidden` texts. */
 export function pack(folder: string, forbidden: readonly string[]): Buffer {

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { HashFact } from './driver.ts';
-import { RELEASES, unpack } from './recording.ts';
+import type { ProjectRunsFacts } from './project-runs.ts';
+import { RELEASES, releasesWith, unpack } from './recording.ts';
 import type { RefusedSessionsFacts } from './refused-sessions.ts';
 import { replay } from './replay.ts';
 
@@ -36,4 +37,13 @@ describe.each(RELEASES)('the logs written by release %s', (release) => {
     const { hashes } = await replay(join(folder, 'refused-sessions'));
     expect(hashesAt(hashes, [last])).toEqual([last]);
   });
+});
+
+test.each(releasesWith('project-runs'))('the log of the runs of %s leads to the recorded state', async (release) => {
+  const folder = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const { last } = unpack<ProjectRunsFacts>(release, 'project-runs', folder);
+  // The learner has no snapshot, so all entries are applied.
+  const { hashes } = await replay(join(folder, 'repository/.raft-manager/swarm/nodes/coder-2/wal'));
+  expect(hashesAt(hashes, [last])).toEqual([last]);
 });

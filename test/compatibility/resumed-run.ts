@@ -1,6 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Answers } from '../../src/index.ts';
 import { type Answered, answerTo, type Running } from './session.ts';
+
+/**
+ * The recording `interrupted-run`: a run from before log level 6 after Ctrl-C, with a merged, a parked, a failed, a waiting
+ * and an interrupted task.
+ */
+export interface InterruptedRunFacts {
+  /** Names the branches and the folder of the worktrees. */
+  readonly run: string;
+  /** Just before the interruption. */
+  readonly tasks: readonly Answers['task'][];
+}
 
 interface FinishOptions {
   /** Starts a command in the repository. */
@@ -8,7 +20,7 @@ interface FinishOptions {
 }
 
 /**
- * Finishes the run of `interrupted-run.ts`, which is unpacked in `folder`. The answer resumes all tasks except the failed
+ * Finishes the run of `interrupted-run`, which is unpacked in `folder`. The answer resumes all tasks except the failed
  * one; `run --resume` tries that again as it is corrected in the task file. Recorded lines must not change.
  */
 export async function finishRun(folder: string, { start }: FinishOptions): Promise<readonly Answered[]> {

@@ -167,13 +167,13 @@ const SESSION: readonly (readonly (string | Step)[])[] = [
   [
     'crdt create c --type g-counter --json',
     'crdt set r 1 --json',
-    'crdt inc c 2 --json',
     'crdt add s a --strong --json',
     'crdt insert t hello --type rga-text --json',
     'crdt note hello --as me --json',
     'crdt progress half --as me --json',
   ],
   [
+    'crdt inc c 2 --json',
     'crdt remove s a --json',
     'crdt get r --json',
     'crdt get nothing --json',

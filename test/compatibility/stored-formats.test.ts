@@ -5,11 +5,13 @@ import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { TrustStore } from '../../src/hooks/trust.ts';
 import { parseManifest } from '../../src/integrations/init/manifest.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
+import { settingsOf } from '../../src/runs/settings.ts';
 import { abandonedBy } from '../../src/storage/folder-lock.ts';
 import { openWal } from '../../src/storage/wal.ts';
 import { isReused } from '../../src/storage/wal-damage.ts';
 import { readSegments } from '../../src/storage/wal-file.ts';
 import { readWatermark } from '../../src/storage/wal-watermark.ts';
+import { loadAssignment } from '../../src/swarm/cluster/assignment.ts';
 import { decodeBackup } from '../../src/swarm/cluster/backup-file.ts';
 import { readHost, sessionFolder } from '../../src/swarm/data-dir/claude-session.ts';
 import { findEndpoint, knownAddresses } from '../../src/swarm/data-dir/endpoints.ts';
@@ -17,15 +19,21 @@ import { quarantineOf, standingOf } from '../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
-import { readReleasedRun } from '../../src/swarm/data-dir/run-folder.ts';
+import { readArchive, readReleasedRun, readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
 import { readMark } from '../../src/swarm/data-dir/state-mark.ts';
+import { readTranscriptFile } from '../../src/swarm/data-dir/transcript-file.ts';
+import { readConflicts } from '../../src/workspace/conflict-record.ts';
+import type { Worktree } from '../../src/workspace/place.ts';
+import { readAttribution } from '../../src/workspace/provenance.ts';
 import { readRecord } from '../../src/workspace/record.ts';
+import { SharedStore } from '../../src/workspace/shared-state/store.ts';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import type { CrashedSwarmFacts } from './crashed-swarm.ts';
 import { UNREACHABLE, USAGE } from './driver.ts';
 import type { EtcdSwarmFacts } from './etcd-swarm.ts';
-import type { InterruptedRunFacts } from './interrupted-run.ts';
+import type { ProjectRunsFacts } from './project-runs.ts';
 import { RECORDED_IN, readFacts, releasesWith, unpack } from './recording.ts';
+import type { InterruptedRunFacts } from './resumed-run.ts';
 import type { SurfaceFacts } from './surface.ts';
 
 /** Formats that other tests read from the recording of the busy swarm. */
@@ -35,11 +43,78 @@ const READ_ELSEWHERE = {
   'shared documents': '../e2e/cli/older-release.test.ts',
 };
 
+/** Formats that need no test with every release, and why. */
+const NOT_READ = {
+  'run.json': 'only releases before log level 6 write it',
+  'tests/*.json': 'a cache, which a later release may ignore',
+};
+
+type Checks = Readonly<Record<string, () => unknown>>;
+
 const BUILDERS = ['builder-1', 'builder-2', 'builder-3'] as NodeId[];
 const HELPER = 'helper-1' as NodeId;
 
 const jsonIn = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 const onlyFileIn = (folder: string): string => join(folder, readdirSync(folder)[0] ?? '');
+
+function checksOfSingleRun(repository: string, run: InterruptedRunFacts): Checks {
+  return {
+    'run.json'() {
+      expect(readReleasedRun(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
+        tasks: run.tasks.map((task) => ({ id: task?.id })),
+        worktrees: { repository, run: run.run, into: 'main' },
+      });
+    },
+  };
+}
+
+function checksOfProjectRuns(repository: string, { ids, runs }: ProjectRunsFacts): Checks {
+  const state = join(repository, '.raft-manager');
+  const project = { runs: join(state, 'runs') };
+  const keyOf = (id: string): string => runs.find((run) => run.id === id)?.key ?? '';
+  const parked = {
+    path: join(`${repository}.worktrees`, ids.parked, 'colour'),
+    record: join(repository, '.git/raft-manager/worktrees', ids.parked, 'colour'),
+  };
+  return {
+    'order.json'() {
+      const order = readRunOrder(swarmFolder(join(project.runs, keyOf(ids.parked))));
+      expect(order).toMatchObject({ tasks: [{ id: 'red' }, { id: 'colour' }] });
+    },
+    'history.json'() {
+      const archives = readdirSync(project.runs).flatMap(
+        (key) => readArchive(swarmFolder(join(project.runs, key))) ?? [],
+      );
+      expect(archives).toMatchObject([{ run: { state: 'finished' }, tasks: [{ detail: { output: 'alone\n' } }] }]);
+    },
+    'assignment.json': () =>
+      expect(loadAssignment(swarmFolder(join(state, 'swarm')))).toMatchObject({ runKey: keyOf(ids.interrupted) }),
+    'settings of a run'() {
+      const settings = {
+        defaults: { verify: 'sh verify.sh' },
+        worktrees: { repository, root: `${repository}.worktrees` },
+      };
+      for (const run of runs) expect(settingsOf(project, run)).toMatchObject(settings);
+    },
+    transcript() {
+      const path = onlyFileIn(join(state, 'transcripts', keyOf(ids.unlanded)));
+      const [_header, ...lines] = readFileSync(path, 'utf8').trim().split('\n');
+      expect(readTranscriptFile(path)).toMatchObject(lines.map((line) => JSON.parse(line)));
+    },
+    async 'conflicts.json'() {
+      const record = await readConflicts(parked as Worktree);
+      expect(record?.conflicts).toMatchObject([{ kind: 'add/add', entries: [{ path: 'colour.txt' }] }]);
+    },
+    'paths.json': async () => expect((await readAttribution(parked))('installed').writer).toBe('setup'),
+    'baseline.json, activity.json, findings.json'() {
+      vi.stubEnv('RAFT_MANAGER_TRUST_DIR', join(repository, '../trust'));
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const store = new SharedStore(join(RECORDED_IN, 'project-runs/repository/.git'));
+      for (const name of ['baseline', 'activity'] as const)
+        expect({ format: 1, ...store.read(name) }).toMatchObject(jsonIn(join(store.folder, `${name}.json`)));
+    },
+  };
+}
 
 describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s', (release) => {
   const top = mkdtempSync(join(tmpdir(), 'raft-manager-recorded-'));
@@ -52,12 +127,16 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
   const busy = open<BusySwarmFacts>('busy-swarm');
   const crashed = open<CrashedSwarmFacts>('crashed-swarm');
   const etcd = open<EtcdSwarmFacts>('etcd-swarm');
-  const run = open<InterruptedRunFacts>('interrupted-run');
+  const run = releasesWith('project-runs').includes(release)
+    ? open<ProjectRunsFacts>('project-runs')
+    : open<InterruptedRunFacts>('interrupted-run');
+  const runId = 'ids' in run ? run.ids.interrupted : run.run;
   const live = swarmFolder(join(crashed.folder, 'live/swarm'));
   const repository = join(run.folder, 'repository');
   const { formats = {} } = readFacts<SurfaceFacts>(release, 'surface');
 
-  const checks: Readonly<Record<string, () => unknown>> = {
+  const checks: Checks = {
+    ...('ids' in run ? checksOfProjectRuns(repository, run) : checksOfSingleRun(repository, run)),
     async 'segment of the log'() {
       const segments = (await Promise.all(BUILDERS.map((name) => readSegments(busy.swarm.wal(name))))).flat();
       expect(segments.map(({ bytes }) => isReused(bytes))).toContain(true);
@@ -86,12 +165,6 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
     'endpoint.json': () => expect(findEndpoint(live, HELPER)).toMatchObject(jsonIn(live.endpoint(HELPER))),
     quarantined: () =>
       expect(quarantineOf(crashed.swarm, crashed.quarantined as NodeId)?.why).toBe('its state differs'),
-    'run.json'() {
-      expect(readReleasedRun(swarmFolder(onlyFileIn(join(repository, '.raft-manager/runs'))))).toMatchObject({
-        tasks: run.tasks.map((task) => ({ id: task?.id })),
-        worktrees: { repository, run: run.run, into: 'main' },
-      });
-    },
     'costs/RUN.json'() {
       const costs = readCosts(onlyFileIn(join(repository, '.raft-manager/costs')));
       expect(costs).toMatchObject([{ task: 'long', usage: USAGE }]);
@@ -121,8 +194,8 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
       expect(parseManifest(readFileSync(path, 'utf8')).files).toMatchObject(jsonIn(path).files);
     },
     async 'worktree.json'() {
-      const record = await readRecord(join(repository, '.git/raft-manager/worktrees', run.run, 'long'));
-      expect(record).toMatchObject({ path: join(`${repository}.worktrees`, run.run, 'long'), isReady: true });
+      const record = await readRecord(join(repository, '.git/raft-manager/worktrees', runId, 'long'));
+      expect(record).toMatchObject({ path: join(`${repository}.worktrees`, runId, 'long'), isReady: true });
     },
   };
 
@@ -131,7 +204,9 @@ describe.each(releasesWith('crashed-swarm'))('the stored formats of release %s',
   });
 
   test('every format in its docs/storage.md has a test', () => {
-    expect(Object.keys({ ...checks, ...READ_ELSEWHERE })).toEqual(expect.arrayContaining(Object.keys(formats)));
+    expect(Object.keys({ ...checks, ...READ_ELSEWHERE, ...NOT_READ })).toEqual(
+      expect.arrayContaining(Object.keys(formats)),
+    );
     expect(formats).toHaveProperty('snapshot');
   });
 });

@@ -5,10 +5,10 @@ import ts from 'typescript';
 import type { BusySwarmFacts } from './busy-swarm.ts';
 import { type CommandTree, treeOf } from './command-tree.ts';
 import { placeIn } from './driver.ts';
-import { placeOfRun } from './interrupted-run.ts';
+import { type ProjectRunsFacts, placeOfRun } from './project-runs.ts';
 import { unpack } from './recording.ts';
 import type { Release } from './release.ts';
-import { finishRun } from './resumed-run.ts';
+import { holdRunsSession, RUN_LINES } from './runs-session.ts';
 import { type Answered, holdSession, LINES } from './session.ts';
 import { readTools, type ToolList } from './tool-schema.ts';
 
@@ -19,7 +19,7 @@ export interface SurfaceFacts {
   /** Environment variables that users can set. */
   readonly variables: readonly string[];
   readonly session: readonly Answered[];
-  /** The commands that finish the interrupted run. Absent in a release without worktrees. */
+  /** The commands that finish the recorded runs. Absent in a release without worktrees. */
   readonly resumedRun?: readonly Answered[];
   /** The table of stored formats in docs/internals/storage.md: versions by name. Absent in a release without that table. */
   readonly formats?: Readonly<Record<string, number>>;
@@ -30,7 +30,7 @@ const VARIABLE = /\b(?:RAFT_MANAGER|CLAUDE|ANTHROPIC)_[A-Z_]*[A-Z]\b/g;
 export async function recordSurface(release: Release, folder: string): Promise<SurfaceFacts> {
   const { createProgram } = await import(join(release.folder, 'src/cli/program.ts'));
   const commands = treeOf(await createProgram());
-  const tried = LINES.filter((line) => line.includes('--json'));
+  const tried = [...LINES, ...RUN_LINES].filter((line) => line.includes('--json'));
   const untried = printingJson(commands).filter((name) => !tried.some((line) => line.startsWith(`${name} `)));
   if (untried.length > 0) throw new Error(`give session.ts a line for each of: ${untried.join(', ')}`);
   copyTypes(join(release.folder, 'dist'), join(folder, 'dist'));
@@ -70,10 +70,10 @@ function recordSession(release: Release, folder: string): Promise<readonly Answe
   return holdSession(folder, { third, start: (args) => release.start(args, placeIn(folder)) });
 }
 
-/** Finishes the run that was just recorded with this release. */
+/** Finishes the runs that were just recorded with this release. */
 function recordResumedRun(release: Release, folder: string): Promise<readonly Answered[]> {
-  unpack(release.name, 'interrupted-run', folder);
-  return finishRun(folder, { start: (args) => release.start(args, placeOfRun(folder)) });
+  const { ids } = unpack<ProjectRunsFacts>(release.name, 'project-runs', folder);
+  return holdRunsSession(folder, { ids, start: (args) => release.start(args, placeOfRun(folder)) });
 }
 
 async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
@@ -86,8 +86,8 @@ async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promis
 }
 
 function formatsIn(docs: string): Readonly<Record<string, number>> {
-  const rows = docs.slice(docs.indexOf('## Stored formats')).matchAll(/^\| `?([^|`]+)`? \| (\d+) \|/gm);
-  return Object.fromEntries([...rows].map(([, name, version]) => [name, Number(version)]));
+  const rows = docs.slice(docs.indexOf('## Stored formats')).matchAll(/^\| ([^|]+) \| (\d+) \|/gm);
+  return Object.fromEntries([...rows].map(([, name = '', version]) => [name.replaceAll('`', ''), Number(version)]));
 }
 
 export function variablesIn(folder: string): readonly string[] {

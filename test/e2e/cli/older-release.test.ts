@@ -9,10 +9,11 @@ import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { toDetail } from '../../../src/tasks/task.ts';
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
-import type { InterruptedRunFacts } from '../../compatibility/interrupted-run.ts';
+import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';
 import { asStored, RELEASES, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';
 import { replay } from '../../compatibility/replay.ts';
-import { finishRun } from '../../compatibility/resumed-run.ts';
+import { finishRun, type InterruptedRunFacts } from '../../compatibility/resumed-run.ts';
+import { holdRunsSession } from '../../compatibility/runs-session.ts';
 import { holdSession, missingAnswers } from '../../compatibility/session.ts';
 import type { SurfaceFacts } from '../../compatibility/surface.ts';
 import { openTerminal } from '../../compatibility/terminal.ts';
@@ -143,4 +144,48 @@ test.each(releasesWith('interrupted-run'))(
     expect(readdirSync(directory).flatMap((key) => readdirSync(join(directory, key)))).toEqual(['history.json']);
     expect(await list()).toMatchObject([{ id: run, state: 'finished', result: { into: 'main' } }]);
   },
+);
+
+test.each(releasesWith('project-runs'))(
+  'the finished, parked and interrupted runs of %s are listed, restored, resumed and landed',
+  async (release) => {
+    const project = openProject({ RAFT_MANAGER_DIR: undefined });
+    // The tasks and `verify` look there for files of their earlier attempts.
+    project.env.HOME = project.folder;
+    const { ids, runs } = unpack<ProjectRunsFacts>(release, 'project-runs', project.folder);
+    const { resumedRun = [] } = readFacts<SurfaceFacts>(release, 'surface');
+    const cwd = join(project.folder, 'repository');
+    const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
+    const start = (args: readonly string[]): Command => project.start(args, { cwd });
+    const listed = runs.map(({ id, result, state }) =>
+      expect.objectContaining({
+        id,
+        result: result && expect.objectContaining(result),
+        state: state === 'running' ? 'interrupted' : state,
+      }),
+    );
+    await start(['restore', '../swarm.backup', '--agent-file', 'coder.md', '--dir', '../restored']).ended;
+    for (const dir of ['.raft-manager', '../restored']) {
+      const { stdout } = await start(['runs', 'list', '--dir', dir, '--json']).ended;
+      expect(JSON.parse(stdout), dir).toEqual(expect.arrayContaining(listed));
+    }
+    expect(git('worktree', 'list')).toContain(`${ids.interrupted}/merge+`);
+
+    expect(missingAnswers(resumedRun, await holdRunsSession(project.folder, { ids, start }))).toEqual([]);
+    const names = git('ls-tree', '--name-only', 'main')
+      .split('\n')
+      .filter((name) => name.endsWith('.txt'));
+    expect(Object.fromEntries(names.map((name) => [name, git('show', `main:${name}`)]))).toEqual({
+      'colour.txt': 'purple\n',
+      'early.txt': 'early\n',
+      'extra.txt': 'extra\n',
+      'kept.txt': 'kept\n',
+      'long.txt': 'begun\nresumed\n',
+      'queued.txt': 'once\n',
+    });
+    expect(git('status', '--porcelain')).toBe('');
+    expect(git('branch', '--format=%(refname:short)')).toBe('main\n');
+    expect(git('worktree', 'list').trim().split('\n')).toHaveLength(1);
+  },
+  SESSION_MS,
 );
