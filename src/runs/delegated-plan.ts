@@ -21,7 +21,17 @@ import { taskDefaults } from './worktree-plan.ts';
 export interface DelegatedPlan
   extends Pick<
     PlanOptions,
-    'agents' | 'batch' | 'goal' | 'history' | 'into' | 'review' | 'sandbox' | 'setup' | 'verify' | 'workspace'
+    | 'agents'
+    | 'batch'
+    | 'goal'
+    | 'history'
+    | 'into'
+    | 'review'
+    | 'sandbox'
+    | 'setup'
+    | 'verify'
+    | 'withBase'
+    | 'workspace'
   > {
   readonly tasks?: readonly InlineTask[];
   /** A task file in the project, relative to the working directory. */
@@ -63,8 +73,8 @@ function planFile(file: string, cwd: string): string {
 
 /** The options of the run. Its workers are `choice`, else like those of the project's swarm. */
 export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
-  const { agents, batch, goal, history, into, review, sandbox, setup, verify, workspace } = plan;
-  const work = present({ agents, batch, goal, history, into, review, sandbox, setup, verify, workspace });
+  const { agents, batch, goal, history, into, review, sandbox, setup, verify, withBase, workspace } = plan;
+  const work = present({ agents, batch, goal, history, into, review, sandbox, setup, verify, withBase, workspace });
   return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
 }
 

@@ -45,6 +45,8 @@ export const runStatusTool: Tool = defineTool({
   },
 });
 
+const withBaseSchema = z.boolean().optional().describe('only if the user says so');
+
 /** Tools that start, accept or end work. A server inside a task does not have them. */
 export const runControlTools: readonly Tool[] = [
   defineTool({
@@ -61,6 +63,7 @@ export const runControlTools: readonly Tool[] = [
       ...stepsShape,
       sandbox: z.literal('strict').optional().describe('confine everything'),
       into: z.string().optional().describe('branch to land on when all tasks complete'),
+      withBase: withBaseSchema,
       history: z.enum(HISTORIES).optional(),
       batch: z.int().min(1).max(MAX_MERGE_BATCH).optional(),
       agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
@@ -121,7 +124,7 @@ export const runControlTools: readonly Tool[] = [
       run: z.string(),
       into: z.string().optional().describe('default: the current branch'),
       pr: z.boolean().optional(),
-      withBase: z.boolean().optional().describe('only if the user says so'),
+      withBase: withBaseSchema,
     }),
     output: z.object({ lines: z.array(z.string()) }),
     async run({ into, pr, run, withBase }, { reportProgress, session, signal }) {
