@@ -47,7 +47,9 @@ export const STORIES = [
   'worktrees',
 ]
   .map((name) => `test/e2e/cli/${name}.test.ts`)
-  .concat('test/e2e/runs/land-ended.test.ts', 'test/e2e/runs/landing.test.ts');
+  .concat(
+    ['land-ended', 'landing', 'landing-checks', 'landing-history'].map((name) => `test/e2e/runs/${name}.test.ts`),
+  );
 
 /** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
 export const LINUX_ONLY = [

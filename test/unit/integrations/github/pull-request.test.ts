@@ -1,9 +1,10 @@
-import { expect, test } from 'vitest';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { expect, test, vi } from 'vitest';
 import { openPullRequest, planPullRequest, titleOf } from '../../../../src/integrations/github/pull-request.ts';
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
-import { finish, startedRun, type TestRepository } from '../../../support/workspace/repository.ts';
+import { finish, read, startedRun, type TestRepository } from '../../../support/workspace/repository.ts';
 import { withoutDelays } from '../import/github-answers.ts';
 
 const MERGED = { ...TASK, merged: true };
@@ -152,4 +153,24 @@ test.each([
   { titles: ['x'.repeat(100), 'b', 'c'], title: `${'x'.repeat(53)}…, and 2 more tasks` },
 ])('the title is $title', ({ title, titles }) => {
   expect(titleOf(titles.map((one) => ({ ...MERGED, title: one })))).toBe(title);
+});
+
+test("the pre-push hook runs once, in the user's checkout and with their variables, unless it is skipped", async () => {
+  const { gh, open, repository, tipOf, work } = await withRemote();
+  const hook = '#!/bin/sh\ncat >>hook.log; echo "policy $POLICY"; test "$POLICY" = open\n';
+  mkdirSync(`${repository.top}/.hooks`);
+  writeFileSync(`${repository.top}/.hooks/pre-push`, hook, { mode: 0o755 });
+  repository.git('config', 'core.hooksPath', '.hooks');
+  vi.stubEnv('POLICY', 'closed');
+  await expect(openPullRequest(gh, work)).rejects.toThrow(/pre-push hook refused.*--no-pre-push.*policy closed/s);
+  expect([open, repository.git('ls-remote', 'origin', 'raft/*')]).toEqual([[], '']);
+  expect(await openPullRequest(gh, { ...work, prePush: false })).toMatchObject({ change: 'opened' });
+
+  vi.stubEnv('POLICY', 'open');
+  await merge(repository, 'one');
+  await openPullRequest(gh, work);
+  const pushed = read(repository.top, 'hook.log').trim().split('\n');
+  expect(pushed.map((line) => line.split(' ')[1])).toEqual([tipOf('main'), tipOf('raft/r1/result')]);
+  repository.git('branch', '--force', 'raft/r1/result', 'main');
+  await expect(openPullRequest(gh, work)).rejects.toThrow(/git push was rejected.*non-fast-forward/s);
 });
