@@ -11,7 +11,7 @@ import { sandboxSpecOf } from '../tasks/sandbox.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { withoutMiddle } from '../tasks/text.ts';
 import type { RunContext } from './context.ts';
-import type { Mismatch } from './result-update.ts';
+import type { Mismatch } from './landing-blocker.ts';
 import { lastMerged, type RunStore } from './run-store.ts';
 import { settingsOf } from './settings.ts';
 

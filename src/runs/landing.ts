@@ -16,6 +16,7 @@ import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
 import { cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
+import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch, taskBranch } from '../workspace/place.ts';
 import { reportSharedState } from '../workspace/shared-state/guard.ts';
 import type { LogEntry } from '../workspace/task-start.ts';
@@ -24,9 +25,9 @@ import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { type HeldResult, type ResultOptions, withResult } from './held-result.ts';
 import { fetchBase, landCommand, localBranch, type NamedCommit } from './landing-base.ts';
+import { type Blocker, filesText, isMismatch, type Mismatch } from './landing-blocker.ts';
 import { isLandingTask, planLandingTask, whyNoMoreTasks } from './landing-task.ts';
-import { filesText } from './result-candidate.ts';
-import { type Blocker, bringUpToDate, isMismatch, landInto, type Mismatch, prepareProposal } from './result-update.ts';
+import { bringUpToDate, landInto, prepareProposal } from './result-update.ts';
 import { readResultWork } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
 import { settingsOf } from './settings.ts';
@@ -205,12 +206,7 @@ export class Lander {
     if (into === undefined && pullRequest === undefined) {
       const advice = delivery === 'all' ? [`to land it on the current branch and clean up: ${land}`] : [];
       const warning = (await this.#mergeWarning().catch(ifSwarmError)) ?? [];
-      return [
-        merged,
-        ...advice,
-        ...warning,
-        `to merge the result: git merge ${resultBranch(run)} --no-overwrite-ignore`,
-      ];
+      return [merged, ...advice, ...warning, `to merge the result: ${resultMergeCommand({ run })}`];
     }
     const missed = pullRequest === undefined ? `${into} was not updated` : 'no pull request was opened or updated';
     if ((await store.run()).state === 'cancelled') {

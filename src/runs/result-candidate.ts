@@ -7,6 +7,7 @@ import { type ResultUpdate, updateResult } from '../workspace/stack.ts';
 import { transplant } from '../workspace/transplant.ts';
 import type { HeldResult } from './held-result.ts';
 import { baseChoices, fateOfBase, landCommand, type NamedCommit } from './landing-base.ts';
+import { filesText, type Refusal } from './landing-blocker.ts';
 
 /** Commits that the result builds on and the target lacks. `text` names them. */
 interface LackedBase {
@@ -18,13 +19,6 @@ interface LackedBase {
 export interface Candidate extends Extract<ResultUpdate, { kind: 'updated' }> {
   readonly omitted?: LackedBase;
   readonly included?: LackedBase;
-}
-
-/** A reason not to land that no agent can remove. `advice` has one choice per line. */
-export interface Refusal {
-  readonly kind: 'obstacle';
-  readonly reason: string;
-  readonly advice: string;
 }
 
 /** `contained`: the target already has the work. */
@@ -86,12 +80,4 @@ async function withoutBase(result: HeldResult, onto: string, base: LackedBase): 
 export async function refuseBase({ worktrees }: HeldResult, base: LackedBase, cause: string): Promise<Refusal> {
   const reason = `the result builds on ${base.text}, and ${cause}`;
   return { kind: 'obstacle', reason, advice: await baseChoices(worktrees, base.division) };
-}
-
-const MAX_NAMED_FILES = 5;
-
-/** Names the first files, and counts the others. */
-export function filesText(files: readonly string[]): string {
-  const more = files.length > MAX_NAMED_FILES ? ` and ${files.length - MAX_NAMED_FILES} more files` : '';
-  return `${files.slice(0, MAX_NAMED_FILES).join(', ')}${more}`;
 }

@@ -1,6 +1,5 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 import { invariant } from '../protocol/errors.ts';
-import type { TaskSpec } from '../tasks/command.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { advanceBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
 import { operationOn } from '../workspace/operation.ts';
@@ -8,17 +7,9 @@ import { resultBranch } from '../workspace/place.ts';
 import { isAncestor } from '../workspace/task-start.ts';
 import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
-import { type Built, buildCandidate, type Candidate, type Refusal, refuseBase } from './result-candidate.ts';
+import { type Blocker, isMismatch, type Refusal } from './landing-blocker.ts';
+import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
 import { type FailedCheck, pinUnreconciled, verifyAll } from './result-checks.ts';
-
-/** The result and the new commits on its target do not work together. An agent can fix that. */
-export type Mismatch = { readonly into: string; readonly target: string } & (
-  | { readonly kind: 'conflict'; readonly files: readonly string[] }
-  | { readonly kind: 'incompatible'; readonly check: TaskSpec; readonly reason: string; readonly output: string }
-);
-
-/** Why the result cannot land. `failing`: it fails `verify`, and not because of an interaction with the target. */
-export type Blocker = Mismatch | Refusal | (Omit<Refusal, 'kind'> & { readonly kind: 'failing' });
 
 /** `contained`: the target already has the work. `stale`: it has moved meanwhile, and nothing was decided. */
 type Update = Ready | { readonly kind: 'contained' } | { readonly kind: 'stale' } | Blocker;
@@ -36,10 +27,6 @@ interface Round {
 
 /** Rounds of updating and verifying while the target keeps moving. */
 const MAX_ROUNDS = 5;
-
-export function isMismatch(outcome: { readonly kind: string } | undefined): outcome is Mismatch {
-  return outcome?.kind === 'conflict' || outcome?.kind === 'incompatible';
-}
 
 /** Makes the head contain the target and pass `verify`. Returns why that is impossible. */
 export function bringUpToDate(result: HeldResult, into: string): Promise<Blocker | undefined> {
