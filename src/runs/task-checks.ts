@@ -3,7 +3,7 @@ import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { packageOfHooks } from '../workspace/hook-programs.ts';
-import { whyNotIsolated } from '../workspace/isolation/commands.ts';
+import { isolationWarnings, whyNotIsolated } from '../workspace/isolation/commands.ts';
 import { checkoutsOf } from '../workspace/isolation/other-checkouts.ts';
 import { checkDirectories } from './task-directories.ts';
 
@@ -19,11 +19,15 @@ export async function checkTasksIn(
   environment: Environment,
 ): Promise<readonly string[]> {
   await checkHooks(repository, tasks, environment);
-  await checkIsolation(repository, tasks, environment);
-  return checkDirectories(repository, tasks);
+  return [...(await checkIsolation(repository, tasks, environment)), ...(await checkDirectories(repository, tasks))];
 }
 
-async function checkIsolation(repository: string, tasks: readonly TaskSpec[], environment: Environment): Promise<void> {
+async function checkIsolation(
+  repository: string,
+  tasks: readonly TaskSpec[],
+  environment: Environment,
+): Promise<ReadonlySet<string>> {
+  const warnings = new Set<string>();
   const checked = new Set<string>();
   let checkouts: readonly string[] | undefined;
   for (const { env, id, worktree } of tasks) {
@@ -32,9 +36,12 @@ async function checkIsolation(repository: string, tasks: readonly TaskSpec[], en
     if ((setup ?? verify) === undefined || checked.has(key)) continue;
     checked.add(key);
     checkouts ??= await checkoutsOf(repository);
-    const problem = await whyNotIsolated({ setup, verify, environment: { ...environment, ...env } }, checkouts);
+    const commands = { setup, verify, environment: { ...environment, ...env } };
+    const problem = await whyNotIsolated(commands, checkouts);
     if (problem !== undefined) throw new SwarmError('BAD_INPUT', `task ${id} ${problem}`);
+    for (const warning of isolationWarnings(commands, checkouts)) warnings.add(warning);
   }
+  return warnings;
 }
 
 async function checkHooks(repository: string, tasks: readonly TaskSpec[], environment: Environment): Promise<void> {

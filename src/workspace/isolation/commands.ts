@@ -38,6 +38,36 @@ export async function whyNotIsolated(commands: Commands, checkouts: readonly str
   );
 }
 
+/** These start servers that do not keep the variables by which daemons are found. */
+const UNMARKED_SERVER =
+  /\b(?:(?:docker|podman)\b[^;&|\n]*\s(?:up|start|-d|--detach)|(?:systemctl|brew services)\b[^;&|\n]*\s(?:re)?start|nginx|redis-server)(?![\w./-])/;
+/** Without /proc, no daemon is found. */
+const DAEMON = /\b(?:pm2|pg_ctl|setsid|forever|daemon(?:ize)?)\b/;
+
+/** Warnings about what can still make `verify` pass. Scripts that the commands call are not read. */
+export function isolationWarnings(
+  { environment, setup = '', verify }: Commands,
+  checkouts: readonly string[],
+  platform: NodeJS.Platform = process.platform,
+): readonly string[] {
+  if (verify === undefined) return [];
+  const warnings: string[] = [];
+  const script = `${setup}\n${verify}`;
+  if (UNMARKED_SERVER.test(script) || (platform !== 'linux' && DAEMON.test(script))) {
+    warnings.push(
+      'setup or verify starts a server that raft-manager cannot end. Unless verify stops it, it can answer later tests with old code',
+    );
+  }
+  const python = findPython(environment);
+  const prefix = python && prefixOf(python);
+  if (prefix && checkouts.some((checkout) => isWithin(checkout, canonical(prefix)))) {
+    warnings.push(
+      `verify can import the third-party packages of ${prefix}, so it may miss an undeclared dependency. To prevent that, create an environment in setup`,
+    );
+  }
+  return warnings;
+}
+
 /** The environment of a program that bypasses the Python layer, if a checkout is or will be installed in it. */
 function sharedPrefix(program: string, commands: Commands, checkouts: readonly string[]): string | undefined {
   const { environment, setup = '', verify = '' } = commands;
