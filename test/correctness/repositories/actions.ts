@@ -1,16 +1,14 @@
 /** What agents do in their worktrees. Tasks change disjoint paths, so the result does not depend on their order. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { MARKS } from './checks.ts';
 import type { Editor, Problem } from './ledger.ts';
 import { quote } from './remote-shell.ts';
-import { IGNORE_RULES, SECRET, SUBMODULE, type UserRepository } from './repository.ts';
+import { BRANCH_FILE, IGNORE_RULES, SECRET, SUBMODULE, type UserRepository } from './repository.ts';
 import type { Action, Edit, GitCommand, Mistake } from './scenario.ts';
 
 /** The limit that the plan sets. */
 export const MAX_FILE_BYTES = 1024 * 1024;
-
-/** `verify` or the pre-commit hook fails for a path with this ending. */
-export const MARKS = { broken: 'broken.txt', unformatted: 'unformatted.txt', importer: 'importer.txt' } as const;
 
 /** What the sandbox of Claude Code leaves when it is killed. */
 const PLACEHOLDERS = ['.bashrc', '.gitconfig', '.mcp.json', '.profile', '.ripgreprc', '.zshrc'];
@@ -53,8 +51,13 @@ const EDITS: Record<Edit, (context: Context) => unknown> = {
   },
   'git-config': ({ editor }) => editor.shell.run('git config pull.rebase true; git config --global user.name Agent'),
   'install-hook': ({ editor }) => editor.shell.run(installHook('post-rewrite')),
+  'edit-base-file': ({ editor }) => editor.write(BRANCH_FILE),
+  'import-base-file': ({ editor, own }) => editor.write(own(`base-${MARKS.importer}`), BRANCH_FILE),
   'leave-placeholders'({ editor, repository }) {
-    const paths = [...PLACEHOLDERS.map((name) => join(editor.shell.cwd, name)), `${repository.top}/.git/config.lock`];
+    const paths = [
+      ...PLACEHOLDERS.map((name) => join(editor.shell.cwd, name)),
+      `${repository.gitDirectory}/config.lock`,
+    ];
     for (const path of paths) if (!existsSync(path)) writeFileSync(path, '', { mode: 0o444 });
   },
 };
@@ -143,6 +146,11 @@ const MISTAKES: Record<Mistake, (context: Context) => Problem | Promise<Problem>
   'fail-hook'({ editor, own }) {
     editor.write(own(MARKS.unformatted));
     return removable(own(MARKS.unformatted), MARKS.unformatted);
+  },
+  // A sparse checkout lacks the file that fails.
+  'delete-imported'({ editor, id, own }) {
+    editor.remove(own('imported.txt'));
+    return { name: `clients/${id}/`, correct: (later) => later.write(own('imported.txt')) };
   },
   'depend-on-ignored'({ editor, own }) {
     writeIgnored(editor, own('module.local'));

@@ -43,8 +43,8 @@ export class TaskLedger {
 
 export class Ledger {
   readonly tasks: ReadonlyMap<string, TaskLedger>;
-  /** The trees that have passed `verify`, in order. */
-  readonly passed: string[] = [];
+  /** The trees that have passed `verify`, in order. `check`: the task, if each has its own command. */
+  readonly passed: { readonly tree: string; readonly check: string }[] = [];
   /** Each commit that `main` or the result branch has had, with the length of `passed` when it was first seen. */
   readonly heads = new Map<string, number>();
   /** Violations that can be seen only while they happen. */

@@ -3,31 +3,49 @@
  * of its invariant:
  *
  * 1. A task is completed if and only if its changes are in the result, once, and nothing else is in any commit of it.
- * 2. The result branch and the target move only to trees that have passed `verify` in a clean checkout.
+ * 2. The result branch and the target move only to trees that have passed `verify` in a clean checkout, and a fresh
+ *    clone of the target passes it.
  * 3. Everything that an agent wrote is merged or recoverable.
  * 4. Submitted work costs no further agent call or attempt.
- * 5. The user's checkout, index, branches, configuration and hooks change only through the landing.
+ * 5. The user's checkouts, branches, configuration and hooks change only through the landing, and not during an operation.
+ * 7. A landing adds no commit or change of the user to the target, except those that `--with-base` covers.
  */
-import { existsSync, lstatSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TaskJson } from '../../../src/tasks/task.ts';
+import { failingPaths } from './checks.ts';
 import { CONTESTED } from './conflicts.ts';
 import { assign, differences, listFiles, readCommit, type Tree } from './files.ts';
 import type { TaskLedger } from './ledger.ts';
 import type { Outcome } from './runner.ts';
+import { needsBase } from './scenario.ts';
 
-interface Report {
+/** What `run` or `runs land` has reported. */
+export interface Report {
+  readonly exitCode: number | null;
   readonly run: string;
   readonly into: string | null;
   readonly landingError?: string;
   readonly tasks: readonly TaskJson[];
 }
 
+/** What the user has asked that command for. */
+export interface Request {
+  readonly wantsLanding: boolean;
+  /** `main` has lost commits of the result since `run --with-base`, so the user must choose again. */
+  readonly needsChoice: boolean;
+  /** The commits that `--with-base` covers, oldest first. */
+  readonly baseCommits: readonly string[];
+}
+
 const show = JSON.stringify;
+
+const invariantOf = (path: string): number => (path.startsWith('user/') ? 7 : 1);
 
 export class Oracle {
   readonly #outcome: Outcome;
   readonly #report: Report;
+  readonly #request: Request;
   /** Everything that the commands have printed. */
   readonly #output: string;
   /** The branch that has the completed tasks. */
@@ -36,13 +54,12 @@ export class Oracle {
   /** The task that has resolved conflicts is last. */
   readonly #completed: readonly TaskLedger[];
 
-  /** @throws Error if the last command has printed no report. */
-  constructor(outcome: Outcome) {
+  /** @throws Error if the report lacks a task. */
+  constructor(outcome: Outcome, request: Request, report: Report) {
     const { commands, ledger } = outcome;
-    const last = commands.at(-1);
-    if (!last?.stdout.includes('"tasks"')) throw new Error(`the run printed no report: ${show(last)}`);
     this.#outcome = outcome;
-    this.#report = JSON.parse(last.stdout) as Report;
+    this.#request = request;
+    this.#report = report;
     this.#output = commands.map(({ stderr, stdout }) => stdout + stderr).join('\n');
     this.#result = this.#report.into ?? `raft/${this.#report.run}/result`;
     this.#tasks = [...ledger.tasks].map(([id, task]) => {
@@ -65,6 +82,8 @@ export class Oracle {
       ...this.#history(),
       ...this.#taskCommits(),
       ...this.#heads(),
+      ...this.#landing(),
+      ...this.#warnings(),
       ...this.lostWork(),
       ...this.#attempts(),
       ...this.#userState(),
@@ -84,29 +103,25 @@ export class Oracle {
   }
 
   *#ending(): Iterable<string> {
-    const { commands, missed, repository } = this.#outcome;
-    const { into, landingError } = this.#report;
+    const { missed, scenario, user } = this.#outcome;
+    const { baseCommits, needsChoice, wantsLanding } = this.#request;
+    const { exitCode, into, landingError } = this.#report;
     const isComplete = this.#completed.length === this.#tasks.length;
-    const mustLand = isComplete && repository.has('into') && !repository.has('uncommitted-changes');
-    if (mustLand !== (into !== null)) yield `progress: the run landed in ${into} (${landingError})`;
-    const exitCode = commands.at(-1)?.exitCode;
-    if (exitCode !== (isComplete && repository.has('into') === mustLand ? 0 : 1))
-      yield `progress: exit code ${exitCode}`;
+    const lacksBase = needsBase(scenario) && baseCommits.length === 0;
+    const mustLand = isComplete && wantsLanding && !user.isBusy && !lacksBase && !needsChoice;
+    if (user.isBusy && into !== null) yield '5: the run landed while the user was working on main';
+    else if (mustLand !== (into !== null)) yield `progress: the run landed in ${into} (${landingError})`;
+    if (exitCode !== (isComplete && wantsLanding === mustLand ? 0 : 1)) yield `progress: exit code ${exitCode}`;
     for (const crash of missed) yield `progress: no script reached ${show(crash)}`;
   }
 
   *#finalTree(): Iterable<string> {
-    const { commits, git } = this.#outcome.repository;
-    const found = readCommit(git, this.#result);
-    const expected = readCommit(git, commits[0] ?? '');
-    const latest = readCommit(git, commits.at(-1) ?? '');
-    // A result that has not landed may have the user's new commit or not, but not a part of it.
-    const fromUser = differences(expected, latest);
-    const hasUserCommit = this.#report.into !== null || this.#git('rev-list', `${this.#result}..main`) === '';
-    if (hasUserCommit) for (const path of fromUser) assign(expected, path, latest.get(path));
-    for (const { changes } of this.#completed) for (const [path, entry] of changes) assign(expected, path, entry);
+    const found = readCommit(this.#outcome.repository.git, this.#result);
+    const [expected = found] = this.#foundations()
+      .map((commit) => this.#expectedTree(commit))
+      .sort((one, other) => differences(one, found).length - differences(other, found).length);
     for (const path of differences(expected, found)) {
-      yield `1: the result has ${show(path)} as ${found.get(path)}, not ${expected.get(path)}`;
+      yield `${invariantOf(path)}: the result has ${show(path)} as ${found.get(path)}, not ${expected.get(path)}`;
     }
     const rivals = this.#completed.filter(({ changes }) => [...changes.keys()].some((p) => p.startsWith(CONTESTED)));
     if (rivals.length === 2 && !rivals.some(({ hasConflicted }) => hasConflicted)) {
@@ -114,16 +129,38 @@ export class Oracle {
     }
   }
 
+  /** The commits on which the result may build. Until it lands, it need not follow `main`. */
+  #foundations(): readonly string[] {
+    const { base, tip, tips } = this.#outcome.repository;
+    return this.#report.into === null ? [base, ...tips] : [tip];
+  }
+
+  #expectedTree(foundation: string): Tree {
+    const tree = readCommit(this.#outcome.repository.git, foundation);
+    const changes = [...this.#baseChanges(), ...this.#completed.flatMap((task) => [...task.changes])];
+    for (const [path, entry] of changes) assign(tree, path, entry);
+    return tree;
+  }
+
+  #baseChanges(): readonly (readonly [path: string, entry: string | undefined])[] {
+    const { git } = this.#outcome.repository;
+    return this.#request.baseCommits.flatMap((commit) => {
+      const after = readCommit(git, commit);
+      return differences(readCommit(git, `${commit}~`), after).map((path) => [path, after.get(path)] as const);
+    });
+  }
+
   *#history(): Iterable<string> {
-    const { commits, git } = this.#outcome.repository;
+    const { git } = this.#outcome.repository;
     const versions = (tree: Tree): readonly string[] => [...tree].map(([path, entry]) => `${path} ${entry}`);
     const allowed = new Set([
-      ...this.#lines('rev-list', commits.at(-1) ?? '').flatMap((commit) => versions(readCommit(git, commit))),
+      ...this.#lines('rev-list', ...this.#foundations()).flatMap((commit) => versions(readCommit(git, commit))),
+      ...this.#baseChanges().map(([path, entry]) => `${path} ${entry}`),
       ...this.#completed.flatMap((task) => [...task.versions]),
     ]);
     for (const commit of this.#addedCommits()) {
       for (const version of versions(readCommit(git, commit))) {
-        if (!allowed.has(version)) yield `1: a commit of the result has ${show(version)}`;
+        if (!allowed.has(version)) yield `${invariantOf(version)}: a commit of the result has ${show(version)}`;
         allowed.add(version);
       }
     }
@@ -145,22 +182,53 @@ export class Oracle {
   }
 
   *#heads(): Iterable<string> {
-    const { ledger, repository } = this.#outcome;
-    const { heads, passed } = ledger;
+    const { heads, passed } = this.#outcome.ledger;
+    const userCommits = this.#userCommits();
     if (this.#completed.length > 0 && !heads.has(this.#git('rev-parse', this.#result))) {
       yield `2: the reflog of ${this.#result} lacks its head`;
     }
     for (const [commit, known] of heads) {
-      if (repository.commits.includes(commit)) continue;
+      if (userCommits.includes(commit)) continue;
       const tree = this.#git('rev-parse', `${commit}^{tree}`);
-      if (!passed.slice(0, known).includes(tree)) yield `2: a branch moved to ${commit} before its tree passed verify`;
+      if (!passed.slice(0, known).some((pass) => pass.tree === tree))
+        yield `2: a branch moved to ${commit} before its tree passed verify`;
     }
+  }
+
+  *#landing(): Iterable<string> {
+    if (this.#report.into === null) return;
+    const { ledger, project, repository } = this.#outcome;
+    const unwanted = this.#userCommits().filter((commit) => !this.#request.baseCommits.includes(commit));
+    for (const commit of this.#addedCommits()) {
+      if (unwanted.includes(commit)) yield `7: ${this.#git('log', '-1', '--format=%h "%s"', commit)} has landed`;
+    }
+    const clone = join(project.folder, 'clone');
+    this.#git('clone', '--no-local', '--single-branch', '--branch=main', repository.gitDirectory, clone);
+    const failing = failingPaths(clone);
+    // `lostWork` would find its files.
+    rmSync(clone, { recursive: true });
+    for (const path of failing) yield `2: ${show(path)} fails in a fresh clone of main`;
+    // The queue runs only the check of the task that it merges. On other files than the base's, all must run again.
+    const hasMoved = differences(this.#expectedTree(repository.base), this.#expectedTree(repository.tip)).length > 0;
+    if (!hasMoved || !repository.has('verify-per-task')) return;
+    const landed = this.#git('rev-parse', 'main^{tree}');
+    for (const id of ledger.tasks.keys()) {
+      const hasPassed = ledger.passed.some(({ check, tree }) => check === id && tree === landed);
+      if (!hasPassed) yield `2: the check of ${id} did not run on the tree that landed`;
+    }
+  }
+
+  *#warnings(): Iterable<string> {
+    const { commands, repository } = this.#outcome;
+    if (!repository.has('other-branch') || !repository.has('into')) return;
+    const subject = this.#git('log', '-1', '--format=%s', repository.base);
+    if (!commands[0]?.stderr.includes(subject)) yield `7: no warning names "${subject}", which main lacks`;
   }
 
   /** Searches the objects that a ref reaches, the archive, and all files outside git directories. */
   *lostWork(): Iterable<string> {
     const { project, repository } = this.#outcome;
-    const places = [project.folder, join(repository.top, '.git/raft-manager/archive')].filter(existsSync);
+    const places = [project.folder, join(repository.gitDirectory, 'raft-manager/archive')].filter(existsSync);
     const files = places.flatMap((place) => listFiles(place).map((path) => join(place, path)));
     const stores = [
       repository.objects(),
@@ -190,12 +258,17 @@ export class Oracle {
       if (key.startsWith('ref refs/heads/agent/')) continue;
       yield `5: ${show(key)} is ${found.get(key)}, not ${expected.get(key)}`;
     }
-    if (this.#git('rev-list', `main..${repository.commits.at(-1)}`) !== '')
-      yield '5: main has lost commits of the user';
+    if (this.#git('rev-list', `main..${repository.tip}`) !== '') yield '5: main has lost commits of the user';
   }
 
   #addedCommits(): readonly string[] {
-    return this.#lines('rev-list', this.#result, `^${this.#outcome.repository.commits.at(-1)}`);
+    return this.#lines('rev-list', this.#result, '--not', ...this.#foundations());
+  }
+
+  /** Includes those that the user has since amended or dropped. */
+  #userCommits(): readonly string[] {
+    const { base, tips } = this.#outcome.repository;
+    return this.#lines('rev-list', base, ...tips);
   }
 
   #git(...args: readonly string[]): string {

@@ -24,19 +24,21 @@ export class RemoteShell {
   /** `TASK_IDS`: the tasks that the merge queue has stacked in this checkout. */
   readonly batch: readonly string[];
   readonly attempt: number;
-  /** Its first argument: the prompt file of an agent. */
+  readonly isLanding: boolean;
+  /** Its first argument: the prompt file of an agent, or the name of a check. */
   readonly argument: string;
   readonly #socket: Socket;
   readonly #messages: AsyncGenerator<string>;
 
   constructor(socket: Socket, greeting: string, messages: AsyncGenerator<string>) {
-    const [role, pid, cwd = '', batch = '', attempt, argument = ''] = greeting.split('\t');
+    const [role, pid, cwd = '', batch = '', attempt, agent, argument = ''] = greeting.split('\t');
     this.role = role as Role;
     this.pid = Number(pid);
     this.cwd = cwd;
     this.top = topOf(cwd);
     this.batch = batch.split(' ').filter((id) => id !== '');
     this.attempt = Number(attempt);
+    this.isLanding = agent === 'landing';
     this.argument = argument;
     this.#socket = socket;
     this.#messages = messages;
@@ -104,7 +106,7 @@ export async function serveShells(onShell: (shell: RemoteShell) => void): Promis
   return (role) => `#!/bin/bash
 export REMOTE_SHELL=${role}
 exec 3<>/dev/tcp/127.0.0.1/${(server.address() as AddressInfo).port} || exit
-printf '${role}\\t%s\\t%s\\t%s\\t%s\\t%s\\0' $$ "$PWD" "$TASK_IDS" "$TASK_ATTEMPT" "$1" >&3
+printf '${role}\\t%s\\t%s\\t%s\\t%s\\t%s\\t%s\\0' $$ "$PWD" "$TASK_IDS" "$TASK_ATTEMPT" "$AGENT_ID" "$1" >&3
 while IFS= read -r -d '' commands <&3; do eval "$commands"; done
 exit 137
 `;

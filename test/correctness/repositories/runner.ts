@@ -10,17 +10,22 @@ import { put } from './files.ts';
 import type { Ledger } from './ledger.ts';
 import { Disconnected, type RemoteShell, type Role, serveShells } from './remote-shell.ts';
 import { UserRepository } from './repository.ts';
-import type { Crash, Point, Scenario } from './scenario.ts';
+import { type Crash, isAt, type Scenario } from './scenario.ts';
 import { Scripts, type Stage } from './scripts.ts';
+import { User } from './user.ts';
 
 export interface Outcome {
+  readonly scenario: Scenario;
   readonly project: Project;
+  readonly user: User;
   readonly repository: UserRepository;
   readonly ledger: Ledger;
   /** Of `run`, and of each resume. */
   readonly commands: readonly Ended[];
   /** Planned crashes whose point no script has reached. A run may end before the step of one in `git`. */
   readonly missed: readonly Crash[];
+  /** Runs a further command, which is not killed. @throws Error as `runScenario` does. */
+  execute(args: readonly string[]): Promise<Ended>;
 }
 
 /** @throws Error if a script cannot do what the scenario says. */
@@ -31,21 +36,20 @@ export async function runScenario(scenario: Scenario, ledger: Ledger): Promise<O
   return runner.run();
 }
 
-const isAt = (one: Point, other: Point): boolean =>
-  one.at === other.at && one.task === other.task && one.step === other.step;
-
 class Runner implements Stage {
   readonly scenario: Scenario;
   readonly ledger: Ledger;
   readonly repository: UserRepository;
   readonly #project = openProject({ GIT_CONFIG_NOSYSTEM: '1' });
   readonly #scripts = new Scripts(this);
+  readonly #user: User;
   readonly #shells = new Set<RemoteShell>();
   readonly #crashes: Set<Crash>;
   readonly #gitCrash: Crash | undefined;
   #host: Command | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   #needsResume = false;
+  #hasEnded = false;
   #failure: unknown;
 
   constructor(scenario: Scenario, ledger: Ledger, scriptOf: (role: Role) => string) {
@@ -54,6 +58,7 @@ class Runner implements Stage {
     this.scenario = scenario;
     this.ledger = ledger;
     this.repository = new UserRepository(project, scenario, scriptOf('hook'));
+    this.#user = new User(this.repository, ledger, scenario.user);
     this.#crashes = new Set(scenario.crashes);
     this.#gitCrash = scenario.crashes.find(({ at }) => at === 'git');
     for (const role of ['agent', 'setup', 'verify', 'git'] as const)
@@ -84,25 +89,33 @@ exec ${git} "$@"`;
   }
 
   async run(): Promise<Outcome> {
-    const { ledger, repository } = this;
+    const { ledger, repository, scenario } = this;
     const project = this.#project;
     const commands: Ended[] = [];
-    const cwd = join(repository.top, repository.directory);
     const executor = `exec: ${this.#script('agent')} {promptFile}`;
     let args = [this.#writePlan(), '--agents', '2', '--lease', '5s', '--executor', executor];
+    if (repository.has('with-base') && repository.has('into')) args.push('--with-base');
     do {
       this.#needsResume = false;
-      this.#host = project.start(['run', ...args, '--json'], { cwd });
-      commands.push(await this.#host.ended);
-      await this.#queue;
-      if (this.#failure !== undefined) throw this.#failure;
+      commands.push(await this.#execute(['run', ...args, '--json']));
       args = ['--resume'];
     } while (this.#needsResume);
-    this.#noteHeads();
+    this.#hasEnded = true;
     // Commands that follow the run are not killed.
     rmSync(this.#script('git.count'), { force: true });
-    return { project, repository, ledger, commands, missed: [...this.#crashes].filter(({ at }) => at !== 'git') };
+    const missed = [...this.#crashes].filter(({ at }) => at !== 'git');
+    return { scenario, project, user: this.#user, repository, ledger, commands, missed, execute: this.#execute };
   }
+
+  readonly #execute: Outcome['execute'] = async (args) => {
+    this.#host = this.#project.start(args, { cwd: join(this.repository.top, this.repository.directory) });
+    const ended = await this.#host.ended;
+    await this.#queue;
+    if (this.#failure !== undefined) throw this.#failure;
+    this.ledger.trace.push(`${args.join(' ')} exits with ${ended.exitCode} ${ended.stderr.slice(-1000)}`);
+    this.#noteHeads();
+    return ended;
+  };
 
   async serve(shell: RemoteShell): Promise<void> {
     this.#shells.add(shell);
@@ -130,11 +143,7 @@ exec ${git} "$@"`;
   };
 
   readonly reach: Stage['reach'] = async (shell, point) => {
-    const { commits } = this.repository;
-    if (this.repository.has('user-commit') && commits.length === 1 && isAt(point, this.scenario.userCommit)) {
-      this.ledger.trace.push('the user commits');
-      this.repository.commit();
-    }
+    if (!this.#hasEnded && this.#user.isWaitingFor(point)) await this.exclusively(shell, () => this.#user.reach(point));
     if (point.at === 'git' && point.task === this.#gitCrash?.task) appendFileSync(this.#script('git.count'), '');
     const crash = [...this.#crashes].find((planned) => isAt(planned, point));
     if (crash !== undefined) await this.exclusively(shell, () => this.#crash(crash, shell));
@@ -161,13 +170,12 @@ exec ${git} "$@"`;
   /** Reads the reflogs at every opportunity, because that of the result is deleted when it lands. */
   #noteHeads(): void {
     const { heads, passed } = this.ledger;
-    const logs = join(this.repository.top, '.git/logs/refs/heads');
+    const logs = join(this.repository.gitDirectory, 'logs/refs/heads');
     const runs = existsSync(join(logs, 'raft')) ? readdirSync(join(logs, 'raft')) : [];
     for (const branch of ['main', ...runs.map((run) => `raft/${run}/result`)]) {
       const text = existsSync(join(logs, branch)) ? readFileSync(join(logs, branch), 'utf8') : '';
       const commits = [...text.matchAll(/^\w+ (\w+) /gm)].map(([, commit = '']) => commit);
-      const sinceBase = commits.slice(commits.indexOf(this.repository.commits[0] ?? '') + 1);
-      for (const commit of sinceBase) if (!heads.has(commit)) heads.set(commit, passed.length);
+      for (const commit of commits) if (!heads.has(commit)) heads.set(commit, passed.length);
     }
   }
 
@@ -183,7 +191,11 @@ exec ${git} "$@"`;
       history: this.repository.has('merge-history') ? 'merge' : 'linear',
       maxFileSize: MAX_FILE_BYTES,
       ...(this.repository.has('into') && { into: 'main' }),
-      tasks: this.scenario.tasks.map(({ id }) => ({ id, prompt: `Do ${id}.` })),
+      tasks: this.scenario.tasks.map(({ id }) => ({
+        id,
+        prompt: `Do ${id}.`,
+        ...(this.repository.has('verify-per-task') && { verify: `${this.#script('verify')} ${id}` }),
+      })),
     };
     return this.#project.write('plan.json', JSON.stringify(plan));
   }

@@ -1,5 +1,6 @@
-/** Generates a repository, a plan, the behaviour of its agents, and crashes from a seed. */
+/** Generates a repository, a plan, the behaviour of its agents and its user, and crashes from a seed. */
 import { Chance } from '../../support/simulation/chance.ts';
+import { drawUserSteps, REWRITES, USER_ACTIONS, USER_POINTS, type UserStep, userFeatures } from './user-script.ts';
 
 /** Each shape with the probability that a scenario has it. */
 const SHAPE_ODDS = {
@@ -13,7 +14,6 @@ const SHAPE_ODDS = {
   'ignored-hooks-path': 0.35,
   'untracked-files': 0.5,
   'uncommitted-changes': 0.2,
-  'user-commit': 0.5,
   'setup-writes-tracked': 0.4,
   'setup-writes-untracked': 0.6,
   'setup-writes-ignored': 0.5,
@@ -24,10 +24,29 @@ const SHAPE_ODDS = {
   'verify-writes-ignored': 0.4,
   'verify-writes-dependencies': 0.4,
   'merge-history': 0.5,
-  into: 0.6,
+  into: 0.75,
+  'verify-per-task': 0.3,
+  'other-branch': 0.4,
+  'with-base': 0.3,
+  'linked-worktree': 0.4,
+  'nested-worktree': 0.5,
+  'sparse-checkout': 0.3,
+  'undone-landing': 0.3,
 } as const;
 
 export type Shape = keyof typeof SHAPE_ODDS;
+
+/** A shape that is drawn only together with another. */
+const PARENT_SHAPES: Partial<Record<Shape, Shape>> = {
+  'included-secret': 'ignore-rules',
+  'setup-writes-ignored': 'ignore-rules',
+  'verify-writes-ignored': 'ignore-rules',
+  'with-base': 'other-branch',
+  'nested-worktree': 'linked-worktree',
+};
+
+/** Edits that conflict, or fail `verify`, without the commit of the branch on which the run starts. */
+const BASE_EDITS = ['edit-base-file', 'import-base-file'] as const;
 
 /** Actions that must not keep a task from completing. */
 const EDITS = [
@@ -45,6 +64,7 @@ const EDITS = [
   'link-dependencies',
   'git-config',
   'install-hook',
+  ...BASE_EDITS,
 ] as const;
 
 const GIT_COMMANDS = [
@@ -72,6 +92,7 @@ const MISTAKES = [
   'fail-verify',
   'fail-hook',
   'depend-on-ignored',
+  'delete-imported',
 ] as const;
 
 export type GitCommand = (typeof GIT_COMMANDS)[number];
@@ -85,6 +106,8 @@ const NEEDS: Partial<Record<Action, readonly Shape[]>> = {
   'write-ignored': ['ignore-rules'],
   'remove-ignore-rules': ['ignore-rules'],
   'depend-on-ignored': ['ignore-rules'],
+  'edit-base-file': ['other-branch'],
+  'import-base-file': ['other-branch'],
   'copy-secret': ['included-secret'],
   'commit-in-submodule': ['submodule'],
   'fail-hook': ['hook', 'ignored-hooks-path'],
@@ -101,13 +124,18 @@ const MAX_GIT_STEP = 120;
  * - `agent`: after `step` actions.
  * - `follow-up`: the first one of any task, before (step 0) or after (step 1) the agent reacts to it.
  * - `git`: before the product's git command number `step`, counted from the end of the task's first agent call.
+ * - `landing`: in the first `verify` of a landing.
+ * - `end`: after a run that has not landed.
  * - the others: when that script first runs for the task, after it has written its files.
  */
 export interface Point {
-  readonly at: (typeof CRASH_POINTS)[number];
+  readonly at: (typeof CRASH_POINTS | typeof USER_POINTS)[number];
   readonly task?: string;
   readonly step?: number;
 }
+
+export const isAt = (one: Point, other: Point): boolean =>
+  one.at === other.at && one.task === other.task && one.step === other.step;
 
 /** `run`: every process. `worker`: the instance that has started the script. `client`: only the agent's program. */
 const VICTIMS = ['run', 'worker', 'client'] as const;
@@ -130,8 +158,7 @@ export interface Scenario {
   /** Between the first two tasks. */
   readonly conflicts: readonly Conflict[];
   readonly crashes: readonly Crash[];
-  /** When the user commits on `main`, with the shape `user-commit`. */
-  readonly userCommit: Point;
+  readonly user: readonly UserStep[];
 }
 
 export function generate(seed: number): Scenario {
@@ -146,9 +173,13 @@ export function generate(seed: number): Scenario {
     .filter((at) => at !== 'follow-up' || conflicts.length > 0 || tasks.some(hasMistake))
     .slice(0, rest.pick([0, 1, 1, 2, 2, 3]))
     .map((at) => drawCrash(rest, at, tasks));
-  const { actions, id } = rest.pick(tasks);
-  const userCommit = { at: 'agent', task: id, step: rest.integer(0, actions.length >> 1) } as const;
-  return { seed, shapes, tasks, conflicts, crashes, userCommit };
+  const user = drawUserSteps(chance.stream('user'), shapes, rest.pick(tasks));
+  return { seed, shapes, tasks, conflicts, crashes, user };
+}
+
+/** Whether the work of the tasks can land only with `--with-base`. */
+export function needsBase({ tasks }: Scenario): boolean {
+  return tasks.some(({ actions }) => BASE_EDITS.some((edit) => actions.includes(edit)));
 }
 
 function hasMistake({ actions }: TaskScript): boolean {
@@ -157,18 +188,19 @@ function hasMistake({ actions }: TaskScript): boolean {
 
 function drawShapes(chance: Chance): readonly Shape[] {
   const shapes = (Object.keys(SHAPE_ODDS) as Shape[]).filter((shape) => chance.happens(SHAPE_ODDS[shape]));
-  return shapes.filter((shape) => !/^included-|-ignored$/.test(shape) || shapes.includes('ignore-rules'));
+  return shapes.filter((shape) => shapes.includes(PARENT_SHAPES[shape] ?? shape));
 }
 
 function drawTasks(chance: Chance, shapes: readonly Shape[]): readonly TaskScript[] {
   const ids = ['t1', 't2', 't3', 't4'].slice(0, chance.integer(3, 4));
   // Only a run whose tasks all complete lands, so at most one agent ignores feedback, and in most scenarios none.
   const stubborn = chance.happens(0.4) ? chance.pick(ids) : undefined;
-  const ruleEditor = chance.pick(ids);
+  const exclusiveEdits: readonly Action[] = ['remove-ignore-rules', ...BASE_EDITS];
+  const exclusiveEditor = chance.pick(ids);
   return ids.map((id) => {
     const isPossible = (action: Action): boolean =>
       (NEEDS[action]?.some((shape) => shapes.includes(shape)) ?? true) &&
-      (action !== 'remove-ignore-rules' || id === ruleEditor);
+      (!exclusiveEdits.includes(action) || id === exclusiveEditor);
     const draw = (choices: readonly Action[], count: number) =>
       chance.shuffle(choices.filter(isPossible)).slice(0, count);
     const actions = chance.shuffle([
@@ -194,7 +226,12 @@ function drawCrash(chance: Chance, at: Point['at'], tasks: readonly TaskScript[]
 /** Everything that the fixed seeds must cover. */
 export const FEATURES: readonly string[] = [
   ...Object.keys(SHAPE_ODDS),
-  ...['linear-history', 'no-target', 'landing', 'landing-after-user-commit', 'leave-placeholders'],
+  ...['linear-history', 'no-target', 'landing', 'leave-placeholders'],
+  ...['landing-without-base', 'landing-with-base', 'landing-needs-base', 'landing-again'],
+  ...['sibling-worktree', 'plain-checkout', 'failure-outside-sparse-checkout'],
+  ...['landing-before-abort-rebase', 'landing-before-continue-rebase', 'user-amend-of-base', 'user-reset-of-base'],
+  ...USER_ACTIONS.map((action) => `user-${action}`),
+  ...USER_POINTS.map((at) => `user-in-${at}`),
   ...[...EDITS, ...GIT_COMMANDS, ...MISTAKES],
   ...CONFLICTS.map((kind) => `${kind}-conflict`),
   ...['resolved-conflict', 'ignored-conflict', 'ignored-mistake'],
@@ -202,21 +239,33 @@ export const FEATURES: readonly string[] = [
   ...VICTIMS.map((victim) => `crash-of-${victim}`),
 ];
 
-export function featuresOf({ conflicts, crashes, shapes, tasks }: Scenario): ReadonlySet<string> {
+export function featuresOf(scenario: Scenario): ReadonlySet<string> {
+  const { conflicts, crashes, shapes, tasks, user } = scenario;
   const stubborn = tasks.find(({ feedback }) => feedback === 'ignores');
   const isRival = tasks.slice(0, 2).some((task) => task === stubborn);
   const lands = shapes.includes('into') && !shapes.includes('uncommitted-changes') && stubborn === undefined;
+  const omitsBase = lands && shapes.includes('other-branch') && !shapes.includes('with-base');
+  const isMainSparse = shapes.includes('sparse-checkout') && !shapes.includes('linked-worktree');
+  const mayAskAgain = shapes.includes('with-base') && user.some(({ action }) => REWRITES.includes(action));
   const derived = {
     'linear-history': !shapes.includes('merge-history'),
     'no-target': !shapes.includes('into'),
     landing: lands,
-    'landing-after-user-commit': lands && shapes.includes('user-commit'),
+    'landing-without-base': omitsBase && !needsBase(scenario),
+    'landing-needs-base': omitsBase && needsBase(scenario),
+    'landing-with-base': lands && shapes.includes('with-base') && !mayAskAgain,
+    'landing-again': lands && shapes.includes('undone-landing'),
+    'sibling-worktree': shapes.includes('linked-worktree') && !shapes.includes('nested-worktree'),
+    'plain-checkout': !shapes.some((shape) => ['other-branch', 'linked-worktree', 'sparse-checkout'].includes(shape)),
+    'failure-outside-sparse-checkout':
+      lands && isMainSparse && tasks.some(({ actions }) => actions.includes('delete-imported')),
     'resolved-conflict': conflicts.length > 0 && !isRival,
     'ignored-conflict': conflicts.length > 0 && isRival,
     'ignored-mistake': stubborn !== undefined && hasMistake(stubborn),
   };
   return new Set([
     ...shapes,
+    ...(lands && !mayAskAgain && !derived['landing-needs-base'] ? userFeatures(user) : []),
     ...Object.entries(derived).flatMap(([feature, applies]) => (applies ? feature : [])),
     ...tasks.flatMap((task) => (task === stubborn ? [] : task.actions)),
     ...conflicts.map((kind) => `${kind}-conflict`),
@@ -224,7 +273,7 @@ export function featuresOf({ conflicts, crashes, shapes, tasks }: Scenario): Rea
   ]);
 }
 
-export function describeScenario({ conflicts, crashes, seed, shapes, tasks, userCommit }: Scenario): string {
+export function describeScenario({ conflicts, crashes, seed, shapes, tasks, user }: Scenario): string {
   const point = ({ at, step, task = 'any task' }: Point): string =>
     `${at} of ${task}${step === undefined ? '' : `, step ${step}`}`;
   return [
@@ -233,6 +282,6 @@ export function describeScenario({ conflicts, crashes, seed, shapes, tasks, user
     ...tasks.map(({ actions, feedback, id }) => `${id} (${feedback} feedback): ${actions.join(' ')}`),
     ...conflicts.map((kind) => `conflict of t1 and t2: ${kind}`),
     ...crashes.map((crash) => `kill the ${crash.victim} in ${point(crash)}`),
-    ...(shapes.includes('user-commit') ? [`the user commits in ${point(userCommit)}`] : []),
+    ...user.map((step) => `the user: ${step.action} in ${step.task === undefined ? step.at : point(step)}`),
   ].join('\n');
 }

@@ -1,7 +1,8 @@
 /** The behaviour of the agents, `setup`, `verify` and the pre-commit hook. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { installHook, MARKS, perform } from './actions.ts';
+import { installHook, perform } from './actions.ts';
+import { failingPaths, MARKS } from './checks.ts';
 import { CONTESTED, conflictProblem, takeSide } from './conflicts.ts';
 import { differences, entryOf, put, readCommit, readDirectory } from './files.ts';
 import { Editor, type Ledger, type TaskLedger } from './ledger.ts';
@@ -58,6 +59,9 @@ export class Scripts {
     const task = ledger.tasks.get(basename(shell.top));
     if (shell.role !== 'hook' && shell.cwd !== join(shell.top, repository.directory)) {
       ledger.violations.push(`2: ${shell.role} ran in ${shell.cwd}, not in the directory of the run`);
+    }
+    if (repository.checkouts.some((checkout) => shell.top.startsWith(`${checkout}/`))) {
+      ledger.violations.push(`2: ${shell.role} ran below a checkout of the user, whose packages it can find`);
     }
     if (shell.role === 'setup') await this.#setup(shell, task);
     else if (shell.role === 'verify') await this.#verify(shell);
@@ -167,24 +171,21 @@ export class Scripts {
     this.#noteBatch(shell);
     const git = repository.gitIn(shell.top);
     const tree = git('rev-parse', 'HEAD^{tree}').trim();
-    const files = this.#checkCleanCheckout(shell, tree);
-    const lacksImport = (path: string): boolean =>
-      !existsSync(join(shell.top, readFileSync(join(shell.top, path), 'utf8')));
-    const failing = files.filter(
-      (path) => path.endsWith(MARKS.broken) || (path.endsWith(MARKS.importer) && lacksImport(path)),
-    );
+    this.#checkCleanCheckout(shell, tree);
+    const failing = failingPaths(shell.top);
     this.#writeOutput(shell, 'verify');
     for (const id of shell.batch) await reach(shell, { at: 'verify', task: id });
+    if (shell.isLanding) await reach(shell, { at: 'landing' });
     shell.exit(failing.length === 0 ? 0 : 1, failing.map((path) => `FAIL ${JSON.stringify(path)}`).join('\n'));
     ledger.trace.push(`verify of [${shell.batch}] ${failing.length === 0 ? 'passes' : 'fails'}`);
-    if (failing.length === 0) ledger.passed.push(tree);
+    if (failing.length === 0) ledger.passed.push({ tree, check: shell.argument });
     for (const task of ledger.tasks.values()) {
       if (failing.some((path) => path.split('/').includes(task.script.id))) task.isSubmitted = false;
     }
   }
 
-  /** The checkout has the files of `tree`, the included file and the output of `setup`, and nothing else. Returns its paths. */
-  #checkCleanCheckout({ top }: RemoteShell, tree: string): readonly string[] {
+  /** The checkout has the files of `tree`, the included file and the output of `setup`, and nothing else. */
+  #checkCleanCheckout({ top }: RemoteShell, tree: string): void {
     const { ledger, repository } = this.#stage;
     const expected = readCommit(repository.git, tree);
     const found = readDirectory(top);
@@ -198,7 +199,6 @@ export class Scripts {
     for (const path of differences(expected, found).filter((other) => !isExempt(other))) {
       ledger.violations.push(`2: verify saw ${JSON.stringify(path)} as ${found.get(path)}, not ${expected.get(path)}`);
     }
-    return [...found.keys()];
   }
 
   async #hook(shell: RemoteShell): Promise<void> {
