@@ -15,7 +15,7 @@ import { hasGuests } from '../swarm/cluster/run-helper.ts';
 import { finishReplacement } from '../swarm/cluster/take-over.ts';
 import { hasLiveNode, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { saveRetention } from '../swarm/data-dir/etcd-retention.ts';
-import { isLeftDown, memberIdOf } from '../swarm/data-dir/identity.ts';
+import { isLeftDown, memberIdOf, standingOf } from '../swarm/data-dir/identity.ts';
 import { type SwarmFolder, swarmFolder } from '../swarm/data-dir/layout.ts';
 import {
   createSwarmFolder,
@@ -130,6 +130,7 @@ function conflictingFlag(
   return conflict?.[0] ?? (retentionMs === undefined || retentionMs === 0 ? undefined : '--compact-etcd');
 }
 
+const LEFT_DOWN = "an instance of the project's swarm is removed or quarantined";
 const OLDER_LEVEL = "a member of the project's swarm may run an older release, or a task of one is in progress";
 
 async function whyNotJoin({ identity, project }: RunContext, { level = 1 }: Roster): Promise<string | undefined> {
@@ -146,13 +147,13 @@ async function whyNotStart({ project }: RunContext, roster: Roster): Promise<str
   if (roster.engine !== undefined || roster.host !== undefined) {
     return `the project's swarm is stopped and uses ${roster.engine === undefined ? '--host' : '--engine'}`;
   }
-  if (names.some((name) => isLeftDown(folder, name)))
-    return "an instance of the project's swarm is removed or quarantined";
+  if (names.some((name) => isLeftDown(folder, name))) return LEFT_DOWN;
   // The instances of a supervisor that has just died, or a swarm that never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
   const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' });
   if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
+  if (names.some((name) => isFormerMember(folder, name, members(data.configuration)))) return LEFT_DOWN;
   const own = new Set(names.map((name) => memberIdOf(folder, name)));
   const isAlone = members(data.configuration).every((id) => own.has(id));
   if ((roster.level ?? 1) >= RUN_LEVEL) return undefined;
@@ -160,6 +161,12 @@ async function whyNotStart({ project }: RunContext, roster: Roster): Promise<str
   // A claim outlives its swarm, and keeps the log at its level.
   const machine = await readStoppedSwarm(folder);
   return machine !== undefined && machine.level < RUN_LEVEL && machine.leased().length > 0 ? OLDER_LEVEL : undefined;
+}
+
+/** An instance that was down when it was removed has no record of that, and would never get a task. */
+function isFormerMember(folder: SwarmFolder, name: NodeId, memberIds: readonly NodeId[]): boolean {
+  const standing = standingOf(folder, name, { isFounder: false });
+  return standing.kind === 'member' && standing.admission === undefined && !memberIds.includes(standing.memberId);
 }
 
 /** The run's directory already exists, so the roster is moved into it last. */

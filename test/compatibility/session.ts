@@ -296,7 +296,8 @@ export function missingAnswers(then: readonly Answered[], now: readonly Answered
     const faults = shape && same.shape ? missingFields(shape, same.shape) : shape ? ['it prints no JSON'] : [];
     return [
       ...(exitCode === same.exitCode ? [] : [`it ended with ${exitCode}, and ends with ${same.exitCode}`]),
-      ...faults,
+      // An approved task has a lease only if it was assigned before the command printed it.
+      ...faults.filter((fault) => !(line.includes(' approve ') && fault.endsWith('.leaseMs is gone'))),
       ...said.filter((word) => !same.words?.includes(word)).map((word) => `${word} is gone`),
     ].map((fault) => `"${line}": ${fault}`);
   });

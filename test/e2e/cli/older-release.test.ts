@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectSwarm, crdt, type Swarm } from '../../../src/index.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
+import { forgetRemoval } from '../../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { toDetail } from '../../../src/tasks/task.ts';
@@ -85,7 +86,11 @@ test.each(RELEASES)(
     const folder = standingFolder(project);
     const terminal = openTerminal(project);
     const answers = await holdSession(project.folder, {
-      start: terminal.start,
+      start(args) {
+        // An instance may stop before it learns of its removal, which must not keep `run` from working.
+        if (args[0] === 'run') forgetRemoval(folder, 'builder-1' as NodeId);
+        return terminal.start(args);
+      },
       third: facts.voters.find((id) => id.startsWith('builder-3.')) ?? '',
       async whenUp() {
         await whileConnected(project.state, (swarm) => expectAll(swarm, facts));
