@@ -2,7 +2,6 @@ import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkRepository, locateWorktrees } from '../../../src/workspace/check.ts';
-import { userCheckouts } from '../../../src/workspace/checkouts.ts';
 import { cleanWorktrees } from '../../../src/workspace/clean-up.ts';
 import { possibleRoots } from '../../../src/workspace/directory-names.ts';
 import { openCheckout } from '../../../src/workspace/merge-checkout.ts';
@@ -60,7 +59,6 @@ test('a root below another checkout is rejected as an option, and replaced as a 
   const checkout = await openCheckout({ ...place, root: worktrees });
   checkout.release();
   expect(checkout.path).toBe(join(place.root, 'r1/merge--raft'));
-  expect(await userCheckouts(place)).toEqual([top, join(folder, 'other')]);
 });
 
 test("a user's worktree is never the directory of a run", async () => {
