@@ -15,6 +15,7 @@ import { commitOf, resultBranch, resultTip } from '../workspace/place.ts';
 import { usableRoot } from '../workspace/worktree-root.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
+import { continuedRuns } from './result-work.ts';
 import { type RunSettings, settingsOf } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';
 import { runName } from './worktree-plan.ts';
@@ -37,11 +38,13 @@ export async function planContinuation(context: RunContext, spec: TaskSpec, run:
   const roster = { ...earlier, name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
   const planned = { key, name, changed: [], settings: { ...rest, roster } };
   if (spec.worktree === undefined) return { ...planned, tasks: validated(spec) };
-  const { continues = [], pullRequest, withBase, ...place } = worktrees ?? (await newPlace(context));
+  const { pullRequest, withBase, ...place } = worktrees ?? (await newPlace(context));
   const { base, isResult } = await baseAfter(run, { ...place, run: spec.worktree.run });
   await checkRepository(place.repository, { base, worktrees: usableRoot(place.repository, place.root) });
   const target = keepsTarget(run) ? { into: run.into ?? undefined, pullRequest } : {};
-  const inherited = isResult ? { continues: [...continues, run.id], withBase } : {};
+  const inherited = isResult
+    ? { continues: [...(await continuedRuns(context, run)), run.id], withBase }
+    : { continues: [] };
   return {
     ...planned,
     settings: {

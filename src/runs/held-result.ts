@@ -115,6 +115,11 @@ async function holdOnce<T>(options: ResultOptions, use: (result: HeldResult) => 
   });
 }
 
+/** The log has one notice for each decision. */
+function joinNotices(notices: readonly (string | undefined)[]): string | undefined {
+  return clip(notices.filter((notice) => notice !== undefined).join('. '), MAX_NOTE_CHARS) || undefined;
+}
+
 export class HeldResult {
   readonly place: RunPlace;
   readonly worktrees: RunWorktrees;
@@ -203,7 +208,10 @@ export class HeldResult {
     const { onNotice, place, remote } = this.#options;
     await pinCandidate(place, { commit: change.to, fence: this.#queue.fence, remote });
     await this.#queue.decide({ ...change, ...present({ flaky }) });
-    await this.#follow(notices);
+    // Also directly, because a retry after an error records the decision without them.
+    const notice = joinNotices(notices);
+    if (notice !== undefined) onNotice(notice);
+    await this.#follow(notice);
     if (this.#edit !== undefined) onNotice(`included the commits that were added to ${resultBranch(place.run)}`);
     this.#edit = undefined;
   }
@@ -212,7 +220,7 @@ export class HeldResult {
     return this.#queue.decideLanding({ into, to });
   }
 
-  async #follow(aboutDecision: readonly string[] = []): Promise<void> {
+  async #follow(aboutDecision?: string): Promise<void> {
     const { onNotice, place, remote } = this.#options;
     const { decision, head, replaced } = await this.read();
     const follow = { head, previous: this.#edit?.tip ?? replaced, confirm: () => this.#queue.confirm() };
@@ -223,10 +231,7 @@ export class HeldResult {
       for (const notice of notices) if (notice !== undefined) onNotice(notice);
       return;
     }
-    const aboutBranch = await followHead(place, { ...follow, remote });
-    const notice =
-      clip([...aboutDecision, ...(aboutBranch === undefined ? [] : [aboutBranch])].join('. '), MAX_NOTE_CHARS) ||
-      undefined;
+    const notice = joinNotices([aboutDecision, await followHead(place, { ...follow, remote })]);
     const moves = decision.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) }));
     await followTasks(place, moves, { remote });
     await this.#queue.record({ head, ...present({ notice }) });

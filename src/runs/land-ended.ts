@@ -150,8 +150,13 @@ async function landedEarlier(
   const tasks = (await store.tasks()).filter(({ merged }) => merged);
   if (tasks.length === 0) return notLanded('nothing was merged');
   const loggedHead = (await store.queue())?.head;
-  const work = { tasks, head: loggedHead && (await commitOf(worktrees, loggedHead)) };
-  const earlier = (await store.run()).result?.into ?? undefined;
+  const run = await store.run();
+  const work = {
+    tasks,
+    bases: run.base === null ? [] : [run.base],
+    head: loggedHead && (await commitOf(worktrees, loggedHead)),
+  };
+  const earlier = run.result?.into ?? undefined;
   const into = options.pr ? undefined : (options.into ?? earlier ?? worktrees.into ?? (await currentBranch(worktrees)));
   if (into !== undefined && (await hasWork(worktrees, into, work))) {
     return { result, into, lines: [`already merged into ${into}`], ...(into !== earlier && { record: { into } }) };
@@ -164,17 +169,21 @@ async function landedEarlier(
   return notLanded(`it landed on ${earlier}, which no longer has its commits, and git has deleted its result`);
 }
 
+interface MergedWork {
+  readonly tasks: readonly TaskJson[];
+  readonly bases: readonly string[];
+  /** Undefined if git no longer has it. */
+  readonly head: string | undefined;
+}
+
 /** Whether git shows the merged tasks in a branch: as their commits, as copies of these, or squashed. */
-async function hasWork(
-  worktrees: RunWorktrees,
-  branch: string,
-  { head, tasks }: { readonly head: string | undefined; readonly tasks: readonly TaskJson[] },
-): Promise<boolean> {
+async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, tasks }: MergedWork): Promise<boolean> {
   const tip = await tipOf(worktrees, branch);
   if (tip === undefined) return false;
   const commits = tasks.flatMap(({ commit }) => commit ?? []);
   const names = tasks.map(({ id }) => qualifiedId(worktrees.run, id));
-  if ((await hasCommits(worktrees, branch, commits)) || (await hasTaskCommits(worktrees, tip, names))) return true;
+  if (await hasCommits(worktrees, branch, commits)) return true;
+  if (await hasTaskCommits(worktrees, { bases, target: tip }, names)) return true;
   return head !== undefined && hasLandedIn(worktrees, head, tip);
 }
 

@@ -15,6 +15,7 @@ import { planLandingTask } from './landing-task.ts';
 import { executeRun } from './lifecycle.ts';
 import type { PlannedRun } from './plan.ts';
 import type { RunReport } from './report.ts';
+import { continuedRuns } from './result-work.ts';
 import type { RunStore } from './run-store.ts';
 import { settingsOf } from './settings.ts';
 import { runName } from './worktree-plan.ts';
@@ -54,8 +55,9 @@ export async function planLandingRun(
   }
   const [key, now] = [newRunKey(), new Date()];
   const identity = { name: key, clusterId: newClusterId(), createdAt: now.toISOString() };
+  const continues = [...(await continuedRuns(context, run)), run.id];
   // A mismatch is found only in a result whose base may land.
-  const inherited = { continues: [...(place.continues ?? []), run.id], withBase: { base, target: mismatch.target } };
+  const inherited = { continues, withBase: { base, target: mismatch.target } };
   const settings = {
     ...rest,
     roster: { ...earlier, ...identity, ...budgetLeft(run) },

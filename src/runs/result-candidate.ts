@@ -63,10 +63,10 @@ async function withLackedBase(result: HeldResult, move: Move, base: LackedBase):
 }
 
 async function withoutBase(result: HeldResult, onto: string, base: LackedBase): Promise<Built> {
-  const { isEntangled, work } = base.division;
+  const { baseTips: bases, isEntangled, work } = base.division;
   const isOnlyTasks = !isEntangled && work.every((entry) => entry.tasks.length > 0);
   const tasks = work.flatMap((entry) => entry.tasks);
-  if (isOnlyTasks && (await hasTaskCommits(result.place, onto, tasks))) return CONTAINED;
+  if (isOnlyTasks && (await hasTaskCommits(result.place, { bases, target: onto }, tasks))) return CONTAINED;
   const copy = await transplant(result.place, base.division, onto);
   if (copy.kind === 'updated') return { ...copy, omitted: base };
   const cause =

@@ -28,7 +28,7 @@ interface DoneTask {
 
 export async function readResultWork(context: ReadContext, store: RunStore): Promise<ResultWork> {
   const run = await store.run();
-  const continued = settingsOf(context.project, run).worktrees?.continues ?? [];
+  const continued = await continuedRuns(context, run);
   const done = [
     ...(await doneTasks(run, await store.tasks(), store)),
     ...(continued.length === 0 ? [] : await continuedTasks(context, continued)),
@@ -45,6 +45,17 @@ export async function readResultWork(context: ReadContext, store: RunStore): Pro
     checks: distinctChecks([...merged, ...done].map(({ spec }) => spec)),
     isReconciled: done.some(({ task }) => isLandingTask(task)),
   };
+}
+
+/** The ids of the runs on whose result `run` starts, oldest first. */
+export async function continuedRuns(context: ReadContext, run: RunJson): Promise<readonly string[]> {
+  const stored = settingsOf(context.project, run).worktrees?.continues;
+  if (stored !== undefined || run.file !== null) return stored ?? [];
+  // Releases before 0.4.0 did not store them.
+  const isContinued = ({ base, createdAt, queue, result }: RunJson): boolean =>
+    createdAt < run.createdAt && base !== run.base && queue?.head === run.base && result?.into == null;
+  const earlier = (await withCatalog(context, (catalog) => catalog.runs())).find((entry) => isContinued(entry.run));
+  return earlier === undefined ? [] : [...(await continuedRuns(context, earlier.run)), earlier.run.id];
 }
 
 /** The first task of those that are verified alike. */

@@ -122,6 +122,7 @@ export async function planWorktrees(
     worktrees: {
       repository,
       root,
+      continues: [],
       ...present({ branch, directory, prePush, pullRequest, remote, withBase: review.approval }),
     },
     ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),

@@ -70,10 +70,17 @@ export async function divideResult(
   return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled: base.some(isOfTask) };
 }
 
-/** Whether `target` has a commit for each of these tasks (`RUN/TASK`), as after the user's rebase, amend or cherry-pick. */
-export async function hasTaskCommits(place: Repository, target: string, tasks: readonly string[]): Promise<boolean> {
+/**
+ * Whether `target` has a commit for each of these tasks (`RUN/TASK`), as after the user's rebase, amend or cherry-pick. The
+ * history of `bases` does not count, because an earlier run may have had the same id.
+ */
+export async function hasTaskCommits(
+  place: Repository,
+  { bases, target }: { readonly bases: readonly string[]; readonly target: string },
+  tasks: readonly string[],
+): Promise<boolean> {
   if (tasks.length === 0) return false;
-  const log = await readLog(place, ['--grep=^Raft-Task: ', target]);
+  const log = await readLog(place, ['--ignore-missing', '--grep=^Raft-Task: ', target, '--not', ...bases]);
   const found = new Set(log.flatMap((entry) => entry.tasks));
   return tasks.every((task) => found.has(task));
 }

@@ -1,7 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { readContext } from '../../../src/cli/run-context.ts';
 import { runPlan } from '../../../src/index.ts';
+import { withCatalog } from '../../../src/runs/catalog.ts';
+import { continuedRuns } from '../../../src/runs/result-work.ts';
 import { GH_SCRIPT } from '../../support/github.ts';
 import { LandingProject, type LandingScripts } from '../../support/runs/landing.ts';
 import { addRemote } from '../../support/workspace/queue.ts';
@@ -77,9 +80,15 @@ test('a run with --with-base lands its base, once the rebase of its target is ov
 
 test('a run that continues a result lands the work of both, without the base of the first', async () => {
   const story = onFeature();
-  await story.run();
+  const first = await story.run();
   expect(await story.command('task', 'revert', 'b')).toMatchObject({ exitCode: 0 });
   const { run } = await story.show();
+  // Release 0.3.0 did not store which run is continued.
+  const context = readContext({ dir: story.project.state });
+  const stored = (await withCatalog(context, (catalog) => catalog.run(run.id))).run;
+  const settings = stored.settings.replace('"continues"', '"unknown"');
+  expect(await continuedRuns(context, { ...stored, settings })).toEqual([first.run]);
+
   expect(await story.command('runs', 'land', run.id, '--into', 'main')).toMatchObject({ exitCode: 0 });
   expect(story.files()).toEqual(['a.txt', 'base.txt']);
 });

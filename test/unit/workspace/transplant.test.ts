@@ -45,8 +45,11 @@ describe.each([{}, { history: 'merge' }, { remote: 'origin' }] as const)('with %
     const log = (range: string) => git('log', '--topo-order', '--format=%an %B', range);
     expect(log(`${amended}..${moved.commit}`)).toBe(log(`${base}..${head}`));
     expect(moved.rewritten.map(({ to }) => git('show', '--format=', '--name-only', to))).toEqual(['a', 'b']);
-    expect(await hasTaskCommits(place, moved.commit, ['r1/a', 'r1/b'])).toBe(true);
-    expect(await hasTaskCommits(place, `${moved.commit}~1`, ['r1/a', 'r1/b'])).toBe(false);
+    const hasBoth = (target: string, since: string) =>
+      hasTaskCommits(place, { target, bases: [since] }, ['r1/a', 'r1/b']);
+    expect(await hasBoth(moved.commit, 'f'.repeat(40))).toBe(true);
+    expect(await hasBoth(`${moved.commit}~1`, base)).toBe(false);
+    expect(await hasBoth(moved.commit, moved.commit)).toBe(false);
   });
 
   test('a commit that the result took in later, and that the log does not know, is left out too', async () => {
