@@ -14,11 +14,13 @@ const SETTLED_MS = 1_000;
 export interface Reconciliation extends Pick<Comparison, 'repository' | 'store' | 'worktrees'> {
   /** True while a command runs in another worktree. It may be halfway through a change. */
   readonly isBusy: boolean;
+  /** True if a command has run since the last check. It may have outlived a worker that was killed. */
+  readonly wasActive: boolean;
 }
 
 /** The caller must hold the store's lock. `unsettled`: nothing was done, because a file is being changed. */
 export async function reconcile(options: Reconciliation): Promise<Repairs | 'unsettled'> {
-  const { isBusy, repository, store } = options;
+  const { isBusy, repository, store, wasActive } = options;
   const common = gitFolder(repository);
   const stored = store.read('baseline');
   const baseline = stored ?? { files: {}, hookFolders: [], remotes: [], fingerprint: '' };
@@ -29,6 +31,10 @@ export async function reconcile(options: Reconciliation): Promise<Repairs | 'uns
   if (isBusy && paths.some((path) => Math.abs(Date.now() - changedAt(path)) < SETTLED_MS)) return 'unsettled';
   const comparison = { ...options, before: baseline.files, now };
   const found = await repairFiles(comparison, stored === undefined ? [] : paths, baseline.hookFolders);
+  // An installer empties a hook before it writes it, and the user's version is needed afterwards.
+  const isEmptyHook = (path: string): boolean =>
+    baseline.hookFolders.includes(dirname(path)) && now.get(path)?.content.length === 0;
+  if (wasActive) for (const path of paths.filter(isEmptyHook)) found.pending.add(path);
   const next = paths.length === 0 ? baseline : await accept(comparison, baseline, found);
   const fingerprint = refsFingerprint(common);
   if (fingerprint !== baseline.fingerprint) {

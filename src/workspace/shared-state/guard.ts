@@ -139,7 +139,13 @@ async function checkOnce(
   const told = run === undefined ? runs : [...runs, run];
   addFindings(store, told, [...(hasClient ? [] : removePlaceholder(common)), ...staleLocks(common)]);
   const worktrees = [...new Set([...all.values()].flatMap(({ path }) => [path, realPath(path)]))];
-  const found = await reconcile({ repository, store, worktrees, isBusy: running.size > 0 });
+  const found = await reconcile({
+    repository,
+    store,
+    worktrees,
+    isBusy: running.size > 0,
+    wasActive: active.length > 0,
+  });
   if (found === 'unsettled' && !isLast) return false;
   if (found !== 'unsettled') {
     addFindings(store, told, found.repaired);

@@ -85,6 +85,18 @@ describe('a hook that points into a worktree', () => {
     expect(read(hook)).toBe(MINE);
   });
 
+  test('is not replaced by the empty file of an installer that stalls', async () => {
+    const { common, open, worktree } = await guardedRun();
+    const hook = writeHook(common);
+    const other = await open('two');
+    await guardSharedState(worktree, 'command', async () => {
+      writeFileSync(hook, '');
+      await guarded(other, 'true');
+      writeFileSync(hook, worktree.path);
+    });
+    expect(read(hook)).toBe(MINE);
+  });
+
   test('does not fail the commit of another task', async () => {
     const { common, open, worktree } = await guardedRun();
     writeHook(common);
