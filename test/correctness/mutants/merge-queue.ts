@@ -107,8 +107,8 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     id: 'batch-mixes-commands',
     bug: 'tasks with different verify commands share a batch',
     file: 'tasks/merge-policy.ts',
-    find: '    setup,\n    command,\n',
-    replace: '    setup,\n',
+    find: '[setup, command, directory,',
+    replace: '[setup, directory,',
     killedBy: SIMULATOR,
   },
 
