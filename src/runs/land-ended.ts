@@ -69,6 +69,8 @@ export async function landEndedRun(context: RunContext, name: string, options: L
       landing.lines.findIndex((line) => line.startsWith('merged ')),
     );
     const lines = [...landing.lines.slice(cause), ...landing.lines.slice(0, cause)];
+    // The error code follows the last line, which must therefore not be a command to copy.
+    if (landing.record !== undefined) lines.push(`the work stays on ${landing.result}`);
     throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${lines.join('\n')}`);
   } finally {
     unlock();

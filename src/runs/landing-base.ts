@@ -116,13 +116,16 @@ export function landCommand({ into, pullRequest, run }: RunWorktrees): string {
 }
 
 /** The user's choices if the work cannot land without its base, one per line. */
-export async function baseChoices(worktrees: RunWorktrees, { baseTips, isEntangled }: Division): Promise<string> {
-  const { into, pullRequest, run } = worktrees;
+export async function baseChoices(worktrees: RunWorktrees, division: Division): Promise<string> {
+  const { baseTips, isEntangled } = division;
+  const { branch, into, pullRequest, run } = worktrees;
+  const caveat = (await hasDiscarded(worktrees, division)) ? ', including what you have amended or dropped' : '';
+  const otherBranch = branch === undefined || branch === into ? 'BRANCH' : shellWord(branch);
   const commits = [resultBranch(run), '--not', ...baseTips.map((id) => id.slice(0, 12)), 'HEAD'].join(' ');
   const prefix = into === undefined || pullRequest !== undefined ? '' : `${await switchCommand(worktrees, into)} && `;
   return [
-    `to land the work with these commits: ${landCommand(worktrees)} --with-base`,
-    `to land it on a branch that has them: raft-manager runs land ${run} --into BRANCH`,
+    `to land the work on another branch: raft-manager runs land ${run} --into ${otherBranch} --no-with-base`,
+    `to land it with these commits${caveat}: ${landCommand(worktrees)} --with-base`,
     ...(isEntangled ? [] : [`to apply it by hand, unverified: ${prefix}git cherry-pick --no-merges ${commits}`]),
   ].join('\n');
 }

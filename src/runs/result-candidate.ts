@@ -4,6 +4,7 @@ import { haveSameFiles } from '../workspace/branches.ts';
 import { openCheckout } from '../workspace/merge-checkout.ts';
 import { isMergedInto } from '../workspace/place.ts';
 import { type ResultUpdate, updateResult } from '../workspace/stack.ts';
+import { readLog } from '../workspace/task-start.ts';
 import { transplant } from '../workspace/transplant.ts';
 import type { HeldResult } from './held-result.ts';
 import { baseChoices, fateOfBase, landCommand, type NamedCommit } from './landing-base.ts';
@@ -31,12 +32,23 @@ export async function buildCandidate(result: HeldResult, head: string, onto: Nam
   const { place } = result;
   if (await isMergedInto(place, head, onto.commit)) return CONTAINED;
   const division = await divideResult(place, { head, target: onto.commit }, await result.work());
+  const move = { head, onto: onto.commit };
   const built = await (division.base.length === 0
-    ? update(result, { head, onto: onto.commit })
-    : withLackedBase(result, { head, onto: onto.commit }, { division, text: lackedText(division.base, onto.name) }));
+    ? update(result, move)
+    : withLackedBase(result, move, { division, text: await baseText(result, division, onto) }));
   if (built.kind !== 'updated' || built.commit === head) return built;
   // The user has squashed or rebased the result onto the target.
   return (await haveSameFiles(place, [built.commit, onto.commit])) ? CONTAINED : built;
+}
+
+/** Says so if the target has the same changes, as after `git pull --rebase`. */
+async function baseText({ place }: HeldResult, { base, baseTips }: Division, onto: NamedCommit): Promise<string> {
+  const text = lackedText(base, onto.name);
+  for (const tip of baseTips) {
+    const unmatched = await readLog(place, ['--cherry-pick', '--right-only', `${onto.commit}...${tip}`]);
+    if (unmatched.length > 0) return text;
+  }
+  return `${text} but has in rebased form`;
 }
 
 type Move = Parameters<typeof updateResult>[1];

@@ -36,7 +36,7 @@ export async function verifyAll(result: HeldResult, commit: string): Promise<Fai
   for (const check of checks) {
     const verdict = await result.verify(commit, check);
     if (verdict.kind !== 'failed') flaky ??= verdict.flaky;
-    else if (check === checks[0] || !(await failedBefore(result, check))) return { ...verdict, check };
+    else if (check === checks[0] || (await verdictBefore(result, check)) !== 'failed') return { ...verdict, check };
     else {
       const subject = `the verify of task ${bareId(check.id)} fails, as it did before the result was updated`;
       notices.push(`${subject}: ${verdict.reason}`);
@@ -45,11 +45,25 @@ export async function verifyAll(result: HeldResult, commit: string): Promise<Fai
   return { kind: checks.length === 0 ? 'unchecked' : 'passed', flaky, notices };
 }
 
-async function failedBefore(result: HeldResult, check: TaskSpec): Promise<boolean> {
+/** Whether a check passes only with the work of the run, like that of a new test file. No target can pass it alone. */
+export async function needsWork(result: HeldResult, check: TaskSpec): Promise<boolean> {
+  const start = await startOf(result);
+  if (start === undefined) return false;
+  result.say('verifying the commit at which the run started');
+  return (await result.verify(start, check)).kind === 'failed' && (await verdictBefore(result, check)) === 'passed';
+}
+
+async function verdictBefore(result: HeldResult, check: TaskSpec): Promise<'passed' | 'failed' | 'unknown'> {
   const before = await resultBeforeUpdates(result);
-  if (before === undefined) return false;
+  if (before === undefined) return 'unknown';
   result.say('verifying the result as it was before the update');
-  return (await result.verify(before, check)).kind === 'failed';
+  return (await result.verify(before, check)).kind;
+}
+
+/** Undefined if git no longer has it. */
+async function startOf(result: HeldResult): Promise<string | undefined> {
+  const { base } = (await result.work()).origin;
+  return base === null ? undefined : commitOf(result.place, base);
 }
 
 /** The tasks' work on the commit at which the run started. Undefined if it cannot be reconstructed. */
@@ -57,7 +71,7 @@ async function resultBeforeUpdates(result: HeldResult): Promise<string | undefin
   const { place } = result;
   const work = await result.work();
   const head = work.isReconciled ? await commitOf(place, unreconciledRef(work)) : (await result.read()).head;
-  const start = work.origin.base === null ? undefined : await commitOf(place, work.origin.base);
+  const start = await startOf(result);
   if (head === undefined || start === undefined) return undefined;
   const division = await divideResult(place, { head, target: start }, work);
   if (division.base.length === 0) return head;

@@ -9,7 +9,7 @@ import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
 import { type Blocker, isMismatch, type Refusal } from './landing-blocker.ts';
 import { type Built, buildCandidate, type Candidate, refuseBase } from './result-candidate.ts';
-import { type FailedCheck, pinUnreconciled, verifyAll } from './result-checks.ts';
+import { type FailedCheck, needsWork, pinUnreconciled, verifyAll } from './result-checks.ts';
 
 /** `contained`: the target already has the work. `stale`: it has moved meanwhile, and nothing was decided. */
 type Update = Ready | { readonly kind: 'contained' } | { readonly kind: 'stale' } | Blocker;
@@ -189,7 +189,9 @@ async function blame(result: HeldResult, failure: FailedCheck, moved: NamedCommi
   const { commit: target, name: into } = moved;
   result.say(`verifying ${into} without the result`);
   const alone = await result.verify(target, failure.check);
-  if (alone.kind !== 'failed') return { ...failure, kind: 'incompatible', into, target };
+  if (alone.kind !== 'failed' || (await needsWork(result, failure.check))) {
+    return { ...failure, kind: 'incompatible', into, target };
+  }
   const advice = `fix ${into}, then run: ${retryCommand}\nto merge the result without verifying it: ${await mergeCommand(place, into, await result.name())}`;
   return { kind: 'failing', reason: `it fails without the work of this run: ${alone.reason}`, advice };
 }

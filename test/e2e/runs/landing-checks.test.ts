@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ok } from '../../support/process/harness.ts';
+import { LandingProject } from '../../support/runs/landing.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 
 /** Tasks in `api`, `api` and `web`, whose check fails if its directory has `broken`. `scripts` has the last one, and `land`. */
@@ -38,6 +39,13 @@ test('a check that fails only on the moved target blocks, and one that failed be
   const obsolete = open({ web: `touch ../api/broken; ${commitOnMain('base.txt')}` });
   const stdout = expect.stringMatching(/the verify of task (one|two) fails, as it did before/);
   expect(await obsolete.project.run([...obsolete.args, '--into', 'main'])).toMatchObject({ exitCode: 0, stdout });
+});
+
+test('the target is not blamed for failing a check that needs the work of the run', async () => {
+  const verify = 'test -e a.txt && { test ! -e user.txt || test -e adapted.txt; }';
+  const story = new LandingProject({ during: 'commit_on_main user.txt user', land: 'touch adapted.txt', verify });
+  expect(await story.run('--into', 'main')).toMatchObject({ exitCode: 0 });
+  expect(story.files()).toEqual(['a.txt', 'adapted.txt', 'b.txt', 'base.txt', 'user.txt']);
 });
 
 test.each(['before', 'after'])('a resolution %s the end of the run must pass the other checks too', async (when) => {

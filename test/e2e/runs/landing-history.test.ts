@@ -37,6 +37,20 @@ test('an amended commit does not return, and work that the user resets away can 
   expect(await story.command('runs', 'land', run)).toMatchObject({ exitCode: 0, stdout: 'already merged into main\n' });
 });
 
+test('a refusal says that the base was discarded, and a landing that it was only rebased', async () => {
+  const story = new LandingProject({ during: 'echo more >>notes.txt' });
+  const notes = story.repository.commit({ 'notes.txt': 'notes\n' });
+  const { run } = await story.run();
+  story.git('reset', '--quiet', '--hard', 'main~1');
+  const stderr = expect.stringMatching(/conflicts in notes\.txt.*including what you have amended or dropped/s);
+  expect(await story.command('runs', 'land', run)).toMatchObject({ exitCode: 1, stderr });
+
+  story.repository.commit({ 'upstream.txt': '' });
+  story.git('cherry-pick', notes);
+  const stdout = expect.stringContaining('but has in rebased form');
+  expect(await story.command('runs', 'land', run)).toMatchObject({ exitCode: 0, stdout });
+});
+
 test('a result in a remote is moved off a commit that was force-pushed away', async () => {
   const { git, project, repository } = new LandingProject();
   repository.commit({ 'secret.txt': '' });
@@ -60,7 +74,8 @@ test('work that needs an unfinished branch stays on its own, until the user choo
 
   const choices = (await story.command('runs', 'land', run)).stderr;
   expect(choices).toContain(`raft-manager runs land ${run} --into main --with-base`);
-  execFileSync('bash', ['-c', /by hand, unverified: (.*HEAD)/.exec(choices)?.[1] ?? 'false'], { stdio: 'pipe' });
+  expect(choices).toContain(`raft-manager runs land ${run} --into feature`);
+  execFileSync('bash', ['-c', /by hand, unverified: (.*)/.exec(choices)?.[1] ?? 'false'], { stdio: 'pipe' });
   expect(story.files()).toEqual(['a.txt', 'b.txt', 'base.txt']);
 
   story.git('reset', '--quiet', '--hard', 'main~2');

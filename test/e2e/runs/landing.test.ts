@@ -141,7 +141,7 @@ describe('an agent', () => {
     const story = new LandingProject({ during: MOVES, verify: 'test ! -e user.txt' });
     const landingError = expect.stringContaining('fails without the work of this run');
     expect(await story.run(...INTO)).toMatchObject({ exitCode: 1, state: 'finished', verified: false, landingError });
-    expect([story.project.read('land-prompts'), story.verifies]).toEqual(['', 4]);
+    expect([story.project.read('land-prompts'), story.verifies]).toEqual(['', 5]);
     expect(story.files()).toEqual(['base.txt', 'user.txt']);
   });
 
