@@ -71,8 +71,8 @@ export class ResultFollower implements InstancePlugin {
     try {
       const place = await placeOf(run).catch(ifCode('BAD_INPUT'));
       if (place === undefined || signal.aborted) return;
-      const patience = { clock, maxPauseMs: MAX_PAUSE_MS, onRetry: onTrouble, signal, when: isTransient };
-      const warning = await retry(() => updateLocalResult(place, { mergedCommits, remote, signal }), patience);
+      const policy = { clock, maxPauseMs: MAX_PAUSE_MS, onRetry: onTrouble, signal, when: isTransient };
+      const warning = await retry(() => updateLocalResult(place, { mergedCommits, remote, signal }), policy);
       if (warning !== undefined) onTrouble(new SwarmError('WRONG_STATE', warning));
     } catch (error) {
       if (!signal.aborted) onTrouble(error);

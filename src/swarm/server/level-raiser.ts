@@ -9,7 +9,7 @@ import { announcedUpgrade, announcementOf, operationsInFlight, staysIdle, type U
 export interface LevelRaiserOptions {
   readonly machine: TaskMachine;
   /**
-   * Proposes one command; false when that failed. Not repeated, because the next sweep decides anew. For `condition`, see
+   * Proposes one command; false when that failed. Not repeated, because the next sweep decides again. For `condition`, see
    * `ReplicatedLog.proposeIf`.
    */
   propose(command: TaskCommand, condition?: AppendCondition): Promise<boolean>;
