@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, openProject, ROOT } from '../../support/process/harness.ts';
 import { keepBusy, type SteadyWork } from '../../support/process/steady-work.ts';
 import { bringUp, expectAcknowledged } from '../../support/process/submissions.ts';
@@ -113,7 +112,7 @@ describe('no acknowledged submission is lost when the disk of the coordinator', 
     },
   );
 
-  extendedTest('takes half a second for each sync', async () => {
+  test('takes half a second for each sync', async () => {
     await strikeCoordinator('fdatasync:delay_enter=500000', async ({ submitters }) => {
       await moreOf(submitters);
     });

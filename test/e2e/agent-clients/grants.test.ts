@@ -10,7 +10,6 @@ import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { executionOf } from '../../support/executors/execution.ts';
-import { extended } from '../../support/extended.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
@@ -143,7 +142,7 @@ describe('a denied command parks its task, runs after a grant, and its work is m
 
   test.each([
     { ...CLAUDE, ids: ['one', 'two'], scope: 'run' },
-    ...extended({ ...scripted(GEMINI), ids: ['one'], scope: 'task' }),
+    { ...scripted(GEMINI), ids: ['one'], scope: 'task' },
   ])('$client.title, for the $scope', async ({ client, ids, scope, serve }) => {
     const repository = new TestRepository();
     repository.commit({ 'a.txt': 'a\n' });

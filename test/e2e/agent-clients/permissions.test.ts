@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
 import { addWorktree, type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';
-import { extended } from '../../support/extended.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { startModelApi, type Turn, toolsIn } from './model-api.ts';
 import { CODEX, GEMINI, MCP_SERVER, OPENCODE } from './scripted-clients.ts';
@@ -208,18 +207,15 @@ test.each<Case>([
   expect(await filesMade(OPENCODE, given)).toEqual(given.made);
 });
 
-test.each([CODEX, GEMINI, ...extended(OPENCODE)])(
-  '$client.title: the agent coder edits and runs the check',
-  async (one) => {
-    const lines = readFileSync(join(import.meta.dirname, '../../../agents/coder.md'), 'utf8').match(/^tools:.*/m) ?? [];
-    const { api, tree } = await run(one, { lines, verify: 'touch checked' }, (folder) => [
-      one.write(join(folder, 'edit'), 'x'),
-      ...['git status', 'touch checked'].map((line) => one.run(line)),
-    ]);
-    expect(readdirSync(tree)).toEqual(['.git', 'checked', 'edit']);
-    expect(api.requests.at(-1)).toContain('On branch tree');
-  },
-);
+test.each([CODEX, GEMINI, OPENCODE])('$client.title: the agent coder edits and runs the check', async (one) => {
+  const lines = readFileSync(join(import.meta.dirname, '../../../agents/coder.md'), 'utf8').match(/^tools:.*/m) ?? [];
+  const { api, tree } = await run(one, { lines, verify: 'touch checked' }, (folder) => [
+    one.write(join(folder, 'edit'), 'x'),
+    ...['git status', 'touch checked'].map((line) => one.run(line)),
+  ]);
+  expect(readdirSync(tree)).toEqual(['.git', 'checked', 'edit']);
+  expect(api.requests.at(-1)).toContain('On branch tree');
+});
 
 const { args, command } = MCP_SERVER;
 

@@ -5,7 +5,6 @@ import type { NodeId } from '../../../src/protocol/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';
 import { TestRepository, write } from '../../support/workspace/repository.ts';
@@ -109,7 +108,7 @@ async function expectMerged(run: Command, { repository }: Shop, before: readonly
     for (const file of Object.keys(jobs[id]?.edits ?? {})) repository.git('show', `${result}:${file}`);
 }
 
-extendedTest('twelve tasks of four agents are merged once each, whatever happens meanwhile', async () => {
+test('twelve tasks of four agents are merged once each, whatever happens meanwhile', async () => {
   const shop = openShop();
   const { project, repository } = shop;
   const before = repository.state();

@@ -5,7 +5,6 @@ import type { NodeId } from '../../../src/protocol/ids.ts';
 import type { SecurityState } from '../../../src/siblings/security-manager/status.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, json, openProject, type Project } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';
 import { bringUp, killEverything } from '../../support/process/submissions.ts';
@@ -161,7 +160,7 @@ describe('a swarm whose majority is lost', () => {
     await project.run(['down']);
   });
 
-  extendedTest('resumes an interrupted recovery', async () => {
+  test('resumes an interrupted recovery', async () => {
     const project = openProject();
     const folder = await bringUp(project);
     await killEverything(project);

@@ -10,7 +10,6 @@ import { supervisorOf } from '../../../src/swarm/cluster/launch.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { isSecured } from '../../../src/swarm/data-dir/security-folder.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
-import { extendedTest } from '../../support/extended.ts';
 import {
   allGone,
   type Command,
@@ -98,7 +97,7 @@ test('an agent helps a run, and a session gets a temporary swarm that outlasts i
   await allGone(project);
 });
 
-extendedTest('after runs, restore keeps them, and up gives their swarm another shape', async () => {
+test('after runs, restore keeps them, and up gives their swarm another shape', async () => {
   const [project, other] = [openProject(), openProject()];
   const folder = standingFolder(project);
   const backup = join(other.folder, 'swarm.backup');

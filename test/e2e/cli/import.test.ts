@@ -2,7 +2,6 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { read, TestRepository, write } from '../../support/workspace/repository.ts';
 
@@ -107,45 +106,42 @@ test('issues and items are marked as done when their tasks are completed, also a
   await ok(project, ['down']);
 });
 
-extendedTest(
-  'a run with a target is marked once it has landed, also if an agent was allowed to edit the list',
-  async () => {
-    const project = openProject();
-    const repository = new TestRepository();
-    const { git, top } = repository;
-    repository.commit({ 'a.txt': 'a\n', 'tasks.md': '- [ ] T001 One\n- [ ] T002 Two\n' });
-    const start = (...args: readonly string[]) => project.start(args, { cwd: top });
-    const importing = ['task', 'import', 'markdown', 'tasks.md'];
-    const plan = join(project.folder, 'plan.yaml');
-    await start(...importing, '--to', plan).ended;
-    project.write('plan.yaml', project.read('plan.yaml').replaceAll(', and do not edit the checklist', ''));
-    const agent = project.write(
-      'agent.sh',
-      `cd '${project.folder}'; touch started; until [ -e go ]; do sleep 0.05; done; cd "$OLDPWD"
+test('a run with a target is marked once it has landed, also if an agent was allowed to edit the list', async () => {
+  const project = openProject();
+  const repository = new TestRepository();
+  const { git, top } = repository;
+  repository.commit({ 'a.txt': 'a\n', 'tasks.md': '- [ ] T001 One\n- [ ] T002 Two\n' });
+  const start = (...args: readonly string[]) => project.start(args, { cwd: top });
+  const importing = ['task', 'import', 'markdown', 'tasks.md'];
+  const plan = join(project.folder, 'plan.yaml');
+  await start(...importing, '--to', plan).ended;
+  project.write('plan.yaml', project.read('plan.yaml').replaceAll(', and do not edit the checklist', ''));
+  const agent = project.write(
+    'agent.sh',
+    `cd '${project.folder}'; touch started; until [ -e go ]; do sleep 0.05; done; cd "$OLDPWD"
     echo >$TASK_ID.txt; printf '# Work\\n- [x] T001 One\\n- [ ] T002 Two\\n' >tasks.md`,
-    );
-    const running = start(
-      'run',
-      plan,
-      '--into',
-      'main',
-      '--agents',
-      '1',
-      '--executor',
-      `exec: bash ${agent} {promptFile}`,
-    );
-    await eventually('the first task', () => existsSync(join(project.folder, 'started')));
-    const following = start(...importing, '--write-back');
-    await eventually('the import', () => following.stdout().includes('has landed on main'));
-    write(top, { 'a.txt': 'mine\n' });
-    project.write('go', '');
-    expect(await running.ended).toMatchObject({ exitCode: 1 });
-    const { exitCode, stderr } = await following.ended;
-    const run = /T001, T002: .* has not landed on main; run "raft-manager runs land (\S+)"/.exec(stderr)?.[1] ?? stderr;
-    expect([exitCode, git('diff', '--name-only')]).toEqual([1, 'a.txt']);
-    git('checkout', '--', 'a.txt');
-    expect(await start('runs', 'land', run).ended).toMatchObject({ exitCode: 0 });
-    expect(await start(...importing, '--write-back', '--run', run).ended).toMatchObject({ exitCode: 0 });
-    expect(read(top, 'tasks.md')).toBe('# Work\n- [x] T001 One\n- [x] T002 Two\n');
-  },
-);
+  );
+  const running = start(
+    'run',
+    plan,
+    '--into',
+    'main',
+    '--agents',
+    '1',
+    '--executor',
+    `exec: bash ${agent} {promptFile}`,
+  );
+  await eventually('the first task', () => existsSync(join(project.folder, 'started')));
+  const following = start(...importing, '--write-back');
+  await eventually('the import', () => following.stdout().includes('has landed on main'));
+  write(top, { 'a.txt': 'mine\n' });
+  project.write('go', '');
+  expect(await running.ended).toMatchObject({ exitCode: 1 });
+  const { exitCode, stderr } = await following.ended;
+  const run = /T001, T002: .* has not landed on main; run "raft-manager runs land (\S+)"/.exec(stderr)?.[1] ?? stderr;
+  expect([exitCode, git('diff', '--name-only')]).toEqual([1, 'a.txt']);
+  git('checkout', '--', 'a.txt');
+  expect(await start('runs', 'land', run).ended).toMatchObject({ exitCode: 0 });
+  expect(await start(...importing, '--write-back', '--run', run).ended).toMatchObject({ exitCode: 0 });
+  expect(read(top, 'tasks.md')).toBe('# Work\n- [x] T001 One\n- [x] T002 Two\n');
+});

@@ -2,7 +2,6 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { extendedTest } from '../../support/extended.ts';
 import {
   allGone,
   type Command,
@@ -70,7 +69,7 @@ test('Ctrl-C lets what runs come to its end, begins nothing more, and leaves no 
   await expectResumeToComplete(project);
 });
 
-extendedTest('Ctrl-C hands back what does not come to an end', async () => {
+test('Ctrl-C hands back what does not come to an end', async () => {
   const project = openProject();
   const run = await startBusyRun(project);
   run.signal('SIGINT');
@@ -126,7 +125,7 @@ test('a run completes its tasks when the program that reads its output has ended
   expect({ status, made: project.read('made') }).toEqual({ status: 0, made: 'done\n' });
 });
 
-extendedTest('"task watch" ends when no node is left that could tell of the task', async () => {
+test('"task watch" ends when no node is left that could tell of the task', async () => {
   const project = openProject();
   await ok(project, ['up', '--agents', '1']);
   await ok(project, ['task', 'add', 'waits', '--prompt', 'x', '--requires', 'nothing-has-this']);

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, standingFolder, withClient } from '../../support/process/swarm-view.ts';
 import { openDeadEnd } from '../../support/transport/dead-end.ts';
@@ -75,7 +74,7 @@ test('a voter from elsewhere joins by address and token, and votes once it has c
   await agent.ended;
 });
 
-extendedTest('a swarm that is named is reached by that name, by members and by those who join', async () => {
+test('a swarm that is named is reached by that name, by members and by those who join', async () => {
   const project = openProject();
   const file = project.write('extra.md', AGENT);
   await project.run(['up', '--agents', '1', '--host', 'localhost']);
@@ -98,7 +97,7 @@ extendedTest('a swarm that is named is reached by that name, by members and by t
   await moved.ended;
 });
 
-extendedTest('an agent whose data are no good ends with the exit code of an instance', async () => {
+test('an agent whose data are no good ends with the exit code of an instance', async () => {
   const project = openProject();
   const file = project.write('extra.md', AGENT);
   await project.run(['up', '--agents', '1']);

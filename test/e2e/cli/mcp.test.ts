@@ -6,7 +6,6 @@ import type { NodeId } from '../../../src/protocol/ids.ts';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { connectMcp, type McpClient, mcpEnvironment, type Taken } from '../../support/process/mcp-client.ts';
@@ -133,7 +132,7 @@ describe('what a session holds', () => {
     expect(await take(next)).toMatchObject({ taskId: 'one' });
   });
 
-  extendedTest('is released when its process is killed, and its node leaves the swarm', async () => {
+  test('is released when its process is killed, and its node leaves the swarm', async () => {
     const project = openProject();
     await bringUp(project);
     const session = await connectMcp(project, { sessionId: 'killed' });
@@ -190,7 +189,7 @@ describe('when the coordinator is killed', () => {
     expectEachCompletedOnce(history, ids);
   });
 
-  extendedTest('a client that waits for a task keeps waiting, and gets it', async () => {
+  test('a client that waits for a task keeps waiting, and gets it', async () => {
     const project = openProject();
     const folder = await bringUp(project);
     const session = await connectMcp(project);

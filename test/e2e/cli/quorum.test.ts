@@ -5,7 +5,6 @@ import type { Plan, QuorumStatus } from '../../../src/siblings/quorum-manager/re
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { type Command, eventually, kill, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';
@@ -91,7 +90,7 @@ test('a voter that is killed for good is replaced by itself, once that is switch
   expect((await project.run(['quorum', 'auto', 'status'])).stdout).toMatch(/^auto on: 3 voters.*\n.* auto by /);
 });
 
-extendedTest('a plan is looked at, kept in a file, and carried out; a plan whose time is over is refused', async () => {
+test('a plan is looked at, kept in a file, and carried out; a plan whose time is over is refused', async () => {
   const project = openProject();
   const { mortal, spare } = await withMortalVoter(project);
   expect(await untilPrinted(project, ['status'], '1 more failure')).toMatch(

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { openProject, ROOT } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { runFolder } from '../../support/process/swarm-view.ts';
@@ -149,7 +148,7 @@ describe('any number of instances', () => {
   });
 });
 
-extendedTest('output that is larger in sum than any frame between processes', async () => {
+test('output that is larger in sum than any frame between processes', async () => {
   const project = openProject();
   const ids = Array.from({ length: 90 }, (_, at) => `task-${at + 1}`);
   const script = "printf '€%.0s' {1..65000}";

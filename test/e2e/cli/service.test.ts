@@ -8,7 +8,6 @@ import type { NodeJson } from '../../../src/swarm/cluster/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp, killEverything, killEverythingWhileSubmitting } from '../../support/process/submissions.ts';
 import {
@@ -74,7 +73,7 @@ test('a supervisor keeps running if the process that started it exits before the
   expect(await exited).toEqual([0, null]);
 });
 
-extendedTest('no acknowledged submission is missing after all processes were killed', async () => {
+test('no acknowledged submission is missing after all processes were killed', async () => {
   await killEverythingWhileSubmitting();
 });
 
@@ -91,7 +90,7 @@ test('the script of an instance that was killed ends before another instance run
   await eventually('another one', () => begun().length === 2);
 });
 
-extendedTest('"down" during tasks counts no extra attempt', async () => {
+test('"down" during tasks counts no extra attempt', async () => {
   const project = openProject();
   const folder = await bringUp(project);
   const run = 'echo $TASK_ATTEMPT >> attempts; [ -e resumed ] || sleep 600';
@@ -143,7 +142,7 @@ test('an instance that crashes five times in a minute is reported and left down;
   await eventually('it to be up again', () => findEndpoint(folder, id as NodeId));
 });
 
-extendedTest('a run whose only instance keeps crashing ends with exit code 3, and --resume completes it', async () => {
+test('a run whose only instance keeps crashing ends with exit code 3, and --resume completes it', async () => {
   const project = openProject();
   const file = project.write('tasks.yaml', "tasks:\n  - { id: a, run: 'until [ -e go ]; do sleep 0.05; done' }\n");
   const run = project.start(['run', file, '--agents', '1', '--json']);

@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';
 
@@ -50,7 +49,7 @@ test('history is compacted only on request, and then keeps its retention', async
   expect(await healthIn(project)).toMatchObject({ compaction: { retentionMs: 3_000, error: null }, warnings: [] });
 });
 
-extendedTest('a swarm works and restarts while etcd compacts by itself', async () => {
+test('a swarm works and restarts while etcd compacts by itself', async () => {
   const etcd = await start('--auto-compaction-retention', '1s');
   const project = openProject();
   await ok(project, ['up', '--agents', '1', '--engine', etcd.engine]);

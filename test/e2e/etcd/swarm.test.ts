@@ -2,7 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { TaskJson } from '../../../src/tasks/task.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, json, kill, ok, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';
 
@@ -55,7 +54,7 @@ test('200 tasks are done once each while the leader of etcd and the coordinator 
   expect(await ok(project, ['verify', '--full'])).toContain('3 of 3 members match');
 });
 
-extendedTest('agents keep their work while etcd is away for a minute, and nothing is decided', async () => {
+test('agents keep their work while etcd is away for a minute, and nothing is decided', async () => {
   const project = openProject({ RAFT_MANAGER_ENGINE: etcd.engine });
   await ok(project, ['up']);
   const [task] = await json<readonly TaskJson[]>(project, ['task', 'add', '--run', 'sleep 65; echo done']).then((one) =>
@@ -80,7 +79,7 @@ extendedTest('agents keep their work while etcd is away for a minute, and nothin
   await ok(project, ['task', 'add', '--run', 'echo after']);
 });
 
-extendedTest('a backup of the built-in log continues in etcd', async () => {
+test('a backup of the built-in log continues in etcd', async () => {
   const project = openProject();
   await ok(project, ['up', '--agents', '1']);
   await ok(project, ['task', 'add', '--run', 'echo early']);

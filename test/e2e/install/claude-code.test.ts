@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { openPlugin } from '../../support/claude-code/plugin.ts';
-import { extended, extendedTest } from '../../support/extended.ts';
 import { type Project, ROOT } from '../../support/process/harness.ts';
 import { commitAll, commitRepository, expectBoard, openIsolatedProject, outputOf } from './installation.ts';
 
@@ -80,7 +79,7 @@ test('Claude Code accepts the marketplace and the plugin', async () => {
 
 test.each([
   { why: 'from git', source: () => `${GIT_HOST}repository.git` },
-  ...extended({ why: 'in place, from a fresh checkout', source: (repository: string) => repository }),
+  { why: 'in place, from a fresh checkout', source: (repository: string) => repository },
 ])('Claude Code installs the plugin $why, and its hook, MCP server and board work', async ({ source }) => {
   const project = openClientProject();
   await plugin(project, 'marketplace', 'add', source(commitRepository(project)));
@@ -88,7 +87,7 @@ test.each([
   await expectWorkingPlugin(project);
 });
 
-extendedTest('Claude Code updates a plugin that was installed from the root of the repository', async () => {
+test('Claude Code updates a plugin that was installed from the root of the repository', async () => {
   const project = openClientProject();
   const manifests = join(project.folder, 'repository.git/.claude-plugin');
   cpSync(join(ROOT, '.claude-plugin'), manifests, { recursive: true });

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { extendedTest } from '../../support/extended.ts';
 import { type Project, ROOT } from '../../support/process/harness.ts';
 import { commitRepository, expectBoard, openIsolatedProject, outputOf, serve } from './installation.ts';
 
@@ -79,7 +78,7 @@ test('the tarball installs without scripts, and npm sees its dependencies', asyn
   expect(links.map(([, path = '']) => path).filter((path) => !existsSync(join(installed, path)))).toEqual([]);
 });
 
-extendedTest('the package installs from a git URL', async () => {
+test('the package installs from a git URL', async () => {
   const project = openIsolatedProject();
   project.write('package.json', '{ "private": true }');
   await outputOf(project, ['npm', 'install', `git+file://${commitRepository(project)}`]);

@@ -6,7 +6,6 @@ import type { TaskTranscript } from '../../../src/runs/transcript.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { allGone, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { read, TestRepository } from '../../support/workspace/repository.ts';
 
@@ -112,7 +111,7 @@ test('tasks without a run have transcripts of all attempts, and follow-ups that 
   expect(fallback).toMatch(/ran on another machine.*showing the recorded output\n\noutput\n {2}attempt 2$/);
 });
 
-extendedTest('a follow-up resumes a run that needs review, and later starts from its unlanded result', async () => {
+test('a follow-up resumes a run that needs review, and later starts from its unlanded result', async () => {
   const repository = new TestRepository();
   repository.commit({ 'README.md': 'roses\n' });
   const before = repository.state();

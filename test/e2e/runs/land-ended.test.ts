@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { extendedTest } from '../../support/extended.ts';
 import { ok } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
 import { sample } from '../../support/seed.ts';
@@ -29,7 +28,7 @@ test.each(sample(['log', 'archive'], 2))('a run in the %s is restacked, verified
   expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
 });
 
-extendedTest('commits that the user adds to the result land once they pass', async () => {
+test('commits that the user adds to the result land once they pass', async () => {
   const story = new LandingProject({ verify: '! grep -qs bad extra.txt' });
   const { run } = await story.run();
   commitOnResult(story, run, { 'extra.txt': 'bad' });
@@ -54,7 +53,7 @@ test('a result branch that the user has reset is neither landed nor restored', a
   expect([story.history(), story.git('rev-parse', branch)]).toEqual([['work'], tasks[0]?.commit]);
 });
 
-extendedTest('a result that the user has squashed into the target adds no commit', async () => {
+test('a result that the user has squashed into the target adds no commit', async () => {
   const story = new LandingProject();
   const { run } = await story.run();
   story.git('merge', '--squash', `raft/${run}/result`);
@@ -78,7 +77,7 @@ test('a conflict is resolved by an agent in a further run', async () => {
   expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
 });
 
-extendedTest('no second agent is started while the first needs review', async () => {
+test('no second agent is started while the first needs review', async () => {
   const story = new LandingProject();
   const { run } = await story.run();
   const main = story.repository.commit({ 'a.txt': 'user\n' });

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
 import { sample } from '../../support/seed.ts';
@@ -28,7 +27,7 @@ describe('a target with new commits', () => {
     expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
   });
 
-  extendedTest('gets a merge commit if the result is pushed', async () => {
+  test('gets a merge commit if the result is pushed', async () => {
     const story = new LandingProject({ during: `git push -q origin raft/$RAFT_MANAGER_RUN/result; ${MOVES}` });
     const remote = join(story.repository.folder, 'remote.git');
     story.git('init', '--quiet', '--bare', remote);
@@ -49,13 +48,13 @@ describe('a target with new commits', () => {
     expect(stdout.slice(stdout.indexOf('2 completed')).match(/flaky/g)).toHaveLength(1);
   });
 
-  extendedTest('is given up if it never stops moving', async () => {
+  test('is given up if it never stops moving', async () => {
     const story = new LandingProject({ during: MOVES, onLanding: 'commit_on_main $count.txt x' });
     expect(await story.run(...INTO)).toMatchObject({ exitCode: 1, landingError: expect.stringContaining('it moved') });
     expect(story.files()).not.toContain('a.txt');
   });
 
-  extendedTest('gets signed commits if the user signs', async () => {
+  test('gets signed commits if the user signs', async () => {
     const story = new LandingProject({ during: MOVES });
     const sign = `#!/bin/sh\ncat >/dev/null; printf '\\n[GNUPG:] SIG_CREATED \\n' >&2
       printf -- '-----BEGIN PGP SIGNATURE-----\\n\\ntest\\n-----END PGP SIGNATURE-----\\n'`;
@@ -101,7 +100,7 @@ describe('a base that fails', () => {
     expect((await story.show()).tasks[0]).toMatchObject({ merged: true, attempts: 1 });
   });
 
-  extendedTest('is replaced by a fix that the user has committed during the run', async () => {
+  test('is replaced by a fix that the user has committed during the run', async () => {
     const story = new LandingProject({ verify: `[ -e "$top/fix.txt" ] || commit_on_main fix.txt fix; ${verify}` });
     expect(await story.run(...INTO)).toMatchObject({ exitCode: 0 });
     expect(story.history()).toEqual(['work', 'user: fix.txt', 'a', 'b']);
@@ -109,16 +108,13 @@ describe('a base that fails', () => {
 });
 
 describe('an agent', () => {
-  extendedTest(
-    'resolves a conflict with several tasks in a merge commit, so that each keeps its own change',
-    async () => {
-      const story = new LandingProject({ during: `echo b >> a.txt; ${CONFLICTS}`, land: 'echo all > a.txt' });
-      const { exitCode, tasks } = await story.run(...INTO);
-      expect(exitCode).toBe(0);
-      expect(tasks.map(({ commit }) => story.git('show', `${commit}:a.txt`))).toEqual(['a', 'a\nb', 'all']);
-      expect(story.git('log', '-1', '--format=%s', 'main^2')).toBe('user: a.txt');
-    },
-  );
+  test('resolves a conflict with several tasks in a merge commit, so that each keeps its own change', async () => {
+    const story = new LandingProject({ during: `echo b >> a.txt; ${CONFLICTS}`, land: 'echo all > a.txt' });
+    const { exitCode, tasks } = await story.run(...INTO);
+    expect(exitCode).toBe(0);
+    expect(tasks.map(({ commit }) => story.git('show', `${commit}:a.txt`))).toEqual(['a', 'a\nb', 'all']);
+    expect(story.git('log', '-1', '--format=%s', 'main^2')).toBe('user: a.txt');
+  });
 
   test('resolves a conflict before the run closes', async () => {
     const story = new LandingProject({ during: CONFLICTS, land: 'grep -q "<<<<" a.txt && echo both > a.txt' });
@@ -137,7 +133,7 @@ describe('an agent', () => {
     expect(story.project.read('land-prompts')).toContain('> b calls a removed function');
   });
 
-  extendedTest('is not started if the target fails by itself', async () => {
+  test('is not started if the target fails by itself', async () => {
     const story = new LandingProject({ during: MOVES, verify: 'test ! -e user.txt' });
     const landingError = expect.stringContaining('fails without the work of this run');
     expect(await story.run(...INTO)).toMatchObject({ exitCode: 1, state: 'finished', verified: false, landingError });
@@ -145,7 +141,7 @@ describe('an agent', () => {
     expect(story.files()).toEqual(['base.txt', 'user.txt']);
   });
 
-  extendedTest('that gives up leaves the target alone, and is not replaced once it is dropped', async () => {
+  test('that gives up leaves the target alone, and is not replaced once it is dropped', async () => {
     const story = new LandingProject({ during: CONFLICTS });
     const { exitCode, stdout } = await story.startRun(...INTO).ended;
     const { run } = await story.show();
@@ -210,7 +206,7 @@ describe('a landing that is stopped', () => {
     expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
   });
 
-  extendedTest('by a cancel leaves the target alone', async () => {
+  test('by a cancel leaves the target alone', async () => {
     const story = new LandingProject({ during: MOVES, onLanding: HOLD });
     const first = story.startRun(...INTO);
     await eventually('the verification of the result', () => existsSync(story.path('held')));
@@ -248,16 +244,13 @@ test.each([
   expect([story.history(), story.verifies]).toEqual([['work', 'a', 'b'], 0]);
 });
 
-extendedTest(
-  'a commit that was put on the result branch during the run is kept and reported, and does not land',
-  async () => {
-    const during = `result=refs/heads/raft/$RAFT_MANAGER_RUN/result
+test('a commit that was put on the result branch during the run is kept and reported, and does not land', async () => {
+  const during = `result=refs/heads/raft/$RAFT_MANAGER_RUN/result
     git update-ref $result $(git commit-tree -p $result -m foreign $result^{tree})`;
-    const story = new LandingProject({ during });
-    const { exitCode, stdout } = await story.startRun(...INTO).ended;
-    expect([exitCode, story.history()]).toEqual([0, ['work', 'a', 'b']]);
-    const kept = story.git('for-each-ref', '--format=%(refname:short)', 'refs/heads/raft/*/foreign/*');
-    expect(story.git('log', '-1', '--format=%s', kept)).toBe('foreign');
-    expect(stdout.slice(stdout.indexOf('2 completed'))).toContain(kept);
-  },
-);
+  const story = new LandingProject({ during });
+  const { exitCode, stdout } = await story.startRun(...INTO).ended;
+  expect([exitCode, story.history()]).toEqual([0, ['work', 'a', 'b']]);
+  const kept = story.git('for-each-ref', '--format=%(refname:short)', 'refs/heads/raft/*/foreign/*');
+  expect(story.git('log', '-1', '--format=%s', kept)).toBe('foreign');
+  expect(stdout.slice(stdout.indexOf('2 completed'))).toContain(kept);
+});

@@ -5,7 +5,6 @@ import { withClient } from '../../../src/swarm/client/client.ts';
 import { execute } from '../../../src/swarm/client/task-requests.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
 import { type ContractPlan, runContract } from '../../support/runs/contract.ts';
@@ -104,26 +103,23 @@ test("a session's run obeys the swarm's pause and budget, and its tasks cannot a
   expect(await session.text('run_start', { file: 'plan.json' })).toMatch(/^BUDGET_EXHAUSTED/);
 });
 
-extendedTest(
-  'a session that joins the swarm of a run names its tasks in full, and keeps its own tasks apart',
-  async () => {
-    const project = openProject();
-    const tasks = [
-      { id: 'busy', run: 'touch started; until [ -e go ]; do sleep 0.05; done', priority: 'high' },
-      { id: 'spare', run: 'true' },
-    ];
-    const run = project.start(['run', project.write('plan.json', JSON.stringify({ tasks })), '--agents', '1']);
-    await eventually('the first task', () => existsSync(join(project.folder, 'started')));
-    const session = await connectMcp(project);
-    const submitted = await session.call('task_submit', { tasks: [{ id: 'mine', prompt: 'Later.' }] });
-    expect(submitted).toMatchObject({ taskIds: ['mine'] });
-    const { runs } = await session.call<{ runs: readonly Shown[] }>('run_status');
-    const taskId = `${runs[0]?.run}/spare`;
-    const { task } = await session.call<Taken>('task_next', { taskId });
-    expect(await session.call('task_list', { taskId })).toMatchObject({ tasks: [{ taskId, state: 'running' }] });
-    await session.call('task_update', { taskId: task?.taskId, fence: task?.fence, action: 'complete' });
-    project.write('go', '');
-    expect(await run.ended).toMatchObject({ exitCode: 0 });
-    expect(await session.call('task_list', { state: ['queued'] })).toMatchObject({ tasks: [{ taskId: 'mine' }] });
-  },
-);
+test('a session that joins the swarm of a run names its tasks in full, and keeps its own tasks apart', async () => {
+  const project = openProject();
+  const tasks = [
+    { id: 'busy', run: 'touch started; until [ -e go ]; do sleep 0.05; done', priority: 'high' },
+    { id: 'spare', run: 'true' },
+  ];
+  const run = project.start(['run', project.write('plan.json', JSON.stringify({ tasks })), '--agents', '1']);
+  await eventually('the first task', () => existsSync(join(project.folder, 'started')));
+  const session = await connectMcp(project);
+  const submitted = await session.call('task_submit', { tasks: [{ id: 'mine', prompt: 'Later.' }] });
+  expect(submitted).toMatchObject({ taskIds: ['mine'] });
+  const { runs } = await session.call<{ runs: readonly Shown[] }>('run_status');
+  const taskId = `${runs[0]?.run}/spare`;
+  const { task } = await session.call<Taken>('task_next', { taskId });
+  expect(await session.call('task_list', { taskId })).toMatchObject({ tasks: [{ taskId, state: 'running' }] });
+  await session.call('task_update', { taskId: task?.taskId, fence: task?.fence, action: 'complete' });
+  project.write('go', '');
+  expect(await run.ended).toMatchObject({ exitCode: 0 });
+  expect(await session.call('task_list', { state: ['queued'] })).toMatchObject({ tasks: [{ taskId: 'mine' }] });
+});

@@ -6,7 +6,6 @@ import type { Revert } from '../../../src/runs/revert.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { extended, extendedTest } from '../../support/extended.ts';
 import { allGone, json, MAIN, ok, type Project } from '../../support/process/harness.ts';
 import { connectMcp } from '../../support/process/mcp-client.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
@@ -17,45 +16,42 @@ async function refusal(project: Project, id: string): Promise<string> {
   return stderr;
 }
 
-test.each(['linear', ...extended('merge')])(
-  'reverts a task of a landed run with history %s, and lands that',
-  async (history) => {
-    const project = openRepositoryProject();
-    const { repository } = project;
-    const parser = `touch a; git add a; git commit -qm 'Add $(touch oops)'; echo "test('parses', () => {});" >a.test.js`;
-    const tasks = [
-      { id: 'a', run: parser },
-      { id: 'b', run: 'touch b', dependsOn: ['a'] },
-      { id: 'c', run: 'true', dependsOn: ['b'] },
-      { id: 'd', run: 'touch d' },
-    ];
-    await ok(project, ['run', project.plan({ history, verify: 'test -e base.txt', tasks }), '--agents', '1']);
-    const [{ id }] = await json<[RunJson]>(project, ['runs', 'list']);
-    await ok(project, ['runs', 'land', id]);
-    repository.commit({ 'later.txt': 'by the user\n' });
+test.each(['linear', 'merge'])('reverts a task of a landed run with history %s, and lands that', async (history) => {
+  const project = openRepositoryProject();
+  const { repository } = project;
+  const parser = `touch a; git add a; git commit -qm 'Add $(touch oops)'; echo "test('parses', () => {});" >a.test.js`;
+  const tasks = [
+    { id: 'a', run: parser },
+    { id: 'b', run: 'touch b', dependsOn: ['a'] },
+    { id: 'c', run: 'true', dependsOn: ['b'] },
+    { id: 'd', run: 'touch d' },
+  ];
+  await ok(project, ['run', project.plan({ history, verify: 'test -e base.txt', tasks }), '--agents', '1']);
+  const [{ id }] = await json<[RunJson]>(project, ['runs', 'list']);
+  await ok(project, ['runs', 'land', id]);
+  repository.commit({ 'later.txt': 'by the user\n' });
 
-    const revert = await json<Revert>(project, ['task', 'revert', 'a']);
-    expect(revert).toMatchObject({
-      reverts: `${id}/a`,
-      isNewRun: true,
-      state: 'completed',
-      branch: 'main',
-      error: null,
-    });
-    expect(revert.dependents).toEqual(['b', 'c'].map((task) => ({ id: `${id}/${task}`, state: 'completed' })));
-    expect(project.files('main')).toEqual(['b', 'base.txt', 'd', 'later.txt']);
-    expect(repository.git('status', '--porcelain')).toBe('');
-    const message = repository.git('log', '-1', '--format=%B', revert.commit ?? '');
-    expect(message).toMatch(/^Revert "Add \$\(touch oops\)"\n\nThis reverts commit \w{40}\.\n\nRaft-Task: /);
+  const revert = await json<Revert>(project, ['task', 'revert', 'a']);
+  expect(revert).toMatchObject({
+    reverts: `${id}/a`,
+    isNewRun: true,
+    state: 'completed',
+    branch: 'main',
+    error: null,
+  });
+  expect(revert.dependents).toEqual(['b', 'c'].map((task) => ({ id: `${id}/${task}`, state: 'completed' })));
+  expect(project.files('main')).toEqual(['b', 'base.txt', 'd', 'later.txt']);
+  expect(repository.git('status', '--porcelain')).toBe('');
+  const message = repository.git('log', '-1', '--format=%B', revert.commit ?? '');
+  expect(message).toMatch(/^Revert "Add \$\(touch oops\)"\n\nThis reverts commit \w{40}\.\n\nRaft-Task: /);
 
-    expect(await refusal(project, 'a')).toContain(`already reverted by ${revert.taskId}`);
-    expect(await refusal(project, 'c')).toContain('it has merged no changes');
-    expect(await refusal(project, 'e')).toContain('task e does not exist');
-    await allGone(project);
-  },
-);
+  expect(await refusal(project, 'a')).toContain(`already reverted by ${revert.taskId}`);
+  expect(await refusal(project, 'c')).toContain('it has merged no changes');
+  expect(await refusal(project, 'e')).toContain('task e does not exist');
+  await allGone(project);
+});
 
-extendedTest('reverts in a result that has not landed build on each other', async () => {
+test('reverts in a result that has not landed build on each other', async () => {
   const project = openRepositoryProject();
   const tasks = ['a', 'b', 'c'].map((id) => ({ id, run: `touch ${id}` }));
   await ok(project, ['run', project.plan({ tasks }), '--agents', '1']);
@@ -88,7 +84,7 @@ test('a revert joins a running run, and resumes a stopped one', async () => {
   expect(await json(project, ['task', 'show', 'slow'])).toMatchObject({ state: 'failed', attempts: 1 });
 });
 
-extendedTest('without an agent, a revert that conflicts or fails verify is parked, and can be retried', async () => {
+test('without an agent, a revert that conflicts or fails verify is parked, and can be retried', async () => {
   const project = openRepositoryProject();
   await ok(project, ['up', '--agents', '1']);
   await project.add('a', 'echo a >base.txt');
@@ -131,7 +127,7 @@ test('an agent gets only the reverts that conflict', async () => {
   await allGone(project);
 });
 
-extendedTest('a revert is made by git even if new commits of the user conflict with the result', async () => {
+test('a revert is made by git even if new commits of the user conflict with the result', async () => {
   const project = openRepositoryProject();
   const tasks = [
     { id: 'a', run: 'echo a >base.txt' },
@@ -147,7 +143,7 @@ extendedTest('a revert is made by git even if new commits of the user conflict w
   expect(project.repository.git('show', `${branch}:base.txt`)).toBe('a');
 });
 
-extendedTest('a program reverts a task of a run that its function has executed', async () => {
+test('a program reverts a task of a run that its function has executed', async () => {
   const { files, repository, state } = openRepositoryProject();
   const called: string[] = [];
   const executor: Work = ({ taskId, worktree }) => {

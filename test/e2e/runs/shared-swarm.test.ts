@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { ask, standingFolder, statusOf } from '../../support/process/swarm-view.ts';
@@ -62,7 +61,7 @@ test('a run wakes no other tasks, and the history survives a change of the swarm
   expect(readdirSync(project.state).filter((name) => name.startsWith('before-recovery'))).toEqual([]);
 });
 
-extendedTest('a run uses the stopped swarm of up without starting its tasks', async () => {
+test('a run uses the stopped swarm of up without starting its tasks', async () => {
   const project = openProject();
   const folder = await bringUp(project, 1);
   await ok(project, ['swarm', 'pause']);

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
-import { extendedTest } from '../../support/extended.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 
 /** A project whose commands run in a repository with one commit. */
@@ -53,7 +52,7 @@ test('a task that no worker can take says why, and the offered commands get it s
   await ok(project, ['down']);
 });
 
-extendedTest('a task joins the chosen run with its branches and defaults, unless that run has ended', async () => {
+test('a task joins the chosen run with its branches and defaults, unless that run has ended', async () => {
   const project = openRepository();
   const wait = `until [ -e ${project.folder}/go ]; do sleep 0.05; done`;
   const plan = project.write(
@@ -125,7 +124,7 @@ test('an import says that agents share the checkout, and moves its tasks into wo
   await ok(project, ['down']);
 });
 
-extendedTest('an import adds to the active run, and marks items also after the run has ended', async () => {
+test('an import adds to the active run, and marks items also after the run has ended', async () => {
   const project = openRepository();
   const wait = `until [ -e ${project.folder}/go ]; do sleep 0.05; done`;
   const plan = project.write('plan.yaml', `workspace: worktree\ntasks: [{id: a, run: '${wait}'}]`);

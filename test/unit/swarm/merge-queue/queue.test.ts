@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { toJson } from '../../../../src/tasks/task.ts';
-import { extendedTest } from '../../../support/extended.ts';
 import { sample } from '../../../support/seed.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
@@ -98,13 +97,13 @@ describe('on a base that fails', () => {
     expect(swarm.calls).toEqual(['other', 'other', 'fix']);
   });
 
-  extendedTest('a fix that is split over two tasks is merged together', async () => {
+  test('a fix that is split over two tasks is merged together', async () => {
     const swarm = new WorktreeSwarm({ verify });
     const tasks = await swarm.work(ownFiles('fix1', 'fix2'));
     expect(Object.values(tasks)).toMatchObject([{ merged: true }, { merged: true }]);
   });
 
-  extendedTest('an agent that fixes one failure after the other may continue', async () => {
+  test('an agent that fixes one failure after the other may continue', async () => {
     const swarm = new WorktreeSwarm({ verify });
     const { fix } = await swarm.work({ fix: writes({ note: '' }, { fix1: '' }, { fix2: '' }) });
     expect(fix).toMatchObject({ state: 'completed', attempts: 1 });
@@ -175,7 +174,7 @@ test('setup runs again before an agent revises work on changed dependency files'
   expect([swarm.calls, installed]).toEqual([['add', 'late', 'late'], 'one\ntwo\n']);
 });
 
-extendedTest('a conflict in a lock file is resolved by npm, without the agent', async () => {
+test('a conflict in a lock file is resolved by npm, without the agent', async () => {
   const manifest = (name: string): string => JSON.stringify({ name, version: '1.0.0' });
   const root = { name: 'app', workspaces: ['packages/*'] };
   const lockWith = (...names: readonly string[]): string => {

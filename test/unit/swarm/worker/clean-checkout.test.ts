@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
-import { extendedTest } from '../../../support/extended.ts';
 import { sample } from '../../../support/seed.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
@@ -49,7 +48,7 @@ describe('work that needs a file which git ignores', () => {
     },
   );
 
-  extendedTest('is merged when the agent, told of the file, has made an exception for it', async () => {
+  test('is merged when the agent, told of the file, has made an exception for it', async () => {
     const swarm = new WorktreeSwarm(PLAN);
     await swarm.work({ fix: writes(NEEDS_IGNORED, { '.gitignore': '/lib/\n' }) });
     expect(swarm.told.get('fix')).toEqual([
@@ -70,7 +69,7 @@ describe('work that needs a file which git ignores', () => {
     expect(read(fix?.archived?.location ?? '', 'src/lib/util.sh')).toBe('true\n');
   });
 
-  extendedTest('is told of it when it has nothing else, and keeps it in place while it may continue', async () => {
+  test('is told of it when it has nothing else, and keeps it in place while it may continue', async () => {
     const swarm = new WorktreeSwarm(PLAN);
     const { fix } = await swarm.work({ fix: writes({ 'lib/util.sh': 'true\n' }) });
     const parked = { code: 'NO_CHANGES', reason: expect.stringMatching(/not committed: lib\/util\.sh$/) };

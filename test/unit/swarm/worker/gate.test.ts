@@ -1,7 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { extendedTest } from '../../../support/extended.ts';
 import { madeUpToken } from '../../../support/workspace/made-up-secrets.ts';
 import { write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
@@ -79,7 +78,7 @@ test('approving held-back content does not accept a loss of tests that the user 
   ]);
 });
 
-extendedTest('removing a feature with its test takes one approval', async () => {
+test('removing a feature with its test takes one approval', async () => {
   const swarm = new WorktreeSwarm(plan);
   const { a } = await swarm.work({
     a: ({ cwd }) => {
@@ -135,7 +134,7 @@ test('a command that loses tests parks without running again', async () => {
   expect(swarm.calls).toEqual(['a']);
 });
 
-extendedTest('a retry counts the tests again', async () => {
+test('a retry counts the tests again', async () => {
   const swarm = new WorktreeSwarm(plan);
   await swarm.work({ a: turnsOff });
   const submitted: string[] = [];
