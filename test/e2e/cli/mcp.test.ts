@@ -11,7 +11,6 @@ import { expectEachCompletedOnce, readHistory } from '../../support/process/hist
 import { connectMcp, type McpClient, mcpEnvironment, type Taken } from '../../support/process/mcp-client.ts';
 import { bringUp } from '../../support/process/submissions.ts';
 import { ask, coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';
-import { sample } from '../../support/seed.ts';
 
 async function taskOf(project: Project, id: string): Promise<TaskDetail> {
   const task = await ask(standingFolder(project), { kind: 'task', id });
@@ -96,25 +95,20 @@ describe('a session in a project without a swarm', () => {
 });
 
 describe('what a session holds', () => {
-  test.each(
-    sample(
-      [
-        { why: 'its client closes standard input', how: {}, end: (session: McpClient) => session.close() },
-        { why: 'it receives SIGTERM', how: {}, end: async ({ pid }: McpClient) => kill(pid, 'SIGTERM') },
-        {
-          why: 'its client is killed, and another process holds standard input open',
-          how: { hasShell: 'node' } as const,
-          end: async ({ pid }: McpClient) => kill(pid, 'SIGKILL'),
-        },
-        {
-          why: 'the same happens to a server that npx started',
-          how: { hasShell: 'npx' } as const,
-          end: async ({ pid }: McpClient) => kill(pid, 'SIGKILL'),
-        },
-      ],
-      2,
-    ),
-  )('is released when $why', async ({ end, how }) => {
+  test.each([
+    { why: 'its client closes standard input', how: {}, end: (session: McpClient) => session.close() },
+    { why: 'it receives SIGTERM', how: {}, end: async ({ pid }: McpClient) => kill(pid, 'SIGTERM') },
+    {
+      why: 'its client is killed, and another process holds standard input open',
+      how: { hasShell: 'node' } as const,
+      end: async ({ pid }: McpClient) => kill(pid, 'SIGKILL'),
+    },
+    {
+      why: 'the same happens to a server that npx started',
+      how: { hasShell: 'npx' } as const,
+      end: async ({ pid }: McpClient) => kill(pid, 'SIGKILL'),
+    },
+  ])('is released when $why', async ({ end, how }) => {
     const project = openProject();
     await bringUp(project, 1);
     const session = await connectMcp(project, { sessionId: 'held', ...how });

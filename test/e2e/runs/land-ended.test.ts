@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ok } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
-import { sample } from '../../support/seed.ts';
 import { read } from '../../support/workspace/repository.ts';
 
 function commitOnResult({ git, repository }: LandingProject, run: string, files: Record<string, string>): void {
@@ -12,7 +11,7 @@ function commitOnResult({ git, repository }: LandingProject, run: string, files:
   git('switch', '--quiet', 'main');
 }
 
-test.each(sample(['log', 'archive'], 2))('a run in the %s is restacked, verified and landed once', async (store) => {
+test.each(['log', 'archive'])('a run in the %s is restacked, verified and landed once', async (store) => {
   const story = new LandingProject();
   // An option that conflicts with the project's swarm gives the run a private one.
   if (store === 'archive') await ok(story.project, ['up', '--agents', '1']);

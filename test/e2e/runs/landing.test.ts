@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
-import { sample } from '../../support/seed.ts';
 import { read } from '../../support/workspace/repository.ts';
 
 const INTO = ['--into', 'main'];
@@ -173,7 +172,7 @@ describe('an agent', () => {
 });
 
 describe('a landing that is stopped', () => {
-  test.each(sample(['SIGKILL', 'SIGINT'] as const, 2))('by %s continues when the run is resumed', async (signal) => {
+  test.each(['SIGKILL', 'SIGINT'] as const)('by %s continues when the run is resumed', async (signal) => {
     const story = new LandingProject({ during: MOVES, onLanding: HOLD });
     const first = story.startRun(...INTO);
     await eventually('the verification of the result', () => existsSync(story.path('held')));
@@ -184,15 +183,10 @@ describe('a landing that is stopped', () => {
     expect(story.history()).toEqual(['work', 'user: user.txt', 'a', 'b']);
   });
 
-  test.each(
-    sample(
-      [
-        { why: 'between the decision to restack and the update of the branches', ref: 'refs/raft-manager/*/head' },
-        { why: 'after the target has moved', ref: 'refs/heads/main' },
-      ],
-      2,
-    ),
-  )('$why lands exactly once', async ({ ref }) => {
+  test.each([
+    { why: 'between the decision to restack and the update of the branches', ref: 'refs/raft-manager/*/head' },
+    { why: 'after the target has moved', ref: 'refs/heads/main' },
+  ])('$why lands exactly once', async ({ ref }) => {
     const story = new LandingProject({ during: MOVES, onLanding: 'touch "$here/armed"' });
     story.afterGit(`[ -e "$here/armed" ] || return
       tip=$(git -C "$top" for-each-ref --format='%(objectname)' '${ref}')
@@ -217,7 +211,7 @@ describe('a landing that is stopped', () => {
     expect(story.history()).toEqual(['work', 'user: user.txt', 'a', 'b']);
   });
 
-  test.each(sample(['index.lock', 'refs/heads/main.lock'], 2))('by %s waits for it, and says so', async (name) => {
+  test.each(['index.lock', 'refs/heads/main.lock'])('by %s waits for it, and says so', async (name) => {
     const story = new LandingProject({ during: `touch "$top/.git/${name}"` });
     const run = story.startRun(...INTO);
     await eventually('the reason for the delay', () => run.stderr().includes(name));

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { toJson } from '../../../../src/tasks/task.ts';
-import { sample } from '../../../support/seed.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
 
@@ -196,7 +195,7 @@ test('a conflict in a lock file is resolved by npm, without the agent', async ()
   expect(subjectsOf(swarm)).toEqual(['do left', 'do right']);
 });
 
-test.each(sample(['one', 'several'] as const, 2))(
+test.each(['one', 'several'] as const)(
   'below level 6, attempts merge by themselves (machines: %s)',
   async (machines) => {
     const swarm = new WorktreeSwarm({ level: 5, agents: 2, machines, verify: 'test ! -s bad' });

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
-import { sample } from '../../../support/seed.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
@@ -26,27 +25,24 @@ async function end({ repository }: WorktreeSwarm): Promise<readonly (string | nu
 }
 
 describe('work that needs a file which git ignores', () => {
-  test.each(sample(['one', 'several'] as const, 2))(
-    'is not merged, also when approved (machines: %s)',
-    async (machines) => {
-      const swarm = new WorktreeSwarm({ ...PLAN, machines });
-      const { git, top } = swarm.repository;
-      const { fix } = await swarm.work({ fix: writes(NEEDS_IGNORED) }, { fix: { run: 'x' } });
-      const reason =
-        'in a clean checkout, "cat main.* | bash" failed: exit code 1; ignored by git, so not committed: src/lib/util.sh';
-      const parked = { state: 'parked', code: 'VERIFY_FAILED', merged: false, reason };
-      expect(fix).toMatchObject(parked);
-      expect(fix?.notes).toMatchObject([
-        { text: expect.stringContaining(`${worktreeOf(swarm, 'fix')}: src/lib/util.sh.`) },
-      ]);
-      await swarm.execute({ kind: 'approve', taskId: 'fix', by: 'ann' });
-      expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
-      const results = git('for-each-ref', '--format=%(objectname)', 'refs/**/raft/r1/result').split('\n');
-      expect(new Set(results)).toEqual(new Set([git('rev-parse', 'main')]));
-      await cleanWorktrees(top, { run: 'r1' });
-      expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
-    },
-  );
+  test.each(['one', 'several'] as const)('is not merged, also when approved (machines: %s)', async (machines) => {
+    const swarm = new WorktreeSwarm({ ...PLAN, machines });
+    const { git, top } = swarm.repository;
+    const { fix } = await swarm.work({ fix: writes(NEEDS_IGNORED) }, { fix: { run: 'x' } });
+    const reason =
+      'in a clean checkout, "cat main.* | bash" failed: exit code 1; ignored by git, so not committed: src/lib/util.sh';
+    const parked = { state: 'parked', code: 'VERIFY_FAILED', merged: false, reason };
+    expect(fix).toMatchObject(parked);
+    expect(fix?.notes).toMatchObject([
+      { text: expect.stringContaining(`${worktreeOf(swarm, 'fix')}: src/lib/util.sh.`) },
+    ]);
+    await swarm.execute({ kind: 'approve', taskId: 'fix', by: 'ann' });
+    expect((await swarm.settled()).fix).toMatchObject({ ...parked, attempts: 2 });
+    const results = git('for-each-ref', '--format=%(objectname)', 'refs/**/raft/r1/result').split('\n');
+    expect(new Set(results)).toEqual(new Set([git('rev-parse', 'main')]));
+    await cleanWorktrees(top, { run: 'r1' });
+    expect(read(worktreeOf(swarm, 'fix'), 'src/lib/util.sh')).toBe('true\n');
+  });
 
   test('is merged when the agent, told of the file, has made an exception for it', async () => {
     const swarm = new WorktreeSwarm(PLAN);
