@@ -81,7 +81,14 @@ export default defineConfig({
     // One more than cores, as some tests wait for processes and leases.
     maxWorkers: availableParallelism() + 1,
     projects: Object.entries(projects).map(([name, options]) => ({
-      test: { name, include: filesOf(name), setupFiles: ['test/support/setup.ts'], ...timeouts, ...options },
+      test: {
+        name,
+        include: filesOf(name),
+        runner: 'test/support/runner.ts',
+        setupFiles: ['test/support/setup.ts'],
+        ...timeouts,
+        ...options,
+      },
     })),
   },
 });

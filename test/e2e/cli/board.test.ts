@@ -66,8 +66,8 @@ test('a board that opens before any swarm follows a run, its stopped log, and th
   const id = page.foot?.runId ?? '';
   expect(id).toMatch(/^plan-/);
 
-  await ask('/api/tasks/build/decide', { choice: 'cancel' });
-  expect(await run.ended).toMatchObject({ exitCode: 1 });
+  const [ran] = await Promise.all([run.ended, ask('/api/tasks/build/decide', { choice: 'cancel' })]);
+  expect(ran).toMatchObject({ exitCode: 1 });
   await eventually('the swarm to stop', () => page.foot?.ended !== null && page.foot?.isConnected === false);
   expect(project.processes()).toEqual([command.pid]);
   const stopped = { build: 'cancelled', deploy: 'blocked', lint: 'failed' };

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { shellWord } from '../../../src/shell/processes.ts';
 import { layOutSwarm } from '../../security/trust/state-repository.ts';
+import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 
 const HIDE_CURSOR = '\u001B[?25l';
@@ -20,14 +20,10 @@ async function answerUp(keys: string, directory = 'state') {
     cwd: project.folder,
     env: { ...project.env, RAFT_MANAGER_DIR: state, SHELL: '/bin/sh', TERM: 'xterm-256color' },
   });
-  let screen = '';
-  terminal.stdout.setEncoding('utf8').on('data', (text: string) => {
-    screen += text;
-  });
-  const closed = once(terminal, 'close');
-  await eventually('the prompt', () => screen.includes('run its pending tasks? [y/N]'));
+  const up = watchProcess(terminal);
+  await eventually('the prompt', () => up.stdout().includes('run its pending tasks? [y/N]'));
   terminal.stdin.write(keys);
-  const [exitCode] = await closed;
+  const { exitCode, stdout: screen } = await up.ended;
   return { exitCode, project, screen, trace };
 }
 

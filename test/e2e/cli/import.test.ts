@@ -136,8 +136,8 @@ test('a run with a target is marked once it has landed, also if an agent was all
   await eventually('the import', () => following.stdout().includes('has landed on main'));
   write(top, { 'a.txt': 'mine\n' });
   project.write('go', '');
-  expect(await running.ended).toMatchObject({ exitCode: 1 });
-  const { exitCode, stderr } = await following.ended;
+  const [ran, { exitCode, stderr }] = await Promise.all([running.ended, following.ended]);
+  expect(ran).toMatchObject({ exitCode: 1 });
   const run = /T001, T002: .* has not landed on main; run "raft-manager runs land (\S+)"/.exec(stderr)?.[1] ?? stderr;
   expect([exitCode, git('diff', '--name-only')]).toEqual([1, 'a.txt']);
   git('checkout', '--', 'a.txt');

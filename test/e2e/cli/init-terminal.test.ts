@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { expect, test } from 'vitest';
+import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN, openProject } from '../../support/process/harness.ts';
 
 test.each([
@@ -14,14 +14,11 @@ test.each([
   const { env, folder, read } = openProject({ NODE: process.execPath, MAIN, TERM: 'xterm' });
   const command = `stty cols ${columns} rows 40; exec "$NODE" "$MAIN" init`;
   const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: folder, env });
-  const closed = once(terminal, 'close');
-  let screen = '';
-  terminal.stdout.setEncoding('utf8').on('data', (text: string) => {
-    screen += text;
-  });
-  await eventually('the question', () => screen.includes('Continue?'));
+  const init = watchProcess(terminal);
+  await eventually('the question', () => init.stdout().includes('Continue?'));
   terminal.stdin.write(keys);
-  expect(await closed).toEqual([0, null]);
+  const { exitCode, stdout: screen } = await init.ended;
+  expect(exitCode).toBe(0);
   expect(JSON.parse(read('.mcp.json') || '{}').mcpServers?.['raft-manager'].args).toEqual(args);
   expect(screen.includes('nothing was written')).toBe(args === undefined);
   // The cursor is visible again.

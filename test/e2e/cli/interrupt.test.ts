@@ -137,6 +137,6 @@ test('"task watch" ends when no node is left that could tell of the task', async
     await ok(project, ['task', 'add', `seen-${added}`, '--run', 'true']);
     return watch.stdout().includes('seen');
   });
-  await ok(project, ['down']);
-  expect(await watch.ended).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('raft-manager:') });
+  const [watched] = await Promise.all([watch.ended, ok(project, ['down'])]);
+  expect(watched).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('raft-manager:') });
 });

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
+import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN } from '../../support/process/harness.ts';
 import { write } from '../../support/workspace/repository.ts';
 
@@ -16,48 +16,46 @@ function openTerminal(flags: string, client?: NodeJS.ProcessEnv) {
   const executorFlag = client === undefined ? '--executor "$AGENT"' : '';
   const command = `stty cols 200 rows 40; exec "$NODE" "$MAIN" plan "Write files" --planner "$PLANNER" ${executorFlag} --run ${flags}`;
   const terminal = spawn('script', ['-qfec', command, '/dev/null'], { cwd: repository.top, env });
-  let screen = '';
+  const plan = watchProcess(terminal);
+  const screen = plan.stdout;
   let seen = 0;
-  terminal.stdout.setEncoding('utf8').on('data', (text: string) => {
-    screen += text;
-  });
   /** Waits for new output that matches, and types. */
   const answer = async (pattern: RegExp, keys: string): Promise<void> => {
     await eventually(
-      () => `${pattern} in ${screen.slice(seen)}`,
-      () => pattern.test(screen.slice(seen)),
+      () => `${pattern} in ${screen().slice(seen)}`,
+      () => pattern.test(screen().slice(seen)),
     );
-    seen = screen.length;
+    seen = screen().length;
     terminal.stdin.write(keys);
   };
-  return { ...planned, answer, closed: once(terminal, 'close'), screen: () => screen };
+  return { ...planned, answer, plan, screen };
 }
 
 test('a plan is edited, corrected, revised and run', async () => {
-  const { answer, closed, planText, repository } = openTerminal('--agents 1 --no-review');
+  const { answer, plan, planText, repository } = openTerminal('--agents 1 --no-review');
   await answer(/Overwrite it\?/, 'y\r');
   await answer(/into +main[\s\S]*Run this plan\?/, 'e\r');
   await answer(/plan\.yaml:\d+:1: .*histroy[\s\S]*cannot run as it is/, 'e\r');
   await answer(/Write second[\s\S]*Run this plan\?/, 'v\r');
   await answer(/What should change\?/, 'add a third\r');
   await answer(/Write third[\s\S]*Run this plan\?/, 'r\r');
-  expect(await closed).toEqual([0, null]);
+  expect(await plan.ended).toMatchObject({ exitCode: 0 });
   expect(planText()).toContain('history: linear');
   expect(repository.git('ls-files', '*.txt').split('\n')).toEqual(['first.txt', 'second.txt', 'third.txt']);
 });
 
 test('Ctrl-C at the question keeps the plan, and says how to run it', async () => {
-  const { answer, closed, planText, repository, screen } = openTerminal('--force --retries 0');
+  const { answer, plan, planText, repository, screen } = openTerminal('--force --retries 0');
   await answer(/Run this plan\?/, '\u0003');
-  expect(await closed).toEqual([1, null]);
+  expect(await plan.ended).toMatchObject({ exitCode: 1 });
   expect(screen()).toContain('raft-manager run plan.yaml --retries 0');
   expect(planText()).toContain('create:first.txt');
   expect(repository.git('branch', '--list', 'raft/*')).toBe('');
 });
 
 test('the detected client is shown, and is not a warning', async () => {
-  const { answer, closed, screen } = openTerminal('--force --no-review', { RAFT_MANAGER_CLAUDE: 'true' });
+  const { answer, plan, screen } = openTerminal('--force --no-review', { RAFT_MANAGER_CLAUDE: 'true' });
   await answer(/3 x claude-code[\s\S]*Run this plan\?/, 'q\r');
-  await closed;
+  await plan.ended;
   expect(screen()).not.toContain('using claude-code');
 });

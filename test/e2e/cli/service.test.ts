@@ -149,8 +149,7 @@ test('a run whose only instance keeps crashing ends with exit code 3, and --resu
   const folder = await runFolder(project);
   const { id } = await coordinatorOf(folder);
   await eventually('the task to start', async () => (await countsOf(folder)).running === 1);
-  await crashUntilGivenUp(folder, id);
-  const { exitCode, stdout, stderr } = await run.ended;
+  const [{ exitCode, stdout, stderr }] = await Promise.all([run.ended, crashUntilGivenUp(folder, id)]);
   expect({ exitCode, stdout, stderr }).toEqual({
     exitCode: 3,
     stdout: '',

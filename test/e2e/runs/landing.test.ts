@@ -205,8 +205,8 @@ describe('a landing that is stopped', () => {
     const first = story.startRun(...INTO);
     await eventually('the verification of the result', () => existsSync(story.path('held')));
     const { id } = (await story.show()).run;
-    await story.command('runs', 'cancel', id);
-    expect([(await first.ended).exitCode, story.history()]).toEqual([1, ['work', 'user: user.txt']]);
+    const [{ exitCode }] = await Promise.all([first.ended, story.command('runs', 'cancel', id)]);
+    expect([exitCode, story.history()]).toEqual([1, ['work', 'user: user.txt']]);
     expect(await story.command('runs', 'land', id)).toMatchObject({ exitCode: 0 });
     expect(story.history()).toEqual(['work', 'user: user.txt', 'a', 'b']);
   });

@@ -1,12 +1,15 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, TestRunner } from 'vitest';
 import { processesWith } from '../processes.ts';
 import { waitFor } from '../waits.ts';
+import { type Command, type Ended, watchProcess } from './command.ts';
+
+export type { Command, Ended };
 
 /** This repository. */
 export const ROOT = resolve(import.meta.dirname, '../../..');
@@ -31,25 +34,6 @@ export const PATIENCE_MS = 250_000;
 const LOOK_AGAIN_MS = 20;
 /** Of each log, when a test failed: the end is what tells. */
 const MAX_SHOWN_LOG = 4_000;
-/** Of each output of a command that did not exit. */
-const MAX_SHOWN_OUTPUT = 300;
-
-export interface Ended {
-  /** `null` when a signal ended it. */
-  readonly exitCode: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** One command that was started and may still be at work. */
-export interface Command {
-  readonly pid: number;
-  /** What it has written so far. */
-  stdout(): string;
-  stderr(): string;
-  readonly ended: Promise<Ended>;
-  signal(name: NodeJS.Signals): void;
-}
 
 /** Where and how a command runs. */
 interface Place {
@@ -98,7 +82,7 @@ export function openProject(more: NodeJS.ProcessEnv = {}): Project {
     ...more,
   };
   const start: Project['start'] = (args, { cwd, program = [process.execPath, MAIN] } = { cwd: folder }) =>
-    follow(spawn(program[0], [...program.slice(1), ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }));
+    watchProcess(spawn(program[0], [...program.slice(1), ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }));
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(logsIn(folder));
     await killAll(folder);
@@ -131,36 +115,6 @@ function lastLines(path: string): string {
   return readFileSync(path, 'utf8').slice(-MAX_SHOWN_LOG);
 }
 
-function follow(child: ChildProcess): Command {
-  let stdout = '';
-  let stderr = '';
-  child.stdout?.setEncoding('utf8').on('data', (text: string) => {
-    stdout += text;
-  });
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    stderr += text;
-  });
-  const ended = new Promise<Ended>((resolveEnd, reject) => {
-    child.once('error', reject);
-    child.once('close', (exitCode) => resolveEnd({ exitCode, stdout, stderr }));
-  });
-  const describe = (): string => {
-    const output = { stdout: stdout.slice(-MAX_SHOWN_OUTPUT), stderr: stderr.slice(-MAX_SHOWN_OUTPUT) };
-    return `the exit of raft-manager ${child.spawnargs.slice(2).join(' ')}, ${JSON.stringify(output)}`;
-  };
-  return {
-    pid: child.pid ?? 0,
-    stdout: () => stdout,
-    stderr: () => stderr,
-    get ended() {
-      return waitFor(describe, ended);
-    },
-    signal: (name) => {
-      child.kill(name);
-    },
-  };
-}
-
 /** What a command that must succeed prints. */
 export async function ok(project: Pick<Project, 'run'>, args: readonly string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await project.run(args);
@@ -181,7 +135,8 @@ export function eventually<T>(what: string | (() => string), look: Look<T>): Pro
 type Look<T> = () => T | undefined | false | Promise<T | undefined | false>;
 
 async function poll<T>(describe: () => string, look: Look<T>): Promise<T> {
-  for (const deadline = performance.now() + PATIENCE_MS; ; ) {
+  const test = TestRunner.getCurrentTest();
+  for (const deadline = performance.now() + PATIENCE_MS; TestRunner.getCurrentTest() === test; ) {
     const began = performance.now();
     const found = await look();
     if (found !== undefined && found !== false) return found;
@@ -190,6 +145,8 @@ async function poll<T>(describe: () => string, look: Look<T>): Promise<T> {
     // A look that starts a process takes a processor from what is waited for.
     await delay(Math.max(LOOK_AGAIN_MS, now - began));
   }
+  // The test has ended, and its remaining steps must not run beside the next one.
+  return new Promise(() => undefined);
 }
 
 /** Waits until the project has no process any more. */
