@@ -1,9 +1,18 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
+import { ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { basicVariables, connectionVariables } from './git-environment.ts';
+import { isQuery, namesScripts } from './git-scripts.ts';
+import {
+  cachedSettings,
+  type GitSetting,
+  LIST_SETTINGS,
+  lastValue,
+  parseSettings,
+  type SettingsSource,
+} from './git-settings.ts';
 import { absolutePath, type ProgramEnd, runProgram } from './program.ts';
 import { spawnSync } from './spawn.ts';
 
@@ -146,7 +155,7 @@ function mayConnect(subcommand: string, { access, cwd, environment, hooks }: Git
 /** In a partial clone, any command that reads a file may download it. */
 function isPartialClone(directory: string): boolean {
   try {
-    const shared = sharedFolder(gitFolderOf(directory) ?? directory);
+    const shared = sourceOf(directory)?.shared;
     return (
       shared !== undefined && readdirSync(join(shared, 'objects', 'pack')).some((name) => name.endsWith('.promisor'))
     );
@@ -154,6 +163,61 @@ function isPartialClone(directory: string): boolean {
     if (isSystemError(error)) return false;
     throw error;
   }
+}
+
+/** Whether a command that does not connect may start a hook, a filter, a driver or a signing program. */
+async function mayRunScripts(subcommand: string, args: readonly string[], run: GitRun): Promise<boolean> {
+  if (isQuery(subcommand)) return false;
+  if (run.hooks === 'configured' || args.includes('-S')) return true;
+  const source = sourceOf(run.environment?.GIT_DIR ?? run.cwd);
+  // If git fails here, the command itself reports why.
+  const settings = source && (await cachedSettings(source, () => listSettings(source, run)).catch(ifSwarmError));
+  return settings === undefined || namesScripts(settings);
+}
+
+/** Undefined unless `directory` is the top of a checkout or a git directory. */
+function sourceOf(directory: string): SettingsSource | undefined {
+  try {
+    const gitDir = gitFolderOf(directory) ?? directory;
+    const shared = sharedFolder(gitDir);
+    return shared !== undefined && isGitFolder(shared) ? { directory, gitDir, shared } : undefined;
+  } catch (error) {
+    if (isSystemError(error)) return undefined;
+    throw error;
+  }
+}
+
+async function listSettings(
+  { directory, gitDir }: Pick<SettingsSource, 'directory'> & Partial<SettingsSource>,
+  { signal, timeoutMs = DEFAULT_TIMEOUT_MS }: Pick<GitRun, 'signal' | 'timeoutMs'> = {},
+): Promise<string> {
+  const args = [...(gitDir === undefined ? [] : [`--git-dir=${gitDir}`]), ...LIST_SETTINGS];
+  return (await runGit(args, { cwd: directory, hooks: 'configured', signal, timeoutMs })).stdout;
+}
+
+/**
+ * The git configuration that applies in `directory`, in the order in which git reads it. For the top of a checkout or a
+ * bare repository, git runs only if the configuration has changed or includes files.
+ *
+ * @throws SwarmError as `runGit` does.
+ */
+export async function gitSettings(directory: string, signal?: AbortSignal): Promise<readonly GitSetting[]> {
+  const source = sourceOf(directory);
+  const list = (): Promise<string> => listSettings(source ?? { directory }, { signal });
+  return (source && (await cachedSettings(source, list))) ?? parseSettings(await list());
+}
+
+/** A path in `gitSettings`, with `~` and `%(prefix)` expanded. `name` is in lower case. Undefined if it is not set. */
+export async function gitPathSetting(
+  directory: string,
+  name: string,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const value = lastValue(await gitSettings(directory, signal), name);
+  if (value === undefined || !/^[~%:]/.test(value)) return value;
+  const run = { cwd: directory, settings: [`${name}=${value}`], exitCodes: [1], signal };
+  const { exitCode, stdout } = await runGit(['config', '--type=path', '--get', name], { ...run, hooks: 'configured' });
+  return exitCode === 0 ? stdout.replace(/\n$/, '') : undefined;
 }
 
 /**
@@ -165,6 +229,7 @@ function isPartialClone(directory: string): boolean {
 export async function runGit(args: readonly string[], run: GitRun): Promise<GitAnswer> {
   const { cwd, exitCodes = [], hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
   const subcommand = args.find((arg) => !arg.startsWith('-')) ?? '';
+  const connects = mayConnect(subcommand, run);
   const tooMuch = new AbortController();
   const printed: string[] = [];
   let length = 0;
@@ -173,7 +238,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
     args: [...asArguments([...safeSettings(hooks), ...PLAIN_SETTINGS, ...settings]), ...args],
     environment: {
       ...basicVariables(),
-      ...(mayConnect(subcommand, run) ? connectionVariables() : {}),
+      ...(connects ? connectionVariables() : {}),
       PATH: absolutePath(process.env.PATH),
       GIT_OPTIONAL_LOCKS: '0',
       GIT_TERMINAL_PROMPT: '0',
@@ -181,6 +246,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
       ...run.environment,
     },
     cwd,
+    runsScripts: connects || (await mayRunScripts(subcommand, args, run)),
     timeoutMs,
     signal: signal === undefined ? tooMuch.signal : AbortSignal.any([signal, tooMuch.signal]),
     ...(run.input === undefined ? {} : { input: run.input }),

@@ -1,16 +1,15 @@
 import { accessSync, constants as files, realpathSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { constants as system } from 'node:os';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { invariant, isCode, isSystemError } from '../protocol/errors.ts';
 import { openSync } from './files.ts';
 import { reportSession, shellWord } from './processes.ts';
-import type { Spawn, Spawned } from './spawn.ts';
-import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
+import type { Spawn, SpawnError, Spawned } from './spawn.ts';
+import { couldNotStart, type Exit, killedBy, type NotStarted, type Start, type Started } from './started.ts';
 
 /**
- * On Linux each program is the only child of a bash, which does two things that Node cannot:
+ * On Linux each program that may run a script is the only child of a bash, which does two things that Node cannot:
  *
  * - It creates pipes. Node's "pipes" are sockets, and Linux cannot open a socket as `/dev/stdout`. This process opens the
  *   other ends through /proc, so no output passes through the shell or the disk.
@@ -63,7 +62,7 @@ function hasDescriptorFiles(): boolean {
 export async function startUnderShell(start: Start, shell: string, spawn: Spawn): Promise<Started | NotStarted> {
   const { args, cwd, environment, program } = start;
   const found = findProgram(start);
-  if ('code' in found) return couldNotStart(start, { code: found.code, message: `spawn ${program} ${found.code}` });
+  if ('code' in found) return couldNotStart(start, found);
   // `-p` ignores BASH_ENV, SHELLOPTS and exported functions. `--norc`: bash reads ~/.bashrc when its input is a socket.
   const command = [shell, '--norc', '-p', '-c', scriptFor(start), program, found.path, ...args];
   const spawned = spawn(command, { cwd, environment, stdio: ['pipe', 'pipe', 'ignore'] });
@@ -97,7 +96,7 @@ export function findProgram({
   cwd,
   environment,
   program,
-}: Pick<Start, 'cwd' | 'environment' | 'program'>): { readonly path: string } | { readonly code: string } {
+}: Pick<Start, 'cwd' | 'environment' | 'program'>): { readonly path: string } | SpawnError {
   const folders = program.includes('/') ? [''] : (environment.PATH ?? DEFAULT_PATH).split(':');
   let code = 'ENOENT';
   for (const path of folders.map((folder) => resolve(cwd, folder, program))) {
@@ -105,7 +104,7 @@ export function findProgram({
     if (access === 'executable') return { path };
     if (access === 'denied') code = 'EACCES';
   }
-  return { code };
+  return { code, message: `spawn ${program} ${code}` };
 }
 
 function accessOf(path: string): 'executable' | 'denied' | 'missing' {
@@ -176,8 +175,5 @@ function follow({ child, closed }: Extract<Spawned, { kind: 'running' }>): Paren
 /** The status of a process that signal n has killed is 128 + n. Only bash's report of the job tells it from `exit 137`. */
 function exitOf(status: number, report: string): Exit {
   const isKilled = status > 128 && report.includes(' { trap ') && !/^\S+ +(Exit \d+|Done|Stopped)/.test(report);
-  if (!isKilled) return { kind: 'exited', exitCode: status };
-  const number = status - 128;
-  const [signal = `signal ${number}`] = Object.entries(system.signals).find(([, known]) => known === number) ?? [];
-  return { kind: 'signalled', signal };
+  return isKilled ? killedBy(status - 128) : { kind: 'exited', exitCode: status };
 }

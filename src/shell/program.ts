@@ -1,18 +1,21 @@
 import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { invariant, SwarmError } from '../protocol/errors.ts';
+import { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { afterAwake } from './awake-timer.ts';
+import { startCheaply, startDirectly } from './direct-start.ts';
 import { OutputTail } from './output.ts';
 import { hideEnvironment } from './own-environment.ts';
 import { findParentShell, startUnderShell } from './parent-shell.ts';
 import { killAfter, reportSession, signalGroup } from './processes.ts';
-import { loadSpawn, type Spawn } from './spawn.ts';
-import { couldNotStart, type Exit, type NotStarted, type Start, type Started } from './started.ts';
+import { loadSpawn } from './spawn.ts';
+import type { Exit, NotStarted, Start, Started } from './started.ts';
 
 export interface ProgramRun extends Start {
   /** Excludes time during which the machine is suspended. */
   readonly timeoutMs: Millis;
+  /** False: it starts no script of the user, so that `startCheaply` suffices. Default: true. */
+  readonly runsScripts?: boolean;
   /** Receives the output of both streams. */
   onOutput?(text: string): void;
   /** Receives standard output only. */
@@ -66,10 +69,7 @@ const MAX_DRAIN_ROUNDS = 20;
 export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   checkEnvironment(run.environment);
   hideEnvironment();
-  const spawn = await loadSpawn();
-  if (run.signal.aborted) return neverStarted({ kind: 'cancelled' });
-  const shell = findParentShell();
-  const child = await (shell === undefined ? startDirectly(run, spawn) : startUnderShell(run, shell, spawn));
+  const child = await (run.runsScripts === false ? startCheaply(run) : startWithExeca(run));
   if (child.kind !== 'started') return neverStarted(child);
   const startedAt = performance.now();
   // A program may exit without reading its input.
@@ -84,23 +84,11 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   return { end, ...reader.all(), durationMs: Math.round(performance.now() - startedAt) };
 }
 
-/** Where programs have no parent shell, as on macOS. */
-async function startDirectly(start: Start, spawn: Spawn): Promise<Started | NotStarted> {
-  const { args, cwd, environment, input, program } = start;
-  const stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'] as const;
-  const spawned = spawn([program, ...args], { cwd, environment, stdio });
-  if (spawned.kind === 'failed') return couldNotStart(start, await spawned.error);
-  const { child, closed, pid } = spawned;
-  const { stdin, stdout, stderr } = child;
-  invariant(stdout !== null && stderr !== null, 'the program must have stdout and stderr pipes');
-  reportSession(pid, 'begun', start.graceMs);
-  const exited = new Promise<Exit>((done) => {
-    child.once('exit', (code, signal) => {
-      if (code !== null) done({ kind: 'exited', exitCode: code });
-      else done({ kind: 'signalled', signal: signal ?? 'unknown' });
-    });
-  });
-  return { kind: 'started', pid, reported: [pid], stdin: stdin ?? undefined, stdout, stderr, exited, closed };
+async function startWithExeca(start: Start): Promise<Started | NotStarted> {
+  const spawn = await loadSpawn();
+  if (start.signal.aborted) return { kind: 'cancelled' };
+  const shell = findParentShell();
+  return shell === undefined ? startDirectly(start, spawn) : startUnderShell(start, shell, spawn);
 }
 
 function neverStarted(end: ProgramEnd): ProgramResult {

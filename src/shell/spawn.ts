@@ -1,4 +1,4 @@
-import { type ChildProcess, spawnSync as spawnAndWait } from 'node:child_process';
+import { type ChildProcess, type StdioOptions, spawn, spawnSync as spawnAndWait } from 'node:child_process';
 import type { Options } from 'execa';
 
 // Every process is started through this file; the architecture test checks that.
@@ -42,6 +42,25 @@ export type Spawned =
 
 /** Starts a program with its arguments in a new session, where signals from the terminal do not reach it. */
 export type Spawn = (command: readonly string[], options: SpawnOptions) => Spawned;
+
+/** Starts a process without execa, which costs more CPU time than a short git command. Bytes are not accepted as input. */
+export const spawnPlain: Spawn = ([program = '', ...args], { cwd, environment, session = 'new', stdio }) => {
+  const asSpawnError = ({ code = 'EINVAL', message }: NodeJS.ErrnoException): SpawnError => ({ code, message });
+  try {
+    const child = spawn(program, args, {
+      cwd,
+      env: environment,
+      stdio: stdio as StdioOptions,
+      detached: session === 'new',
+    });
+    const error = new Promise<Error>((done) => child.on('error', done)).then(asSpawnError);
+    if (child.pid === undefined) return { kind: 'failed', error };
+    return { kind: 'running', pid: child.pid, child, closed: new Promise((done) => child.once('close', done)) };
+  } catch (error) {
+    // Node emits a few errors, such as ENOENT, and throws the others.
+    return { kind: 'failed', error: Promise.resolve(asSpawnError(error as Error)) };
+  }
+};
 
 /** Loads execa on first use, because it would delay the start of an instance more than any other module. */
 export async function loadSpawn(): Promise<Spawn> {

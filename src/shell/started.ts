@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
 import { shellWord } from './processes.ts';
 import type { SpawnError } from './spawn.ts';
@@ -20,6 +21,12 @@ export interface Start {
 export type Exit =
   | { readonly kind: 'exited'; readonly exitCode: number }
   | { readonly kind: 'signalled'; readonly signal: string };
+
+/** The end of a program that the signal with this number has killed. Real-time signals have no name. */
+export function killedBy(number: number): Exit {
+  const [signal = `signal ${number}`] = Object.entries(constants.signals).find(([, known]) => known === number) ?? [];
+  return { kind: 'signalled', signal };
+}
 
 export type NotStarted = { readonly kind: 'cancelled' } | { readonly kind: 'could-not-start'; readonly reason: string };
 

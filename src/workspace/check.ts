@@ -5,7 +5,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { canonical } from '../sandbox/paths.ts';
 import { isWithin } from '../shell/files.ts';
-import { type GitAnswer, isGitFolder, runGit } from '../shell/git.ts';
+import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../shell/git.ts';
 import { checkFilters } from './filter-check.ts';
 import { factAbout } from './known-facts.ts';
 import { commitOf, gitAt, type RunPlace } from './place.ts';
@@ -167,8 +167,8 @@ async function sizeOf(place: Pick<RunPlace, 'repository'>, commit: string): Prom
 }
 
 async function hasPromisorRemote(place: Pick<RunPlace, 'repository'>): Promise<boolean> {
-  const args = ['config', '--get-regexp', '^(extensions\\.partialclone|remote\\..*\\.promisor)$'];
-  return (await gitAt(place, args, { exitCodes: [1] })).exitCode === 0;
+  const settings = await gitSettings(place.repository);
+  return settings.some(({ name }) => /^(?:extensions\.partialclone|remote\..*\.promisor)$/.test(name));
 }
 
 async function notesOn(repository: string, base: string): Promise<readonly string[]> {

@@ -4,7 +4,7 @@ import { constants, realpath } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { ifCode, orElse } from '../protocol/errors.ts';
 import { cp, isWithin, rm, writeFile } from '../shell/files.ts';
-import { type GitAnswer, type GitRun, gitFolderOf, runGit } from '../shell/git.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, gitPathSetting, runGit } from '../shell/git.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import { gitAt, gitFolder, gitIn, type Worktree } from './place.ts';
 
@@ -20,10 +20,8 @@ interface HooksDirectory {
 
 /** Where the user's hooks are installed. */
 export async function hooksDirectory(repository: string, signal?: AbortSignal): Promise<HooksDirectory> {
-  const asked = ['config', '--type=path', '--get', 'core.hooksPath'];
-  const { exitCode, stdout } = await runGit(asked, { cwd: repository, hooks: 'configured', exitCodes: [1], signal });
-  if (exitCode !== 0) return { path: join(gitFolder(repository), 'hooks'), isRelative: false };
-  const configured = stdout.replace(/\n$/, '');
+  const configured = await gitPathSetting(repository, 'core.hookspath', signal);
+  if (configured === undefined) return { path: join(gitFolder(repository), 'hooks'), isRelative: false };
   const isRelative = configured !== '' && !isAbsolute(configured) && gitFolderOf(repository) !== undefined;
   return { path: resolve(repository, configured === '' ? '/' : configured), isRelative };
 }

@@ -1,8 +1,9 @@
 import { inheritedEnvironment } from '../hooks/environment.ts';
 import { hasCode } from '../protocol/errors.ts';
-import { type GitAnswer, type GitRun, runGit } from '../shell/git.ts';
+import { type GitAnswer, type GitRun, gitSettings } from '../shell/git.ts';
+import { type GitSetting, lastValue } from '../shell/git-settings.ts';
 import { runProgram } from '../shell/program.ts';
-import { gitAt, gitIn, type Worktree } from './place.ts';
+import { gitAt, gitFolder, gitIn, type Worktree } from './place.ts';
 
 export interface CommitSettings {
   /** True if `commit.gpgSign` is on and the key signs without a prompt. */
@@ -37,13 +38,19 @@ const FALLBACK_IDENTITY = {
 /** When each such signer last failed, by its JSON, in ms of `performance.now()`. */
 const unanswered = new Map<string, number>();
 
+/** What `readCommitter` returned under each configuration. */
+const committers = new WeakMap<readonly GitSetting[], string>();
+
 /**
- * How to commit in this worktree without prompting. Costs two git processes, and a test signature if `commit.gpgSign`
- * is on. Success is not cached, because key agents forget passphrases.
+ * How to commit in this worktree without prompting. Costs a test signature if `commit.gpgSign` is on.
+ * Success is not cached, because key agents forget passphrases.
  */
 export async function commitSettings(worktree: Worktree): Promise<CommitSettings> {
   const git: Git = (args, run) => gitIn(worktree, args, run);
-  const [signer, committer] = await Promise.all([readSigner(git), readCommitter(git)]);
+  const settings = await gitSettings(worktree.path);
+  const signer = signerIn(settings);
+  const committer = committers.get(settings) ?? (await readCommitter(git));
+  if (committer !== undefined) committers.set(settings, committer);
   return {
     isSigned: signer !== undefined && (await canSign(signer, { git, cwd: worktree.path, commit: 'HEAD', committer })),
     identity: committer === undefined ? FALLBACK_IDENTITY : {},
@@ -53,7 +60,7 @@ export async function commitSettings(worktree: Worktree): Promise<CommitSettings
 /** A warning with its remedy if `commit.gpgSign` is on and commits would be unsigned. `commit` is any commit. */
 export async function signingNote(repository: string, commit: string): Promise<string | undefined> {
   const git: Git = (args, run) => gitAt({ repository }, args, run);
-  const signer = await readSigner(git);
+  const signer = signerIn(await gitSettings(gitFolder(repository)));
   if (signer === undefined) return undefined;
   if (await hasRepositoryProgram(signer)) {
     return "The signing program in this repository's configuration was not tested. Commits are signed only if it works without a prompt.";
@@ -70,25 +77,13 @@ function remedyFor({ format, program }: Signer): string {
 /** A repository that came in an archive can name any program, which must not run before the user starts work in it. */
 async function hasRepositoryProgram({ program, keyCommand }: Signer): Promise<boolean> {
   if (program === undefined && keyCommand === undefined) return false;
-  const outside = await readSettings((args, run) => runGit(args, { ...run, cwd: '/' }));
+  const outside = (await gitSettings('/')).filter(({ name }) => name.startsWith('gpg.'));
   return [program, keyCommand].some((name) => name !== undefined && !outside.some(({ value }) => value === name));
 }
 
-/** In the order in which git reads them. Names are in lower case. */
-async function readSettings(git: Git): Promise<readonly { readonly name: string; readonly value: string }[]> {
-  const names = '^(commit\\.gpgsign|user\\.signingkey|gpg\\..*)$';
-  const { stdout } = await git(['config', '-z', '--get-regexp', names], { exitCodes: [1] });
-  return stdout.split('\0').map((entry) => {
-    const [name = '', ...lines] = entry.split('\n');
-    return { name, value: lines.length === 0 ? 'true' : lines.join('\n') };
-  });
-}
-
 /** Undefined if `commit.gpgSign` is off. */
-async function readSigner(git: Git): Promise<Signer | undefined> {
-  const settings = await readSettings(git);
-  const last = (...names: readonly string[]): string | undefined =>
-    settings.findLast(({ name }) => names.includes(name))?.value || undefined;
+function signerIn(settings: readonly GitSetting[]): Signer | undefined {
+  const last = (...names: readonly string[]): string | undefined => lastValue(settings, ...names) || undefined;
   if (!/^(true|yes|on|-?0*[1-9]\d*)$/i.test(last('commit.gpgsign') ?? '')) return undefined;
   const format = last('gpg.format') ?? 'openpgp';
   return {

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { mkdir, rm } from '../shell/files.ts';
-import { type GitAnswer, type GitRun, gitFolderOf } from '../shell/git.ts';
+import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../shell/git.ts';
+import { lastValue } from '../shell/git-settings.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { type CommitSettings, commitSettings } from './signing.ts';
 
@@ -202,8 +203,8 @@ export class TreeMerger {
   /** `git cherry-pick` obeys `pull.twohead`, and a strategy such as `ours` would discard the change. */
   async #strategyOptions(): Promise<readonly string[]> {
     if (this.#strategy === undefined) {
-      const { stdout } = await this.git(['config', '--get', 'pull.twohead'], { exitCodes: [1] });
-      this.#strategy = ['', 'ort'].includes(stdout.trim()) ? [] : ['--strategy=recursive'];
+      const strategy = lastValue(await gitSettings(this.#checkout.path), 'pull.twohead') ?? '';
+      this.#strategy = ['', 'ort'].includes(strategy.trim()) ? [] : ['--strategy=recursive'];
     }
     return this.#strategy;
   }

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
-import { gitFolderOf, runGit } from '../shell/git.ts';
+import { gitFolderOf, gitPathSetting, runGit } from '../shell/git.ts';
 import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
 import { directoryName } from './directory-names.ts';
 import { linkFilterKeys } from './filter-keys.ts';
@@ -331,10 +331,8 @@ async function finishMove(path: string): Promise<void> {
 
 /** Writes `excludeFile`: the user's global ignore patterns, which it replaces, and `DEPENDENCY_PATTERNS`. */
 export async function writeExcludes(place: RunPlace, record: string): Promise<void> {
-  const asked = ['config', '--type=path', '--get', 'core.excludesFile'];
-  const { stdout } = await gitAt(place, asked, { exitCodes: [1] });
   const { XDG_CONFIG_HOME: configuration = join(homedir(), '.config') } = process.env;
-  const file = stdout === '' ? join(configuration, 'git', 'ignore') : stdout.replace(/\n$/, '');
+  const file = (await gitPathSetting(place.repository, 'core.excludesfile')) ?? join(configuration, 'git', 'ignore');
   const own = await readFile(file, 'utf8').catch(ifMissing);
   await writeFile(
     excludeFile(record),

@@ -1,8 +1,8 @@
 /** Reads the files that all worktrees of a repository share. */
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ifCode, orElse } from '../../protocol/errors.ts';
+import { globalConfigFiles } from '../../shell/git-settings.ts';
 import { draftOf, hashOf, type Version } from './store.ts';
 
 export interface WatchedFile extends Version {
@@ -20,9 +20,7 @@ const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
 /** The global and the repository's configuration files, the one with the lowest precedence first. */
 export function configFiles(common: string): readonly string[] {
-  const { GIT_CONFIG_GLOBAL: named, XDG_CONFIG_HOME: xdg } = process.env;
-  const usual = [join(xdg || join(homedir(), '.config'), 'git', 'config'), join(homedir(), '.gitconfig')];
-  return [...(named ? [named] : usual), join(common, 'config'), join(common, 'config.worktree')].map(realPath);
+  return [...globalConfigFiles(), join(common, 'config'), join(common, 'config.worktree')].map(realPath);
 }
 
 export function realPath(path: string): string {
