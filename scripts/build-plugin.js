@@ -2,7 +2,7 @@
 // to any machine and needs only Node.
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { root } from './root.js';
+import { CODE_CACHE, root } from './root.js';
 import { INSTALLED_LIST, lockedPackages } from './setup/state.js';
 
 const PARTS = [
@@ -24,7 +24,8 @@ const PARTS = [
 
 const plugin = resolve(process.argv[2] ?? join(root, 'dist/plugin'));
 rmSync(plugin, { recursive: true, force: true });
-const copy = (from, to = from) => cpSync(join(root, from), join(plugin, to), { recursive: true });
+const filter = (path) => path !== join(root, CODE_CACHE);
+const copy = (from, to = from) => cpSync(join(root, from), join(plugin, to), { recursive: true, filter });
 for (const part of PARTS) copy(part);
 for (const name of ['package.json', 'package-lock.json']) copy(`plugin/${name}`, name);
 

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './root.js';
+import { CODE_CACHE, root } from './root.js';
 
 const INPUTS = ['src', 'scripts', 'package.json', 'tsconfig.json', 'node_modules/.package-lock.json'];
 const OUTPUTS = ['dist/bin', 'dist/board', 'dist/index.js', 'dist/index.d.ts', 'dist/LICENSES.txt'];
@@ -38,7 +38,7 @@ function hashOf(paths) {
 
 function filesIn(path) {
   const found = statSync(join(root, path), { throwIfNoEntry: false });
-  if (found === undefined) return [];
+  if (found === undefined || path === CODE_CACHE) return [];
   if (!found.isDirectory()) return [path];
   return readdirSync(join(root, path))
     .sort()

@@ -22,13 +22,13 @@ if (status !== 0) process.exit(status ?? 1);
 const scripts = await writeBundles(dist);
 await writeTypes(join(dist, 'types/index.d.ts'), join(dist, 'index.d.ts'));
 
-// Removed last, so that a command started during the build finds its files.
+// Removed last, so that a command started during the build finds its files. This includes the code cache.
 removeAllBut(join(dist, 'bin'), scripts);
 removeAllBut(dist, ['bin', 'board', 'plugin', 'types', 'index.js', 'index.d.ts', 'LICENSES.txt']);
 writeStamp(inputs);
 
 function removeAllBut(directory, kept) {
   for (const name of readdirSync(directory)) {
-    if (!kept.includes(name)) rmSync(join(directory, name), { recursive: true });
+    if (!kept.includes(name)) rmSync(join(directory, name), { recursive: true, force: true, maxRetries: 3 });
   }
 }

@@ -1,10 +1,23 @@
 // Bundles src/ with esbuild. The build of a checkout (build.js) and the setup of a plugin (setup.js) share it.
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { buildBoard } from './board.js';
-import { licences } from './licences.js';
+import { toChunk } from './chunk.js';
+import { licences, packageComment } from './licences.js';
 import { root } from './root.js';
+
+const OUTPUT_OPTIONS = {
+  platform: 'node',
+  target: 'node20.19',
+  // Identifiers are kept and lines are short, for stack traces.
+  minifyWhitespace: true,
+  minifySyntax: true,
+  lineLimit: 200,
+  legalComments: 'none',
+  logLevel: 'warning',
+};
+const BUILD_OPTIONS = { ...OUTPUT_OPTIONS, absWorkingDir: root, bundle: true, metafile: true, write: false };
 
 /**
  * Writes the command line, the library, the page of the board and the licences of inlined packages to `dist`.
@@ -12,12 +25,16 @@ import { root } from './root.js';
  */
 export async function writeBundles(dist) {
   const [bundles, board] = await Promise.all([bundleProgram(), buildBoard()]);
-  const scripts = Object.values(bundles).flatMap(({ outputFiles }) => outputFiles);
+  const scripts = [
+    // Node starts CommonJS sooner than an ES module.
+    { path: 'package.json', text: '{ "type": "commonjs" }\n' },
+    ...Object.values(bundles).flatMap(({ outputFiles }) => outputFiles),
+  ];
   const files = [
-    ['index.js', "export * from './bin/index.js';\n"],
-    ['LICENSES.txt', licences([bundles.hook.metafile, bundles.instance.metafile, board.metafile])],
+    ['index.js', "export * from './bin/index.mjs';\n"],
+    ['LICENSES.txt', licences([...Object.values(bundles), board].map(({ metafile }) => metafile))],
     ...[...board.files].map(([name, text]) => [`board/${name}`, text]),
-    ...scripts.map(({ path, contents }) => [`bin/${basename(path)}`, contents]),
+    ...scripts.map(({ path, text }) => [`bin/${basename(path)}`, text]),
   ];
   for (const [name, contents] of files) {
     mkdirSync(dirname(join(dist, name)), { recursive: true });
@@ -27,55 +44,87 @@ export async function writeBundles(dist) {
   return scripts.map(({ path }) => basename(path));
 }
 
-/** Returns esbuild's results by name, without writing them. `main` is last, because it marks a finished build. */
+/** Returns esbuild's results by name, without writing them. `mainStarter` is last, because it marks a finished build. */
 export async function bundleProgram() {
-  const [commands, hook, instance, sandbox, main] = await Promise.all([
-    bundle(
-      { commands: 'src/cli/entries/commands.ts', index: 'src/index.ts' },
-      { packages: 'external', plugins: [requireCommonJs(['commander', 'jsonc-parser', 'ws'])] },
+  const bundles = {
+    // The library is a guest in the user's process: it shares that process's packages, and does not touch V8's flags.
+    library: bundle(
+      { index: 'src/index.ts' },
+      {
+        packages: 'external',
+        outExtension: { '.js': '.mjs' },
+        banner: {
+          js: "import{createRequire as raftManagerRequires}from'node:module';const require=raftManagerRequires(import.meta.url);",
+        },
+        plugins: [requireCommonJs(['jsonc-parser', 'ws'])],
+      },
     ),
-    // Claude Code waits for a hook before every edit, and a swarm has many instances, so these two inline their packages.
-    bundle({ hook: 'src/cli/entries/hook.ts' }),
-    bundle({ instance: 'src/cli/entries/instance.ts' }),
-    // The sandbox runtime finds its helper programs beside its own files.
-    bundle({ sandbox: 'src/cli/entries/sandbox.ts' }, { packages: 'external' }),
-    bundle({ main: 'src/cli/main.ts' }, { packages: 'external', banner: {}, plugins: [separateEntries()] }),
-  ]);
-  return { commands, hook, instance, sandbox, main };
+    // Separate bundles have fewer chunks, and contain only the code that their entry can reach.
+    commands: bundleChunks({ commands: 'src/cli/entries/commands.ts' }),
+    hook: bundleChunks({ hook: 'src/cli/entries/hook.ts' }),
+    instance: bundleChunks({ instance: 'src/cli/entries/instance.ts' }),
+    launcher: bundleChunks({ launcher: 'src/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
+    dispatch: bundleChunks({ dispatch: 'src/cli/main.ts' }, [separateEntries()]),
+    sandboxStarter: bundleStarter({ file: 'sandbox.js', chunk: 'launcher.js' }),
+    mainStarter: bundleStarter({ file: 'main.js', chunk: 'dispatch.js' }),
+  };
+  return Object.fromEntries(
+    await Promise.all(Object.entries(bundles).map(async ([name, result]) => [name, await result])),
+  );
 }
 
-function bundle(entryPoints, options = {}) {
+/** Bundles an entry with its packages, as chunks for runtime/loader.js. */
+async function bundleChunks(entryPoints, plugins = []) {
+  const { metafile, outputFiles } = await bundle(entryPoints, { plugins });
+  const chunks = outputFiles.map(async ({ path, text }) => ({
+    path,
+    text: packageComment(metafile.outputs[`dist/bin/${basename(path)}`]) + (await toChunk(text, OUTPUT_OPTIONS)),
+  }));
+  return { metafile, outputFiles: await Promise.all(chunks) };
+}
+
+/** Makes a file that Node can start: the loader, and a call that runs `chunk`. */
+function bundleStarter({ file, chunk }) {
+  const contents = `#!/usr/bin/env node
+    import { runChunk } from './scripts/runtime/loader.js';
+    runChunk(__filename, './${chunk}');`;
+  return build({ ...BUILD_OPTIONS, stdin: { contents, resolveDir: root }, outfile: `dist/bin/${file}`, format: 'cjs' });
+}
+
+function bundle(entryPoints, options) {
   return build({
-    absWorkingDir: root,
+    ...BUILD_OPTIONS,
     entryPoints,
     // As deep as src/cli, because the code finds the agents and package.json two directories up.
     outdir: 'dist/bin',
-    bundle: true,
     // A dynamic import becomes a separate file, so a process loads only the code and the packages that it uses.
     splitting: true,
     chunkNames: '[name]-[hash]',
-    platform: 'node',
-    target: 'node20.19',
     format: 'esm',
     // Prefer ES modules: the CommonJS build of jsonc-parser loads its parts in a way that cannot be bundled.
     mainFields: ['module', 'main'],
-    // CommonJS packages are loaded with `require`, and call it themselves.
-    banner: {
-      js: "import{createRequire as raftManagerRequires}from'node:module';const require=raftManagerRequires(import.meta.url);",
-    },
-    // Identifiers are kept and lines are short, for stack traces.
-    minifyWhitespace: true,
-    minifySyntax: true,
-    lineLimit: 200,
-    legalComments: 'none',
-    logLevel: 'warning',
-    metafile: true,
-    write: false,
     ...options,
   });
 }
 
-/** Makes main.js import the other bundles instead of containing them. */
+/**
+ * Gives each file of the sandbox runtime the `import.meta.url` of its installed copy, beside which it finds its helper
+ * programs. package.json pins the version, so they match.
+ */
+function locateSandboxHelpers() {
+  return {
+    name: 'locate-sandbox-helpers',
+    setup({ onLoad }) {
+      const filter = /node_modules\/(@anthropic-ai\/sandbox-runtime\/dist\/.*\.js)$/;
+      onLoad({ filter }, ({ path }) => {
+        const url = `require('node:url').pathToFileURL($chunk.resolve('${filter.exec(path)[1]}')).href`;
+        return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
+      });
+    },
+  };
+}
+
+/** Makes src/cli/main.ts import the other bundles instead of containing them. */
 function separateEntries() {
   return {
     name: 'separate-entries',
@@ -90,7 +139,7 @@ function separateEntries() {
 
 /**
  * Loads these CommonJS packages from node_modules with `require`. For `import`, Node first scans their source for
- * exports, which triples their load time, and nearly every command loads them.
+ * exports, which triples their load time.
  */
 function requireCommonJs(names) {
   return {

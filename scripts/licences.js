@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.js';
 
-const HEADING = `The hook and instance bundles in bin/ and the page in board/ contain code from the packages below.
+const HEADING = `The bundles in bin/ and the page in board/ contain code from the packages below.
 All other dependencies are installed in node_modules, each with its own licence file.
 `;
 
@@ -11,6 +11,12 @@ All other dependencies are installed in node_modules, each with its own licence 
 export function licences(metafiles) {
   const directories = new Set(metafiles.flatMap(packagesIn));
   return [HEADING, ...[...directories].sort().map(notice)].join(`\n${'-'.repeat(80)}\n\n`);
+}
+
+/** The first line of a file that contains packages, given its entry in the outputs of a metafile; otherwise empty. */
+export function packageComment(output) {
+  const names = new Set(packagesIn(output).map((directory) => directory.split('node_modules/').at(-1)));
+  return names.size === 0 ? '' : `// Contains ${[...names].join(', ')}; see ../LICENSES.txt\n`;
 }
 
 function packagesIn({ inputs }) {

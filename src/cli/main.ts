@@ -1,4 +1,3 @@
-#!/usr/bin/env node
 import { instanceOptions } from './own-package.ts';
 
 /** Commands that keep running when their output is no longer read. */

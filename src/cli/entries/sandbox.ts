@@ -6,11 +6,15 @@ import { runLaunch } from '../../sandbox/launcher.ts';
 const stop = new AbortController();
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => stop.abort());
 
-try {
-  const launch = JSON.parse(process.env[LAUNCH_VARIABLE] ?? '') as Launch;
-  delete process.env[LAUNCH_VARIABLE];
-  process.exit(await runLaunch(launch, stop.signal));
-} catch (error) {
-  process.stderr.write(`cannot set up the sandbox: ${messageOf(error)}\n`);
-  process.exit(LAUNCH_FAILED);
+void launchCommand();
+
+async function launchCommand(): Promise<void> {
+  try {
+    const launch = JSON.parse(process.env[LAUNCH_VARIABLE] ?? '') as Launch;
+    delete process.env[LAUNCH_VARIABLE];
+    process.exit(await runLaunch(launch, stop.signal));
+  } catch (error) {
+    process.stderr.write(`cannot set up the sandbox: ${messageOf(error)}\n`);
+    process.exit(LAUNCH_FAILED);
+  }
 }

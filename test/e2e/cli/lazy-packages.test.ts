@@ -1,19 +1,14 @@
 import { expect, test } from 'vitest';
 import { ok, openProject } from '../../support/process/harness.ts';
 
-/** Preloaded into a command: appends the URL of every imported module and the path of every required one to a file. */
-const RECORDER = `import { appendFileSync } from 'node:fs';
-import { createRequire, register } from 'node:module';
-import { isMainThread } from 'node:worker_threads';
-const record = (text) => appendFileSync(new URL('loaded.txt', import.meta.url), text + '\\n');
-export function load(url, context, next) {
-  record(url);
-  return next(url, context);
-}
-if (isMainThread) {
-  register(import.meta.url);
-  process.on('exit', () => record(Object.keys(createRequire(import.meta.url).cache).join('\\n')));
-}`;
+/** Preloaded into a command: appends the first line of every chunk, which names its packages, to a file. */
+const RECORDER = `const vm = require('node:vm');
+vm.Script = class extends vm.Script {
+  constructor(text, options) {
+    super(text, options);
+    require('node:fs').appendFileSync(__dirname + '/loaded.txt', text.split('\\n', 1) + '\\n');
+  }
+};`;
 
 const RARELY_NEEDED = [
   '@anthropic-ai/sdk',
@@ -33,14 +28,14 @@ const RARELY_NEEDED = [
 test('a command loads only the packages that it uses', async () => {
   const project = openProject();
   await ok(project, ['up', '--agents', '1']);
-  project.env.NODE_OPTIONS = `--import ${project.write('recorder.mjs', RECORDER)}`;
+  project.env.NODE_OPTIONS = `--require ${project.write('recorder.cjs', RECORDER)}`;
   const packagesOf = async (...args: readonly string[]): Promise<readonly string[]> => {
     project.write('loaded.txt', '');
     await project.run(args);
-    const names = project.read('loaded.txt').matchAll(/node_modules\/((?:@[^/]+\/)?[^/]+)/g);
-    return [...new Set([...names].map(([, name = '']) => name))];
+    const lists = project.read('loaded.txt').matchAll(/^\/\/ Contains (.*);/gm);
+    return [...new Set([...lists].flatMap(([, names = '']) => names.split(', ')))];
   };
-  expect(await packagesOf('hook')).toEqual([]);
+  expect((await packagesOf('hook')).filter((name) => RARELY_NEEDED.includes(name))).toEqual([]);
   expect(await packagesOf('--help')).toEqual(['commander']);
   for (const command of [['status'], ['task', 'list']]) {
     const loaded = await packagesOf(...command);

@@ -18,19 +18,21 @@ async function expectWorkingPackage(project: Project): Promise<void> {
   const executable = join(project.folder, 'node_modules/.bin/raft-manager');
   const installed = join(project.folder, 'node_modules/raft-manager');
   const run = (...args: readonly string[]) => outputOf(project, [executable, ...args]);
+  expect(existsSync(join(installed, 'dist/bin/cache'))).toBe(false);
   expect(await run('--version')).toBe(`${version}\n`);
+  expect(existsSync(join(installed, 'dist/bin/cache'))).toBe(true);
   expect(await run('--help')).toContain('Usage: raft-manager');
   await run('agents', 'lint', join(installed, 'agents'));
 
   project.write('library.mjs', 'import { createSwarm } from "raft-manager"; console.log(typeof createSwarm);');
   expect(await outputOf(project, [process.execPath, 'library.mjs'])).toBe('function\n');
   expect(existsSync(join(installed, 'dist/index.d.ts'))).toBe(true);
-  // Node checks the imports of every lazily loaded file, which no single command reaches.
+  // Node checks the imports of every lazily loaded file of the library, which no single call reaches.
   project.write(
     'chunks.mjs',
     `import { readdirSync } from 'node:fs';
      const bin = '${installed}/dist/bin/';
-     for (const name of readdirSync(bin)) if (!['main.js', 'sandbox.js'].includes(name)) await import(bin + name);`,
+     for (const name of readdirSync(bin)) if (name.endsWith('.mjs')) await import(bin + name);`,
   );
   await outputOf(project, [process.execPath, 'chunks.mjs']);
 

@@ -9,12 +9,13 @@ import { openIsolatedProject, serve } from './installation.ts';
 
 /** The real launcher, setup and npm, with a one-line program and a registry on loopback that the test controls. */
 
-const PROGRAM = "import word from 'tiny'; console.log(word, process.argv[2]);";
+const PROGRAM = "console.log(require('tiny'), process.argv[2]);";
 const BUILD = `import 'tiny';
 import { mkdirSync, writeFileSync } from 'node:fs';
 export function writeBundles(dist) {
   for (const name of ['bin', 'board']) mkdirSync(dist + '/' + name, { recursive: true });
   for (const name of ['index.js', 'LICENSES.txt']) writeFileSync(dist + '/' + name, '');
+  writeFileSync(dist + '/bin/package.json', '{ "type": "commonjs" }');
   writeFileSync(dist + '/bin/main.js', ${JSON.stringify(PROGRAM)});
 }`;
 const NOBODY = 65_534;

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import type { Metafile } from 'esbuild';
 import { describe, expect, test } from 'vitest';
@@ -38,16 +39,22 @@ describe('the bundles', async () => {
     return [...new Set(paths.map((path) => packageOf(path.split('node_modules/').at(-1) ?? '')))];
   };
 
-  test('inline packages only into the hook and the instance', () => {
-    expect(Object.keys(bundles).filter((name) => inlinedIn(name).length > 0)).toEqual(['hook', 'instance']);
+  const externalIn = (name: string): readonly string[] =>
+    Object.values(bundles[name]?.metafile.outputs ?? {})
+      .flatMap(({ imports }) => imports)
+      .filter(({ external, path }) => external && !isBuiltin(path) && !path.startsWith('./'))
+      .map(({ path }) => packageOf(path));
+
+  test('of the library inline nothing, and load only dependencies', () => {
+    expect(inlinedIn('library')).toEqual([]);
+    expect(Object.keys(manifest.dependencies)).toEqual(expect.arrayContaining([...externalIn('library')]));
   });
 
-  test('load only dependencies from node_modules', () => {
-    const imports = Object.values(bundles.commands?.metafile.outputs ?? {}).flatMap((output) => output.imports);
-    const packages = imports.filter(({ external, path }) => external && !path.startsWith('node:'));
-    expect(Object.keys(manifest.dependencies)).toEqual(
-      expect.arrayContaining(packages.map(({ path }) => packageOf(path))),
-    );
+  test('of the program inline everything but the optional native code of ws', () => {
+    const external = Object.keys(bundles)
+      .filter((name) => name !== 'library')
+      .flatMap(externalIn);
+    expect(new Set(external)).toEqual(new Set(['bufferutil', 'utf-8-validate']));
   });
 
   test('import no inlined CommonJS package dynamically, because it would have only a default export', () => {
@@ -62,7 +69,7 @@ describe('the bundles', async () => {
 
   test('are accompanied by the licence of every inlined package', () => {
     const listed = [...read('dist/LICENSES.txt').matchAll(/^-{80}\n\n(\S+) \d/gm)].map(([, name]) => name);
-    const inlined = [...inlinedIn('hook'), ...inlinedIn('instance'), 'preact', '@preact/signals'];
+    const inlined = [...Object.keys(bundles).flatMap(inlinedIn), 'preact', '@preact/signals'];
     expect(inlined).toContain('ws');
     expect(listed).toEqual(expect.arrayContaining(inlined));
   });

@@ -1,0 +1,46 @@
+// Loads the chunks of the program. Node's own loaders accept no code cache before Node 22, and take longer for each file.
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { CodeCache } from './code-cache.js';
+
+/**
+ * Runs a chunk, which `scripts/chunk.js` has made, and returns its exports.
+ *
+ * @param {string} starter the path of the calling file; the chunks are beside it
+ * @param {string} entry such as `./dispatch.js`
+ * @throws Error if a chunk cannot be read, and what a chunk throws
+ */
+export function runChunk(starter, entry) {
+  const directory = join(starter, '..');
+  const url = pathToFileURL(starter).href;
+  const requireExternal = createRequire(starter);
+  const cache = new CodeCache(directory);
+  const loaded = new Map();
+
+  function load(name) {
+    if (!loaded.has(name)) loaded.set(name, name.startsWith('./') ? evaluate(name.slice(2)) : requireExternal(name));
+    return loaded.get(name);
+  }
+
+  // esbuild guarantees that chunks have no cycle of static imports.
+  function evaluate(name) {
+    const chunk = { exports: {}, resolve: requireExternal.resolve, url };
+    cache.compile(name, readChunk(`${directory}/${name}`)).runInThisContext()(chunk, chunk, load);
+    return chunk.exports;
+  }
+
+  return load(entry);
+}
+
+function readChunk(path) {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    // Without the code ENOENT, which the importer could mistake for a missing file of its own.
+    throw new Error(`cannot read ${path} (${cause.code}); restart raft-manager if it was updated, or reinstall it`, {
+      cause,
+    });
+  }
+}
