@@ -35,7 +35,7 @@ async function checkIsolation(
     const key = JSON.stringify([setup, verify, env.PATH]);
     if ((setup ?? verify) === undefined || checked.has(key)) continue;
     checked.add(key);
-    checkouts ??= await checkoutsOf(repository);
+    checkouts ??= checkoutsOf(repository);
     const commands = { setup, verify, environment: { ...environment, ...env } };
     const problem = await whyNotIsolated(commands, checkouts);
     if (problem !== undefined) throw new SwarmError('BAD_INPUT', `task ${id} ${problem}`);

@@ -1,7 +1,7 @@
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
 import { shellWord } from '../shell/processes.ts';
-import { listCheckouts } from './checkouts.ts';
+import { checkoutsOn } from './checkouts.ts';
 import { lockError, transientError } from './infrastructure.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { uncommittedFiles } from './marks.ts';
@@ -153,7 +153,7 @@ async function changedAmong(
 
 /** The directory in which a branch is checked out. */
 async function checkoutOf(place: Repository, branch: string): Promise<string | undefined> {
-  return (await listCheckouts(place)).find((checkout) => checkout.branch === branch)?.path;
+  return (await checkoutsOn(place, branch))[0];
 }
 
 /** Moves `result` to `base` where that has all of its work, so that later tasks do not begin with outdated files. */

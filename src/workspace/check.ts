@@ -41,30 +41,42 @@ export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'>
  */
 export async function checkRepository(cwd: string, options: CheckOptions = {}): Promise<CheckedRepository> {
   if (options.worktrees !== undefined) checkOutsideCheckouts(await findRepository(cwd), resolve(options.worktrees));
-  const checked = await checkWorktrees(cwd, options);
-  const { base, repository } = checked;
+  const { base, repository } = await checkGit(cwd, options.base);
+  const place = { repository, root: checkRoot(repository, options) };
+  await checkSpace(place, base, options.count);
   // First, because a broken filter also fails `git status`.
   const onFilters = await checkFilters(repository, base);
   const hasCheckout = options.base === undefined && !isGitFolder(repository);
   const onCheckout = hasCheckout ? await notesOnCheckout(repository, excluding(repository, cwd, options.taskFile)) : [];
-  return { ...checked, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
+  return { ...place, base, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
 
-/** As `checkRepository` for a run that has started: no notes or check of filters, and `worktrees` is as in `usableRoot`. */
-export async function checkWorktrees(cwd: string, options: CheckOptions): Promise<Omit<CheckedRepository, 'notes'>> {
+/**
+ * As `checkRepository` for a task of a run that has started: no notes or check of filters, and `worktrees` is as in
+ * `usableRoot`. Git, the repository and the base are checked once per process.
+ */
+export async function checkWorktrees(
+  cwd: string,
+  options: CheckOptions & { readonly base: string },
+): Promise<Pick<RunPlace, 'repository' | 'root'>> {
+  const { base } = options;
+  const about = { repository: cwd, question: 'repository', commits: [base] };
+  const repository = await factAbout(about, async () => (await checkGit(cwd, base)).repository);
+  const place = { repository, root: checkRoot(repository, options) };
+  await checkSpace(place, base, options.count);
+  return place;
+}
+
+async function checkGit(
+  cwd: string,
+  baseName: string | undefined,
+): Promise<Pick<CheckedRepository, 'base' | 'repository'>> {
   checkVersion((await runGit(['--version'], { cwd })).stdout);
   const repository = await findRepository(cwd);
-  const base = await baseCommit(repository, options.base);
-  const root = checkRoot(repository, options);
-  const [raft] = await Promise.all([
-    commitOf({ repository }, 'refs/heads/raft'),
-    checkSpace({ repository, root }, base, options.count ?? 1),
-  ]);
-  if (raft !== undefined) {
-    const remedy = 'Rename it: git branch -m raft NEW-NAME';
-    throw new SwarmError('BAD_INPUT', `branch "raft" conflicts with the raft/… branches that runs create. ${remedy}`);
-  }
-  return { repository, root, base };
+  const base = await baseCommit(repository, baseName);
+  if ((await commitOf({ repository }, 'refs/heads/raft')) === undefined) return { base, repository };
+  const remedy = 'Rename it: git branch -m raft NEW-NAME';
+  throw new SwarmError('BAD_INPUT', `branch "raft" conflicts with the raft/… branches that runs create. ${remedy}`);
 }
 
 /** The repository around `cwd`, and the directory of its worktrees. @throws SwarmError BAD_INPUT */
@@ -143,7 +155,7 @@ function existingPart(path: string): string {
 }
 
 /** Packages that `setup` installs come on top, and are not known. */
-async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count: number): Promise<void> {
+async function checkSpace(place: Pick<RunPlace, 'repository' | 'root'>, base: string, count = 1): Promise<void> {
   const about = { repository: place.repository, question: 'size', commits: [base] };
   const size = Number(await factAbout(about, async () => String(await sizeOf(place, base))));
   const needed = count * size + DISK_RESERVE_BYTES;

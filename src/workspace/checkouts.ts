@@ -1,20 +1,34 @@
 /** The working trees of a repository. */
-import { gitAt, type RunPlace } from './place.ts';
+import { readdirSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { ifMissing, orElse } from '../protocol/errors.ts';
+import { readIfPresent } from './git-hooks.ts';
+import { gitAt, gitFolder, type RunPlace } from './place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
-interface ListedCheckout {
+interface Checkout {
   /** It may have been deleted. For a bare repository and the main checkout of a submodule, this is the git directory. */
   readonly path: string;
-  /** Undefined for a detached HEAD. */
-  readonly branch: string | undefined;
+  /** The directory of its HEAD and index. */
+  readonly gitDir: string;
 }
 
-/** What `git worktree list` prints, the main checkout first. */
-export async function listCheckouts(place: Repository): Promise<readonly ListedCheckout[]> {
-  const { stdout } = await gitAt(place, ['worktree', 'list', '--porcelain']);
-  return stdout.split('\n\n').flatMap((entry) => {
-    const path = /^worktree (.+)$/m.exec(entry)?.[1];
-    return path === undefined ? [] : [{ path, branch: /^branch refs\/heads\/(.+)$/m.exec(entry)?.[1] }];
+/** Those that `git worktree list` would print, the main checkout first. See gitrepository-layout(5). */
+export function listCheckouts({ repository }: Repository): readonly Checkout[] {
+  const shared = gitFolder(repository);
+  const topOf = (gitPath: string): string => (basename(gitPath) === '.git' ? dirname(gitPath) : gitPath);
+  const linked = (orElse(() => readdirSync(join(shared, 'worktrees')), ifMissing) ?? []).flatMap((id) => {
+    const gitDir = join(shared, 'worktrees', id);
+    const gitFile = readIfPresent(join(gitDir, 'gitdir')).trimEnd();
+    return gitFile === '' ? [] : [{ path: topOf(resolve(gitDir, gitFile)), gitDir }];
   });
+  return [{ path: topOf(shared), gitDir: shared }, ...linked];
+}
+
+/** The paths of the checkouts that are on this branch. Asks git, because HEAD need not be a file. */
+export async function checkoutsOn(place: Repository, branch: string): Promise<readonly string[]> {
+  const { stdout } = await gitAt(place, ['worktree', 'list', '--porcelain']);
+  const entries = stdout.split('\n\n').filter((entry) => entry.split('\n').includes(`branch refs/heads/${branch}`));
+  return entries.flatMap((entry) => /^worktree (.+)$/m.exec(entry)?.[1] ?? []);
 }

@@ -20,6 +20,7 @@ import {
 import type { Confinement } from './confinement.ts';
 import { writeConflicts } from './conflict-record.ts';
 import { gitWithHooks, hasPreCommitHook } from './git-hooks.ts';
+import { Objects } from './held/objects.ts';
 import { refuseNestedWork } from './nested-repositories.ts';
 import { type Commit, ownCommits, readCommits, rewriteCommits, signingOption, UTF8_MESSAGES } from './own-commits.ts';
 import { gitIn, resultBranch, type Worktree } from './place.ts';
@@ -104,12 +105,8 @@ async function commitStaged(
   if (!staged.needsCommit && tip === state.commit && state.pending === undefined) return { commit: tip };
 
   const start = await ownStart(worktree, tip);
-  const known = [`^${start}`, `^${headOf(worktree)}`];
-  const [settings, all, own] = await Promise.all([
-    commitSettings(worktree),
-    readCommits(worktree, [tip, `^${start}`]),
-    ownCommits(worktree, [tip, ...known]),
-  ]);
+  const known = earlierWork(worktree, start);
+  const [settings, { all, own }] = await Promise.all([commitSettings(worktree), commitsSince(worktree, start, tip)]);
   const earlier = all.findLast((one) => isFinal(one.message, trailer));
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
@@ -195,18 +192,33 @@ async function stageAll(
   return { needsCommit: (await changesSince(worktree, 'HEAD')).length > 0 };
 }
 
-function headOf({ place }: Worktree): string {
-  return place.head ?? `refs/heads/${resultBranch(place.run)}`;
+/** The revisions that exclude the commits from before the task and those of the result. */
+function earlierWork({ place }: Worktree, start: string): readonly string[] {
+  const head = place.head ?? `refs/heads/${resultBranch(place.run)}`;
+  return [`^${start}`, `^${head}`];
+}
+
+/** `own`: see `ownCommits`. */
+async function commitsSince(
+  worktree: TaskWorktree,
+  start: string,
+  tip: string,
+): Promise<Record<'all' | 'own', readonly Commit[]>> {
+  if (tip === start) return { all: [], own: [] };
+  const [all, own] = await Promise.all([
+    readCommits(worktree, [tip, `^${start}`]),
+    ownCommits(worktree, [tip, ...earlierWork(worktree, start)]),
+  ]);
+  return { all, own };
 }
 
 /** True if the task has changed files, or has resolved the conflicts with a base that the head lacks. */
 async function hasWork(worktree: TaskWorktree, commit: string): Promise<boolean> {
   const start = await ownStart(worktree, commit);
   if (start === commit) return false;
-  const { exitCode } = await gitIn(worktree, ['diff-tree', '--quiet', start, commit], { exitCodes: [1] });
-  if (exitCode !== 0) return true;
+  if ((await new Objects(worktree.place, undefined).changes(start, commit)).length > 0) return true;
   // A base that merges without conflicts is part of the start.
-  const known = [`^${start}`, `^${headOf(worktree)}`];
+  const known = earlierWork(worktree, start);
   const merged = (await readCommits(worktree, ['--merges', commit, ...known])).flatMap(({ parents }) =>
     parents.slice(1),
   );
@@ -301,9 +313,9 @@ interface Finish {
 /** Signs and cleans the agent's commits, and restores a trailer that a hook has removed. Returns the tip. */
 async function finishCommits(worktree: TaskWorktree, finish: Finish): Promise<string> {
   const { known, replaced, settings, signal, task, trailer } = finish;
-  const id = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
-  const commits = await ownCommits(worktree, [id, ...known]);
+  const commits = await ownCommits(worktree, ['HEAD', ...known]);
   const tip = commits.at(-1);
+  const id = tip?.id ?? (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
   // Another machine has no record of the commit, whose id a user may have approved.
   if (replaced !== undefined && tip !== undefined && isSame(replaced, tip)) {
     await gitIn(worktree, ['update-ref', `refs/heads/${worktree.branch}`, replaced.id, id], { signal });
@@ -325,6 +337,5 @@ function isSame(before: Commit, after: Commit): boolean {
 /** Paths that the work up to `commit` has changed, relative to the repository. A moved file has both names. */
 export async function changedPaths(worktree: Worktree, commit: string): Promise<readonly string[]> {
   const start = await ownStart(worktree, commit);
-  const asked = ['diff-tree', '-r', '-z', '--name-only', '--no-renames', start, commit];
-  return (await gitIn(worktree, asked)).stdout.split('\0').filter((path) => path !== '');
+  return (await new Objects(worktree.place, undefined).changes(start, commit)).map(({ path }) => path);
 }

@@ -2,9 +2,16 @@
 import { BoundedMap } from '../tasks/state.ts';
 
 const MAX_FACTS = 1_000;
+/** With `MAX_FACTS`, this limits the memory. A longer fact is computed each time. */
+const MAX_FACT_CHARS = 16_384;
 const COMMIT_ID = /^[0-9a-f]{40}(?:[0-9a-f]{24})?$/;
 
 const facts = new BoundedMap<string>(MAX_FACTS);
+
+/** True if both are the same full id. Equal names of refs do not count, because such a ref may be missing. */
+export function isSameCommit(one: string, other: string): boolean {
+  return one === other && COMMIT_ID.test(one);
+}
 
 /** The result of `compute`, which must depend only on the question and the commits. Names of refs are never cached. */
 export async function factAbout(
@@ -18,6 +25,6 @@ export async function factAbout(
   if (!commits.every((commit) => COMMIT_ID.test(commit))) return compute();
   const key = [repository, question, ...commits].join('\0');
   const fact = facts.get(key) ?? (await compute());
-  facts.set(key, fact);
+  if (fact.length <= MAX_FACT_CHARS) facts.set(key, fact);
   return fact;
 }

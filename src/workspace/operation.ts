@@ -1,12 +1,10 @@
 /** Finds a git operation of the user that has stopped half-way. No git command reports these for other worktrees. */
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { ifMissing } from '../protocol/errors.ts';
+import { join } from 'node:path';
 import { gitFolderOf } from '../shell/git.ts';
-import { listCheckouts } from './checkouts.ts';
+import { checkoutsOn, listCheckouts } from './checkouts.ts';
 import { readIfPresent } from './git-hooks.ts';
-import { gitFolder, type RunPlace } from './place.ts';
+import type { RunPlace } from './place.ts';
 
 /** These operations detach HEAD, and name in a file the branches that they will set or return to. */
 const DETACHING = [
@@ -33,22 +31,23 @@ export async function operationOn(place: Pick<RunPlace, 'repository'>, name: str
   const branch = name.replace(/^refs\/heads\//, '');
   const describe = (command: string, checkout: string): string =>
     `git ${command} is in progress on ${branch} in ${checkout}`;
-  const checkouts = await listCheckouts(place);
-  const shared = gitFolder(place.repository);
-  const linked = (await readdir(join(shared, 'worktrees')).catch(ifMissing)) ?? [];
-  for (const directory of [shared, ...linked.map((id) => join(shared, 'worktrees', id))]) {
+  const checkouts = listCheckouts(place);
+  for (const { gitDir, path } of checkouts) {
     const namesBranch = (file: string): boolean =>
-      readIfPresent(join(directory, file))
+      readIfPresent(join(gitDir, file))
         .split('\n')
         .some((line) => line === branch || line === `refs/heads/${branch}`);
     const [, command] = DETACHING.find(([file]) => namesBranch(file)) ?? [];
-    if (command === undefined) continue;
-    if (directory === shared) return describe(command, checkouts[0]?.path ?? shared);
-    return describe(command, dirname(resolve(directory, readIfPresent(join(directory, 'gitdir')).trim())));
+    if (command !== undefined) return describe(command, path);
   }
-  for (const { path } of checkouts.filter((checkout) => checkout.branch === branch)) {
-    const [, command] = ON_HEAD.find(([file]) => existsSync(join(gitFolderOf(path) ?? path, file))) ?? [];
+  if (checkouts.every(({ gitDir }) => commandOnHead(gitDir) === undefined)) return undefined;
+  for (const path of await checkoutsOn(place, branch)) {
+    const command = commandOnHead(gitFolderOf(path) ?? path);
     if (command !== undefined) return describe(command, path);
   }
   return undefined;
+}
+
+function commandOnHead(gitDir: string): string | undefined {
+  return ON_HEAD.find(([file]) => existsSync(join(gitDir, file)))?.[1];
 }

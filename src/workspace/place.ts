@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
 import { gitRestrictions } from '../shell/git-environment.ts';
-import { factAbout } from './known-facts.ts';
+import { factAbout, isSameCommit } from './known-facts.ts';
 import { withoutGitWrapper } from './shared-state/git-wrapper.ts';
 
 /** Where the worktrees and branches of one run are. */
@@ -148,6 +148,7 @@ export async function isMergedInto(
   commit: string,
   other: string,
 ): Promise<boolean> {
+  if (isSameCommit(commit, other)) return true;
   return (await gitAt(place, ['merge-base', '--is-ancestor', commit, other], { exitCodes: [1] })).exitCode === 0;
 }
 

@@ -65,9 +65,12 @@ async function moveWorktree(
 }
 
 async function reset(folder: Folder, commit: string): Promise<boolean> {
+  const tryReset = async (): Promise<boolean> =>
+    (await gitIn(folder, ['reset', '--quiet', '--keep', commit], { exitCodes: [1, 128] })).exitCode === 0;
+  if (await tryReset()) return true;
   // `reset --keep` takes a file with a new timestamp for modified.
   await gitIn(folder, ['update-index', '-q', '--refresh'], { exitCodes: [1, 128] });
-  return (await gitIn(folder, ['reset', '--quiet', '--keep', commit], { exitCodes: [1, 128] })).exitCode === 0;
+  return tryReset();
 }
 
 /** True if something exists where the move adds a file. `git reset --keep` would overwrite it if it is ignored. */

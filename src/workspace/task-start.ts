@@ -1,6 +1,6 @@
 /** Finds the commit that separates a task's own change from the work that it builds on. */
 import { basename } from 'node:path';
-import { factAbout } from './known-facts.ts';
+import { factAbout, isSameCommit } from './known-facts.ts';
 import { gitAt, idOf, type RunPlace, resultTip, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 
@@ -52,6 +52,7 @@ export async function findStart(place: RunPlace, work: TaskCommit): Promise<stri
 }
 
 async function mergeBase(place: RunPlace, commits: readonly [string, string]): Promise<string> {
+  if (isSameCommit(...commits)) return commits[0];
   const compute = async (): Promise<string> => (await gitAt(place, ['merge-base', ...commits])).stdout.trim();
   return factAbout({ repository: place.repository, question: 'merge-base', commits }, compute);
 }

@@ -1,10 +1,11 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { ifMissing, SwarmError } from '../protocol/errors.ts';
 import { isWithin, rename, rm, rmdir, writeFile } from '../shell/files.ts';
 import { gitFolderOf, gitPathSetting, runGit } from '../shell/git.ts';
+import { listCheckouts } from './checkouts.ts';
 import { DEPENDENCY_PATTERNS } from './dependency-folders.ts';
 import { directoryName } from './directory-names.ts';
 import { linkFilterKeys } from './filter-keys.ts';
@@ -248,7 +249,11 @@ async function addWorktree(
   }: { readonly path: string; readonly start: string | undefined } & Pick<Target, 'branch' | 'signal'>,
 ): Promise<void> {
   // Git keeps the entry of a deleted directory. Not `prune`, which forgets those of disks that are not mounted, too.
-  await gitAt(place, ['worktree', 'remove', '--force', path], { exitCodes: [128], signal });
+  // Only names are compared, because git also recognizes a path through links and in another case.
+  const name = basename(path).toLowerCase();
+  if (listCheckouts(place).some((checkout) => basename(checkout.path).toLowerCase() === name)) {
+    await gitAt(place, ['worktree', 'remove', '--force', path], { exitCodes: [128], signal });
+  }
   const create = branch === undefined ? ['--detach'] : ['--no-track', '-b', branch];
   const target = start === undefined && branch !== undefined ? [path, branch] : [...create, path, start ?? 'HEAD'];
   await gitAt(place, ['worktree', 'add', '--no-checkout', ...target], { signal });

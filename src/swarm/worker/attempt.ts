@@ -278,7 +278,8 @@ class AttemptRun {
   async #work(): Promise<AttemptOutcome | 'over'> {
     const begun = performance.now();
     try {
-      const execution = this.#execution(this.#worktree && (await recentSubjects(this.#worktree)));
+      const hasPrompt = this.#attempt.record.spec.prompt !== undefined;
+      const execution = this.#execution(hasPrompt && this.#worktree ? await recentSubjects(this.#worktree) : []);
       const agent = new AgentRounds(this.#executor, execution, {
         inbox: this.#inbox,
         isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,

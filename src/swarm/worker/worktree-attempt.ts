@@ -106,7 +106,7 @@ export class WorktreeAttempt {
     const output = last?.output ?? '';
     const blank = { outcome: 'completed', exitCode: 0, reason: undefined, output, durationMs: 0 } as const;
     const unchanged = { ...blank, ...present({ denied: last?.denied, result: last?.result }) };
-    const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
+    const tip = await this.#earlierTip();
     // An attempt below log level 6 can end between its merge and its record.
     if (tip !== undefined && !worktree.isNew && (await hasMergeOf(worktree.place, { commit: tip, taskId }))) {
       return this.#untilMerged(unchanged, await this.#delivery.recover(tip, unchanged));
@@ -149,6 +149,13 @@ export class WorktreeAttempt {
       output: failure.output,
       durationMs: performance.now() - startedAt,
     };
+  }
+
+  /** The tip of the task's branch, if an earlier attempt may have left a commit that this one can deliver. */
+  async #earlierTip(): Promise<string | undefined> {
+    const { task, worktree } = this.#options;
+    if (worktree.isNew && task.approvedCommit === undefined && task.pendingReview === undefined) return undefined;
+    return commitOf(worktree.place, `refs/heads/${worktree.branch}`);
   }
 
   /** Whether the worktree may have partial work, which an earlier approval or review does not cover. */

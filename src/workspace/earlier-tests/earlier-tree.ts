@@ -1,6 +1,7 @@
 /** Builds the tree that has a task's source and the tests from before the task. */
 import { posix } from 'node:path';
 import { baselineOf } from '../baseline.ts';
+import { Objects } from '../held/objects.ts';
 import { gitIn, type Worktree } from '../place.ts';
 import { readRecord } from '../record.ts';
 import { editTree, isFile, modeOf, objectOf, type Version } from '../versions.ts';
@@ -34,6 +35,11 @@ export async function findTestEdits(
 ): Promise<TestEdits | undefined> {
   const hasBase = (await readRecord(worktree.record))?.base !== undefined;
   const baseline = hasBase ? await baselineOf(worktree, commit) : start;
+  // Earlier checks have read this list. Finding renames takes another process.
+  const earlierFiles = (await new Objects(worktree.place, undefined).changes(baseline, commit)).flatMap(
+    ({ before }) => before,
+  );
+  if (!earlierFiles.some(({ path }) => isTestFile(path) || path.endsWith('.rs'))) return undefined;
   const changes = await listChanges(worktree, baseline, commit);
   const files = changes.filter(isEditedTest).map(({ from }) => from);
   const sources = new Map<string, { readonly mode: string; readonly text: string }>();

@@ -1,5 +1,6 @@
 /** Reads trees and blobs in bulk, as git stores them: no filter or diff driver runs. */
 import { randomUUID } from 'node:crypto';
+import { factAbout } from '../known-facts.ts';
 import { gitAt, type RunPlace } from '../place.ts';
 import { withoutNul } from './user-secrets.ts';
 
@@ -37,7 +38,8 @@ export class Objects {
   }
 
   async changes(from: string, to: string): Promise<readonly Change[]> {
-    return parseRaw(await this.#git(['diff-tree', ...RAW, from, to])).get('') ?? [];
+    const about = { repository: this.#place.repository, question: 'changes', commits: [from, to] };
+    return parseRaw(await factAbout(about, () => this.#git(['diff-tree', ...RAW, from, to]))).get('') ?? [];
   }
 
   /** What each commit adds to all of its parents. */

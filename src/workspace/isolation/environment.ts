@@ -79,7 +79,7 @@ async function isolate(
   command: Command,
   { layer, role }: { readonly layer: string | undefined; readonly role: Role },
 ): Promise<Variables> {
-  const redirection = await redirectionTo(worktree);
+  const redirection = redirectionTo(worktree);
   const redirect = (entry: string): string =>
     isGitWrapper(worktree, entry) ? entry : (counterpartOf(redirection, entry) ?? entry);
   const environment = { ...command.environment };

@@ -19,8 +19,8 @@ export interface Redirection {
  * The user's checkouts and the worktrees of runs, each before those that contain it. A home directory under version
  * control is left out, because the user's tools are installed in it.
  */
-export async function checkoutsOf(repository: string): Promise<readonly string[]> {
-  const listed = (await listCheckouts({ repository })).map(({ path }) => path);
+export function checkoutsOf(repository: string): readonly string[] {
+  const listed = listCheckouts({ repository }).map(({ path }) => path);
   const home = canonical(homedir());
   return unique([repository, ...listed].map(canonical))
     .filter((path) => gitFolderOf(path) !== undefined && !isWithin(path, home))
@@ -29,11 +29,11 @@ export async function checkoutsOf(repository: string): Promise<readonly string[]
 
 const redirections = new WeakMap<Worktree, Redirection>();
 
-/** Asks git once for each time that the worktree is opened. */
-export async function redirectionTo(worktree: Worktree): Promise<Redirection> {
+/** Lists the checkouts once for each time that the worktree is opened. */
+export function redirectionTo(worktree: Worktree): Redirection {
   const redirection = redirections.get(worktree) ?? {
     top: canonical(worktree.path),
-    checkouts: await checkoutsOf(worktree.place.repository),
+    checkouts: checkoutsOf(worktree.place.repository),
   };
   redirections.set(worktree, redirection);
   return redirection;

@@ -75,7 +75,7 @@ async function createLayer(worktree: Worktree, layer: string, request: LayerRequ
   const { stdout: files } = await gitIn(worktree, ['ls-files', '-z', '--', '*.py', '*pyproject.toml']);
   if (files === '' && prefixOf(python) === undefined) return;
   const isPackage = /(?:^|[/\0])(?:setup\.py|pyproject\.toml)\0/.test(files);
-  const argument = { ...(await redirectionTo(worktree)), directory: dirname(python), isPackage, layer };
+  const argument = { ...redirectionTo(worktree), directory: dirname(python), isPackage, layer };
   // A shim reads the settings of its working directory, which must not be an agent's.
   const { repository } = worktree.place;
   const userDirectory = join(repository, relative(worktree.path, cwd));

@@ -30,7 +30,7 @@ export const COPY_OPTIONS = {
  * @param since - in milliseconds of the epoch. Older symbolic links may be an agent's work, and stay.
  */
 export async function unshareFiles(worktree: Worktree, since = 0): Promise<void> {
-  const redirection = await redirectionTo(worktree);
+  const redirection = redirectionTo(worktree);
   const inodes = new Map<bigint, { readonly links: bigint; readonly paths: string[] }>();
   const visit = async (path: string, entry: Dirent): Promise<void> => {
     if (entry.isSymbolicLink()) await unshareLink(worktree, path, since).catch(ifUnavailable);
@@ -63,7 +63,7 @@ async function replaceWithCopy(path: string): Promise<void> {
 }
 
 async function unshareLink(worktree: Worktree, link: string, since: number): Promise<void> {
-  const redirection = await redirectionTo(worktree);
+  const redirection = redirectionTo(worktree);
   const { top } = redirection;
   const counterpart = counterpartOf(redirection, link);
   if (counterpart === undefined || lstatSync(link).ctimeMs < since) return;
