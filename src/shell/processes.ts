@@ -1,8 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdirSync, readFile, readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { ifCode, ifMissing, invariant, isCode, orElse } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { spawnSync } from './spawn.ts';
@@ -183,10 +184,13 @@ export async function variablesOf(pid: number): Promise<Readonly<Record<string, 
   return Object.fromEntries(entries.map((entry) => entry.split(/=(.*)/s, 2)));
 }
 
+/** Half the cost of `readFile` in `node:fs/promises`, which counts for the files of all processes. */
+const readSmallFile = promisify(readFile);
+
 /** Empty for a process that has ended, or belongs to another user. */
 async function readEnvironment(pid: string): Promise<string> {
   try {
-    return await readFile(`/proc/${pid}/environ`, 'latin1');
+    return await readSmallFile(`/proc/${pid}/environ`, 'latin1');
   } catch (error) {
     if (isCode(error, 'ENOENT', 'ESRCH', 'EACCES', 'EPERM')) return '';
     throw error;
