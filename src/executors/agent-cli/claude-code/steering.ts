@@ -48,8 +48,9 @@ function userLine(uuid: string, content: string): string {
  */
 export class Steering implements OpenInput {
   readonly #inbox: Inbox;
-  /** The log index of each message that is not echoed yet, by its UUID; undefined for `CONTINUE`. */
+  /** The last log index in each line that is not echoed yet, by its UUID; undefined for `CONTINUE`. */
   readonly #unechoed = new Map<string, number | undefined>();
+  readonly #unsent: UserMessage[] = [];
   #input: Writable | undefined;
   #unwatch: (() => void) | undefined;
   /** Interrupts that have not yet ended a turn. */
@@ -63,7 +64,10 @@ export class Steering implements OpenInput {
 
   attach(input: Writable): void {
     this.#input = input;
-    this.#unwatch = this.#inbox.watch((message) => this.#send(message));
+    this.#unwatch = this.#inbox.watch((message) => {
+      if (this.#unsent.length === 0) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
+      this.#unsent.push(message);
+    });
   }
 
   /** The client exits when it has answered the messages that it was sent. */
@@ -73,14 +77,15 @@ export class Steering implements OpenInput {
     this.#input = undefined;
   }
 
-  #send(message: UserMessage): void {
+  /** Messages that arrive together share a line, because the client may start a turn for each line. */
+  #send(messages: readonly UserMessage[]): void {
     // An interrupt also aborts the turn of a message that was sent before it.
-    if (message.interrupt === true) {
+    if (messages.some(({ interrupt }) => interrupt === true)) {
       this.#interrupts += 1;
       const request = { type: 'control_request', request_id: randomUUID(), request: { subtype: 'interrupt' } };
       this.#input?.write(`${JSON.stringify(request)}\n`);
     }
-    this.#write(steeringPrompt(message), message.index);
+    this.#write(messages.map(steeringPrompt).join('\n\n'), messages.at(-1)?.index);
   }
 
   #write(text: string, index?: number): void {

@@ -1,4 +1,7 @@
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Steering } from '../../../../../src/executors/agent-cli/claude-code/steering.ts';
 import { line, openGarden, WORK } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { openInbox } from '../../../../support/executors/inbox.ts';
 
@@ -20,6 +23,25 @@ test('the input is closed for a wrapper that reads it to the end', async () => {
   vi.advanceTimersByTime(8_000);
   expect(await running).toMatchObject({ outcome: 'completed' });
   expect(output[0]).toContain('RAFT_MANAGER_STEERING=off');
+});
+
+test('messages that arrive together are one line after one interrupt, and its echo acknowledges all', async () => {
+  const { inbox, received, tell } = openInbox();
+  const [steering, input] = [new Steering(inbox), new PassThrough({ encoding: 'utf8' })];
+  tell('first');
+  steering.attach(input);
+  tell('second', { interrupt: true });
+  await once(input, 'readable');
+  const lines = String(input.read())
+    .trim()
+    .split('\n')
+    .map((text) => JSON.parse(text));
+  expect(lines).toMatchObject([
+    { request: { subtype: 'interrupt' } },
+    { message: { content: expect.stringMatching(/first.*second/s) } },
+  ]);
+  steering.onEcho(lines[1].uuid);
+  expect(received).toEqual(['first', 'second']);
 });
 
 test('RAFT_MANAGER_STEERING=off passes the prompt as text, and leaves messages for the next call', async () => {
