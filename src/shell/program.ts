@@ -110,14 +110,21 @@ function checkEnvironment(environment: ProgramRun['environment']): void {
   }
 }
 
+/** libuv reads up to 32 chunks of this size in a row, which would delay heartbeats and lease renewals by seconds. */
+const FULL_CHUNK_BYTES = 64 * 1024;
+
 interface OutputReader {
   readonly chunks: number;
   all(): Pick<ProgramResult, 'stdout' | 'stderr' | 'output'>;
 }
 
-function readOutput({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 'onStdout'>): OutputReader {
+function readOutput({ exited, stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput' | 'onStdout'>): OutputReader {
   const both = new OutputTail();
   let chunks = 0;
+  let isRunning = true;
+  void exited.then(() => {
+    isRunning = false;
+  });
   const readStream = (stream: Started['stdout'], onText?: (text: string) => void): { all(): string } => {
     // One decoder per stream, because a character can be split between chunks.
     const decoder = new StringDecoder('utf8');
@@ -132,6 +139,10 @@ function readOutput({ stdout, stderr }: Started, run: Pick<ProgramRun, 'onOutput
     stream.on('data', (chunk: Buffer) => {
       chunks += 1;
       take(decoder.write(chunk));
+      // What remains after the exit is read without a pause, because `drain` waits only for a limited time.
+      if (chunk.length < FULL_CHUNK_BYTES || !isRunning) return;
+      stream.pause();
+      setImmediate(() => stream.resume());
     });
     return {
       all: () => {

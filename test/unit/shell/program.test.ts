@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { plainLines } from '../../../src/shell/plain-text.ts';
 import { type ProgramResult, type ProgramRun, runProgram } from '../../../src/shell/program.ts';
 import { numberIn, ownFolder, PATH, SETSID } from '../../support/shell/playground.ts';
 
@@ -34,6 +35,23 @@ describe('a program', () => {
   ])('gets its input: $why', async ({ script, input, said }) => {
     const { end, stdout } = await sh(script, input === undefined ? {} : { input });
     expect({ end, stdout }).toEqual({ end: { kind: 'exited', exitCode: 0 }, stdout: said });
+  });
+
+  test('that prints faster than its output is processed does not block the event loop', async () => {
+    const stop = new AbortController();
+    const chunksPerTurn: number[] = [];
+    let chunks = 0;
+    const onOutput = (text: string): void => {
+      plainLines(text);
+      chunks += 1;
+      if (chunks > 1 || stop.signal.aborted) return;
+      setImmediate(() => {
+        if (chunksPerTurn.push(chunks) === 10) stop.abort();
+        chunks = 0;
+      });
+    };
+    await sh('exec yes line', { onOutput, signal: stop.signal });
+    expect(Math.max(...chunksPerTurn)).toBeLessThan(8);
   });
 
   test('does not wait for a daemon that inherited its input and does not read it', async () => {
