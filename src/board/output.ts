@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { callLine } from '../executors/call-line.ts';
 import type { TaskTranscript } from '../runs/transcript.ts';
+import { finalState } from '../shell/plain-text.ts';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
 import { bareId } from '../tasks/task-id.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';
@@ -20,7 +21,7 @@ const CALL = '→ ';
  */
 export function outputLines(text: string): readonly string[] {
   const lines = text.replace(/\n$/, '').split('\n');
-  return lines.map((line) => stripVTControlCharacters(line.replace(/\r+$/, '').split('\r').at(-1) ?? ''));
+  return lines.map((line) => stripVTControlCharacters(finalState(line)));
 }
 
 /** The output lines of the log entry at `index`. */

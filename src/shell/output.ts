@@ -1,49 +1,84 @@
-import { MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
+import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../protocol/limits.ts';
 
 /** Space reserved for the truncation notice. */
 const NOTICE_CHARS = 64;
+
+/** The end of a stream of text. Adding copies nothing, so its cost does not depend on how much is kept. */
+class RecentText {
+  readonly #minChars: number;
+  #older = '';
+  #newer = '';
+
+  constructor(minChars: number) {
+    this.#minChars = minChars;
+  }
+
+  add(text: string): void {
+    this.#newer += text;
+    if (this.#newer.length < this.#minChars) return;
+    this.#older = this.#newer;
+    this.#newer = '';
+  }
+
+  /** All that was added, or at least its last `minChars` code units. */
+  get text(): string {
+    return this.#older + this.#newer;
+  }
+
+  clear(): void {
+    this.#older = '';
+    this.#newer = '';
+  }
+}
 
 /**
  * Keeps the last `MAX_OUTPUT_CHARS` UTF-16 code units of a process's output, because errors are usually at the end.
  * A first line reports how many were discarded.
  */
 export class OutputTail {
-  #text = '';
-  #dropped = 0;
+  readonly #recent = new RecentText(MAX_OUTPUT_CHARS);
+  #totalChars = 0;
 
   add(text: string): void {
-    this.#text += text;
-    // Truncate in batches: a slice per chunk would copy the tail each time.
-    if (this.#text.length > 2 * MAX_OUTPUT_CHARS) this.#cut();
+    this.#recent.add(text);
+    this.#totalChars += text.length;
   }
 
   get text(): string {
-    if (this.#dropped > 0 || this.#text.length > MAX_OUTPUT_CHARS) this.#cut();
-    return this.#dropped === 0 ? this.#text : `[${this.#dropped} earlier characters discarded]\n${this.#text}`;
-  }
-
-  #cut(): void {
-    let excess = this.#text.length - (MAX_OUTPUT_CHARS - NOTICE_CHARS);
-    if (excess <= 0) return;
-    if (isLowSurrogate(this.#text.charCodeAt(excess))) excess += 1;
-    this.#text = this.#text.slice(excess);
-    this.#dropped += excess;
+    if (this.#totalChars <= MAX_OUTPUT_CHARS) return this.#recent.text;
+    const kept = lastChars(this.#recent.text, MAX_OUTPUT_CHARS - NOTICE_CHARS);
+    return `[${this.#totalChars - kept.length} earlier characters discarded]\n${kept}`;
   }
 }
 
-/** Text must not start with the second half of a surrogate pair, which UTF-8 cannot encode. */
-function isLowSurrogate(unit: number): boolean {
-  return unit >= 0xdc00 && unit <= 0xdfff;
+/** Output that watchers have not been sent yet. */
+export class PendingOutput {
+  /** One more character tells whether the text starts at a line boundary. */
+  readonly #recent = new RecentText(MAX_PROGRESS_CHARS + 1);
+
+  get isEmpty(): boolean {
+    return this.#recent.text === '';
+  }
+
+  add(text: string): void {
+    this.#recent.add(text);
+  }
+
+  /**
+   * Removes all output and returns its end, at most `MAX_PROGRESS_CHARS` long. That starts at a line boundary unless the
+   * last line is too long.
+   */
+  take(): string {
+    const { text } = this.#recent;
+    this.#recent.clear();
+    if (text.length <= MAX_PROGRESS_CHARS) return text;
+    const lineStart = text.indexOf('\n', text.length - MAX_PROGRESS_CHARS - 1) + 1;
+    const lines = text.slice(lineStart);
+    return lineStart > 0 && lines.trim() !== '' ? lines : lastChars(text, MAX_PROGRESS_CHARS);
+  }
 }
 
-/**
- * The end of a text, at most `maxChars` long. It starts at a line boundary unless the last line is too long, and never within
- * a surrogate pair, half of which cannot be encoded as UTF-8.
- */
-export function lastOutput(text: string, maxChars: number): string {
-  if (text.length <= maxChars) return text;
-  const cut = text.length - maxChars;
-  const lineStart = text.indexOf('\n', cut - 1) + 1;
-  if (lineStart > 0 && text.slice(lineStart).trim() !== '') return text.slice(lineStart);
-  return text.slice(isLowSurrogate(text.charCodeAt(cut)) ? cut + 1 : cut);
+/** Never starts with the second half of a surrogate pair, which UTF-8 cannot encode. */
+function lastChars(text: string, maxChars: number): string {
+  return text.slice(-maxChars).replace(/^[\udc00-\udfff]/, '');
 }

@@ -9,11 +9,22 @@ const INVISIBLE = /(?!\u200D)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
  * overwrite, only the final state is kept.
  */
 export function plain(text: string): string {
-  const lastStates = text.split('\n').map((line) => line.replace(/\r+$/, '').split('\r').at(-1));
+  const lastStates = text.split('\n').map(finalState);
   return stripVTControlCharacters(lastStates.join(' '))
     .replace(/\t/g, ' ')
     .replace(INVISIBLE, '')
     .replace(/\p{Cs}/gu, '\uFFFD');
+}
+
+/** What remains of a line that carriage returns overwrite. */
+export function finalState(line: string): string {
+  return line.split('\r').findLast((state) => state !== '') ?? '';
+}
+
+/** The last of `plainLines`, or the empty string. */
+export function lastPlainLine(text: string): string {
+  const trimmed = text.trimEnd();
+  return plain(trimmed.slice(trimmed.lastIndexOf('\n') + 1));
 }
 
 /** The lines of an output, each `plain`, without blank ones at the end. */

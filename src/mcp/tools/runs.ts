@@ -3,7 +3,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES, MAX_MERGE_BATCH } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { RunService } from '../../runs/service.ts';
-import { plainLines } from '../../shell/plain-text.ts';
+import { lastPlainLine } from '../../shell/plain-text.ts';
 import { HISTORIES } from '../../swarm/task-file/fields.ts';
 import type { Decision } from '../../tasks/decision.ts';
 import { microsOf } from '../../tasks/usage.ts';
@@ -135,7 +135,7 @@ export const runControlTools: readonly Tool[] = [
         withBase,
         signal,
         onEvent(event) {
-          if (event.type === 'verify-output') reportProgress(plainLines(event.text).at(-1) ?? '', MAX_VERIFY_SECONDS);
+          if (event.type === 'verify-output') reportProgress(lastPlainLine(event.text), MAX_VERIFY_SECONDS);
         },
       });
       const { into: landedOn, pullRequest } = landing;

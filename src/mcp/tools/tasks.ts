@@ -4,7 +4,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '../../runs/claim.ts';
 import type { ClaimContext } from '../../runs/claim-worktree.ts';
-import { plainLines } from '../../shell/plain-text.ts';
+import { lastPlainLine } from '../../shell/plain-text.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import type { TaskFence } from '../../tasks/command.ts';
 import { stateAndPhase } from '../../tasks/queue-text.ts';
@@ -186,7 +186,7 @@ const MAX_CHECK_SECONDS = 2 * 3_600;
 
 /** Cancelling the call stops `setup` and `verify`. Their output is reported as progress. */
 async function contextOf({ reportProgress, session, signal }: Call): Promise<ClaimContext> {
-  const onOutput = (text: string): void => reportProgress(plainLines(text).at(-1) ?? '', MAX_CHECK_SECONDS);
+  const onOutput = (text: string): void => reportProgress(lastPlainLine(text), MAX_CHECK_SECONDS);
   return { ...(await session.claimContext()), signal, onOutput };
 }
 

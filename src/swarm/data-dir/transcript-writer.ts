@@ -12,7 +12,14 @@ import {
   type UntimedEntry,
 } from './transcript-file.ts';
 
-type TextEntry = Extract<UntimedEntry, { readonly text: string }>;
+type TextEntry = Exclude<UntimedEntry, { readonly id: string }>;
+
+/** An entry for the end of the file. Most are discarded, so output is encoded only if it remains. */
+interface HeldEntry {
+  /** The size of its line, or less if the text has yet to be escaped. */
+  readonly bytes: number;
+  encode(): Buffer;
+}
 
 /** Chunks of output are collected for this long, so that a program that prints single characters causes few writes. */
 const FLUSH_MS = 200;
@@ -29,9 +36,9 @@ export class TranscriptWriter {
   readonly #onError: (error: unknown) => void;
   #file: number | undefined;
   #bytes = 0;
-  #chunk: (TextEntry & { readonly at: number }) | undefined;
+  #chunk: { readonly at: number; readonly type: TextEntry['type']; text: string } | undefined;
   #timer: NodeJS.Timeout | undefined;
-  readonly #tail: Buffer[] = [];
+  readonly #tail: HeldEntry[] = [];
   #tailBytes = 0;
   #omittedBytes = 0;
 
@@ -49,29 +56,31 @@ export class TranscriptWriter {
   add(entry: UntimedEntry): void {
     if (this.#file === undefined) return;
     if (this.#chunk?.type !== entry.type) this.#flush();
-    if (entry.type !== 'tool-call' && isStream(entry.type)) this.#collect(entry);
+    if (!('id' in entry) && isStream(entry.type)) this.#collect(entry);
     else this.#append({ at: Date.now(), ...entry });
   }
 
-  #collect(entry: TextEntry): void {
-    const { at = Date.now(), text: before = '' } = this.#chunk ?? {};
-    let text = before + entry.text;
-    while (text.length > MAX_TRANSCRIPT_ENTRY_CHARS) {
-      const head = clip(text, MAX_TRANSCRIPT_ENTRY_CHARS);
-      this.#append({ at, ...entry, text: head });
-      text = text.slice(head.length);
+  #collect({ text, type }: TextEntry): void {
+    for (let rest = text; rest !== ''; ) {
+      const piece = clip(rest, MAX_TRANSCRIPT_ENTRY_CHARS);
+      if ((this.#chunk?.text.length ?? 0) + piece.length > MAX_TRANSCRIPT_ENTRY_CHARS) this.#flush();
+      this.#chunk ??= { at: Date.now(), type, text: '' };
+      this.#chunk.text += piece;
+      rest = rest.slice(piece.length);
     }
-    this.#chunk = { at, ...entry, text };
     this.#timer ??= setTimeout(() => this.#flush(), FLUSH_MS).unref();
   }
 
   close(): void {
     this.#flush();
+    // Escapes make lines longer, so the limit is applied again.
+    this.#tailBytes = 0;
+    for (const entry of this.#tail.splice(0)) this.#holdLine(entry.encode());
     if (this.#omittedBytes > 0) {
       const text = `${this.#omittedBytes} bytes omitted: the transcript of an attempt is limited to ${MAX_ATTEMPT_TRANSCRIPT_BYTES} bytes`;
-      this.#write(Buffer.from(entryLine({ at: Date.now(), type: 'omitted', text })));
+      this.#write(encodeEntry({ at: Date.now(), type: 'omitted', text }));
     }
-    for (const line of this.#tail.splice(0)) this.#write(line);
+    for (const entry of this.#tail.splice(0)) this.#write(entry.encode());
     this.#closeFile();
   }
 
@@ -80,21 +89,33 @@ export class TranscriptWriter {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#chunk = undefined;
-    if (chunk !== undefined && chunk.text !== '') this.#append(chunk);
+    if (chunk === undefined) return;
+    if (this.#isFull) {
+      const bytes = entryLine({ ...chunk, text: '' }).length + Buffer.byteLength(chunk.text);
+      this.#hold({ bytes, encode: () => encodeEntry(chunk) });
+    } else this.#append(chunk);
+  }
+
+  get #isFull(): boolean {
+    return this.#tailBytes + this.#omittedBytes > 0;
   }
 
   #append(entry: TranscriptEntry): void {
-    const line = Buffer.from(entryLine(entry));
+    const line = encodeEntry(entry);
     const fits = this.#bytes + line.length <= MAX_ATTEMPT_TRANSCRIPT_BYTES - TAIL_BYTES - NOTICE_BYTES;
-    if (fits && this.#tailBytes + this.#omittedBytes === 0) this.#write(line);
-    else this.#hold(line);
+    if (fits && !this.#isFull) this.#write(line);
+    else this.#holdLine(line);
   }
 
-  #hold(line: Buffer): void {
-    this.#tail.push(line);
-    this.#tailBytes += line.length;
+  #holdLine(line: Buffer): void {
+    this.#hold({ bytes: line.length, encode: () => line });
+  }
+
+  #hold(entry: HeldEntry): void {
+    this.#tail.push(entry);
+    this.#tailBytes += entry.bytes;
     while (this.#tailBytes > TAIL_BYTES) {
-      const dropped = this.#tail.shift()?.length ?? 0;
+      const dropped = this.#tail.shift()?.bytes ?? 0;
       this.#tailBytes -= dropped;
       this.#omittedBytes += dropped;
     }
@@ -120,4 +141,8 @@ export class TranscriptWriter {
       this.#onError(error);
     }
   }
+}
+
+function encodeEntry(entry: TranscriptEntry): Buffer {
+  return Buffer.from(entryLine(entry));
 }

@@ -3,9 +3,8 @@ import { every, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_PROGRESS_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { lastOutput } from '../../shell/output.ts';
+import { PendingOutput } from '../../shell/output.ts';
 import type { CommandFields } from '../../tasks/command.ts';
 import type { QueueFence } from '../../tasks/queue-command.ts';
 import type { QueueLog } from './port.ts';
@@ -49,11 +48,10 @@ export async function withQueue<T>(
   const { clock = systemClock, holder, signal } = options;
   const { leaseMs, ...fence } = await log.execute({ kind: 'take-queue', queue: log.name, holder });
   const lost = new AbortController();
-  let pending = '';
+  const pending = new PendingOutput();
   let renewedAt = clock.now();
   const report: QueueHold['report'] = async (fields = {}) => {
-    const output = pending || undefined;
-    pending = '';
+    const output = pending.take() || undefined;
     renewedAt = clock.now();
     await log.execute({ kind: 'report-queue', ...fence, ...fields, ...present({ output }) }).catch((error: unknown) => {
       if (hasCode(error, 'STALE_FENCE')) lost.abort(error);
@@ -64,7 +62,7 @@ export async function withQueue<T>(
   const stopRenewing = every(clock, intervalMs, () => {
     const isDue = clock.now() - renewedAt + intervalMs > leaseMs / RENEWALS_PER_LEASE;
     // A renewal that fails is repeated, and the log rejects every decision of a holder whose lease has ended.
-    if (isDue || pending !== '') report().catch(ifSwarmError);
+    if (isDue || !pending.isEmpty) report().catch(ifSwarmError);
   });
   try {
     return await use({
@@ -72,10 +70,8 @@ export async function withQueue<T>(
       fence,
       report,
       signal: AbortSignal.any([signal, lost.signal]),
-      write: (text) => {
-        pending = lastOutput(pending + text, MAX_PROGRESS_CHARS);
-      },
-      flush: async () => (pending === '' ? undefined : report()),
+      write: (text) => pending.add(text),
+      flush: async () => (pending.isEmpty ? undefined : report()),
     });
   } finally {
     stopRenewing();

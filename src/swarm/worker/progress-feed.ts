@@ -1,8 +1,7 @@
 import { systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MAX_PROGRESS_CHARS } from '../../protocol/limits.ts';
-import { lastOutput } from '../../shell/output.ts';
+import { PendingOutput } from '../../shell/output.ts';
 import type { TaskFence } from '../../tasks/command.ts';
 import { USAGE_LEVEL } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
@@ -37,7 +36,7 @@ const LAST_PROGRESS_TIMEOUT_MS = 1_000;
 export class ProgressFeed {
   readonly #options: ProgressFeedOptions;
   readonly #task: TaskFence;
-  #text = '';
+  readonly #pending = new PendingOutput();
   #cancel: (() => void) | undefined;
   #sending: Promise<void> | undefined;
   #closed = false;
@@ -49,7 +48,7 @@ export class ProgressFeed {
 
   add(text: string): void {
     if (this.#closed || text === '') return;
-    this.#text = lastOutput(this.#text + text, MAX_PROGRESS_CHARS);
+    this.#pending.add(text);
     this.#schedule();
   }
 
@@ -59,8 +58,7 @@ export class ProgressFeed {
     this.#cancel?.();
     if (signal.aborted) return;
     await this.#sending;
-    const rest = this.#text;
-    this.#text = '';
+    const rest = this.#pending.take();
     if (!output.includes(rest.trim())) await this.#send(rest, LAST_PROGRESS_TIMEOUT_MS);
   }
 
@@ -77,7 +75,7 @@ export class ProgressFeed {
     this.#sending = this.#send(this.#take(), PROGRESS_TIMEOUT_MS);
     await this.#sending;
     this.#sending = undefined;
-    if (this.#text !== '') this.#schedule();
+    if (!this.#pending.isEmpty) this.#schedule();
   }
 
   async #send(text: string, timeoutMs: Millis): Promise<void> {
@@ -89,10 +87,10 @@ export class ProgressFeed {
 
   /** Takes whole lines; all of the text when it has no line end yet. */
   #take(): string {
-    const end = this.#text.lastIndexOf('\n') + 1;
-    const cut = end === 0 ? this.#text.length : end;
-    const text = this.#text.slice(0, cut);
-    this.#text = this.#text.slice(cut);
-    return text;
+    const text = this.#pending.take();
+    const end = text.lastIndexOf('\n') + 1;
+    if (end === 0) return text;
+    this.#pending.add(text.slice(end));
+    return text.slice(0, end);
   }
 }

@@ -33,6 +33,7 @@ export class LineSplitter {
   #flush(): void {
     const line = (this.#pending.includes('\u001B') ? stripVTControlCharacters(this.#pending) : this.#pending).trimEnd();
     this.#pending = '';
-    this.#onLine(line.slice(line.lastIndexOf('\r') + 1));
+    // V8 searches forwards much faster than backwards.
+    this.#onLine(line.includes('\r') ? line.slice(line.lastIndexOf('\r') + 1) : line);
   }
 }

@@ -38,6 +38,11 @@ const SUMMARIES: readonly (readonly [runner: string, summary: RegExp])[] = [
   ['dotnet', /^\w+! +- Failed: +(?<failed>\d+), Passed: +(?<passed>\d+), Skipped: +(?<skipped>\d+), Total:/],
 ];
 
+/** Rules out all other lines with one search. Groups lose their names, which must be unique. */
+const ANY_MESSAGE = new RegExp(
+  [...NO_TESTS, ...SUMMARIES].map(([, { source }]) => source.replaceAll(/\(\?<\w+>/g, '(?:')).join('|'),
+);
+
 export class SummaryFormat implements Format {
   readonly #context: FormatContext;
 
@@ -46,6 +51,7 @@ export class SummaryFormat implements Format {
   }
 
   read(line: string): boolean {
+    if (!ANY_MESSAGE.test(line)) return false;
     const [runner] = NO_TESTS.find(([, message]) => message.test(line)) ?? [];
     if (runner !== undefined) this.#context.emit(runner, summarised({}));
     for (const [name, summary] of SUMMARIES) {

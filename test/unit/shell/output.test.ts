@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
-import { OutputTail } from '../../../src/shell/output.ts';
+import { MAX_OUTPUT_CHARS, MAX_PROGRESS_CHARS } from '../../../src/protocol/limits.ts';
+import { OutputTail, PendingOutput } from '../../../src/shell/output.ts';
 
 /** The number of dropped characters in the notice, and the text after it. */
 function read(text: string): { readonly dropped: number; readonly kept: string } {
@@ -42,6 +42,7 @@ describe('the tail of an output', () => {
         const whole = parts.join('');
         const { dropped, kept } = read(tail.text);
         expect(tail.text.length).toBeLessThanOrEqual(MAX_OUTPUT_CHARS);
+        expect(kept.length).toBeGreaterThanOrEqual(Math.min(whole.length, MAX_OUTPUT_CHARS - 65));
         expect(whole.slice(dropped)).toBe(kept);
         expect(Buffer.from(kept).toString()).toBe(kept);
       }),
@@ -54,5 +55,31 @@ describe('the tail of an output', () => {
     // More than the longest possible string.
     for (let at = 0; at < 40; at += 1) tail.add(chunk);
     expect(read(tail.text).dropped).toBeGreaterThan(2 ** 29);
+  });
+});
+
+describe('pending output', () => {
+  /** The longest end that fits and starts a line, unless that is blank. */
+  function modelOf(whole: string): string {
+    if (whole.length <= MAX_PROGRESS_CHARS) return whole;
+    const [, ...lines] = whole.slice(-MAX_PROGRESS_CHARS - 1).split('\n');
+    if (lines.join('').trim() !== '') return lines.join('\n');
+    return whole.slice(-MAX_PROGRESS_CHARS).replace(/\p{Cs}/u, '');
+  }
+
+  test('is the end of all that was added since it was taken, however that was divided', () => {
+    const text = fc.constantFrom('a', '🗳', '\n', 'ß\n', ' ', '5 %\r', '\u001B[31m');
+    const times = fc.oneof(fc.nat(3), fc.nat(MAX_PROGRESS_CHARS), fc.constant(MAX_PROGRESS_CHARS));
+    const chunk = fc.tuple(text, times).map(([unit, count]) => unit.repeat(count));
+    fc.assert(
+      fc.property(fc.array(fc.array(chunk)), (intervals) => {
+        const pending = new PendingOutput();
+        for (const chunks of intervals) {
+          for (const added of chunks) pending.add(added);
+          expect(pending.isEmpty).toBe(chunks.join('') === '');
+          expect(pending.take()).toBe(modelOf(chunks.join('')));
+        }
+      }),
+    );
   });
 });

@@ -102,8 +102,11 @@ describe('a transcript', () => {
     ]);
   });
 
-  test('keeps the start and the end of an attempt that exceeds its limit', () => {
-    const flood = { type: 'output', text: 'x'.repeat(2 * MAX_ATTEMPT_TRANSCRIPT_BYTES) } as const;
+  test.each([
+    { why: 'plain text', character: 'x' },
+    { why: 'text that grows when it is escaped', character: '\u001B' },
+  ])('keeps the start and the end of an attempt that exceeds its limit with $why', ({ character }) => {
+    const flood = { type: 'output', text: character.repeat(2 * MAX_ATTEMPT_TRANSCRIPT_BYTES) } as const;
     const path = write([...WORK, flood, ...WORK]);
     expect(statSync(path).size).toBeLessThanOrEqual(MAX_ATTEMPT_TRANSCRIPT_BYTES);
     const middle = [{ type: 'output' }, { type: 'omitted' }, { type: 'output' }];
