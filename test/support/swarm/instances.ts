@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { loadAgentFile } from '../../../src/agents/load.ts';
 import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
@@ -116,10 +116,12 @@ export async function stand({
   return { folder, client, instances: running, raise };
 }
 
-/** Asks again and again; the test's own time is the limit. */
+const MAX_PAUSE_MS = 50;
+
+/** Polls until the test times out. The pauses grow, because each query takes the CPU from the swarm in this process. */
 export function until(isSo: () => Promise<boolean>): Promise<void> {
   const poll = async (): Promise<void> => {
-    while (!(await isSo())) await turn();
+    for (let pauseMs = 1; !(await isSo()); pauseMs = Math.min(pauseMs + 1, MAX_PAUSE_MS)) await delay(pauseMs);
   };
   return waitFor(() => String(isSo), poll());
 }
