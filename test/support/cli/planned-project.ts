@@ -28,8 +28,9 @@ fi
 
 /** A repository whose tests detection finds, and the flags for a scripted planner and scripted agents. */
 export function plannedProject(environment: NodeJS.ProcessEnv = {}) {
-  const repository = new TestRepository();
-  repository.commit({ 'package.json': JSON.stringify({ scripts: { test: 'test -f first.txt' } }) });
+  const repository = TestRepository.withFiles({
+    'package.json': JSON.stringify({ scripts: { test: 'test -f first.txt' } }),
+  });
   const project = openProject(environment);
   project.write('plan.json', JSON.stringify({ tasks: TASKS }));
   project.write('revised.json', JSON.stringify({ tasks: [...TASKS, task('third', { dependsOn: ['first'] })] }));

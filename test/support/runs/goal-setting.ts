@@ -27,8 +27,7 @@ appendFileSync(basename(process.cwd()) + '.txt', readFileSync(process.argv[2]));
 `;
 
 export function openGoalSetting() {
-  const repository = new TestRepository();
-  repository.commit({ Makefile: 'test:\n\t@true\n' });
+  const repository = TestRepository.withFiles({ Makefile: 'test:\n\t@true\n' });
   const project = openProject();
   const executorOf = (name: string, script: string) =>
     `exec: node ${project.write(name, script)} {promptFile}` as const;

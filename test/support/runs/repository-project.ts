@@ -1,6 +1,8 @@
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
 import { json, openProject, type Project } from '../process/harness.ts';
-import { TestRepository } from '../workspace/repository.ts';
+import { read, TestRepository } from '../workspace/repository.ts';
 
 export interface RepositoryProject extends Project {
   readonly repository: TestRepository;
@@ -16,10 +18,10 @@ export interface RepositoryProject extends Project {
 
 /** A project whose commands run in a repository that has `base.txt` on `main`. */
 export function openRepositoryProject(environment: NodeJS.ProcessEnv = {}): RepositoryProject {
-  const repository = new TestRepository();
-  repository.commit({ 'base.txt': 'base\n' });
+  const repository = TestRepository.withFiles({ 'base.txt': 'base\n' });
   const opened = openProject(environment);
-  for (const key of ['user.name', 'user.email']) repository.git('config', key, repository.git('config', key));
+  // The commands have another home directory.
+  appendFileSync(join(repository.top, '.git/config'), read(repository.folder, '.gitconfig'));
   const project: Project = { ...opened, run: (args, place = { cwd: repository.top }) => opened.run(args, place) };
   return {
     ...project,

@@ -1,27 +1,14 @@
-/** Shares a slow set-up among the tests of a file. Each git call of the product takes more than 10 ms. */
-import {
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+/** Shares a slow set-up among the tests of a file. */
+import { rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { lockOneOf } from '../../../src/workspace/locks.ts';
 import type { Worktree } from '../../../src/workspace/place.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
+import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 import { startedRun, type TestRepository, write } from './repository.ts';
 
 type Files = Readonly<Record<string, string>>;
-
-type Entry =
-  | { readonly kind: 'directory'; readonly path: string; readonly mode: number }
-  | { readonly kind: 'file'; readonly path: string; readonly mode: number; readonly content: Buffer }
-  | { readonly kind: 'link'; readonly path: string; readonly target: string };
 
 /**
  * Runs `prepare` in the first test that calls the returned function. Every call restores the repository's folder as
@@ -33,20 +20,19 @@ type Entry =
 export function preparedOnce<Value extends { readonly repository: TestRepository }>(
   prepare: () => Promise<Value>,
 ): () => Promise<Value> {
-  let saved: { readonly value: Value; readonly entries: readonly Entry[] } | undefined;
+  let saved: { readonly value: Value; readonly entries: DirectoryCopy } | undefined;
   return async () => {
     if (saved === undefined) {
       const value = await prepare();
-      saved = { value, entries: readEntries(value.repository.folder) };
+      saved = { value, entries: readCopy(value.repository.folder) };
       // The first test gets a copy too, so that a test behaves the same when it runs alone.
       rmSync(value.repository.folder, { recursive: true });
     }
     const { entries, value } = saved;
-    for (const entry of entries) writeEntry(entry);
+    writeCopy(value.repository.folder, entries);
     value.repository.attachToTest();
-    // Commands such as `read-tree -u` take a file for modified if the index has another inode or timestamp for it.
     for (const { path } of entries.filter((entry) => basename(entry.path) === '.git')) {
-      value.repository.in(dirname(path), 'update-index', '-q', '--unmerged', '--refresh');
+      value.repository.refreshIndex(join(value.repository.folder, dirname(path)));
     }
     return value;
   };
@@ -75,19 +61,4 @@ export function preparedTask(
     const { repository, worktree } = await restore();
     return { repository, worktree: await locked(worktree) };
   };
-}
-
-/** A directory precedes its contents. */
-function readEntries(path: string): readonly Entry[] {
-  const stats = lstatSync(path);
-  if (stats.isSymbolicLink()) return [{ kind: 'link', path, target: readlinkSync(path) }];
-  if (!stats.isDirectory()) return [{ kind: 'file', path, mode: stats.mode, content: readFileSync(path) }];
-  const contents = readdirSync(path).flatMap((name) => readEntries(join(path, name)));
-  return [{ kind: 'directory', path, mode: stats.mode }, ...contents];
-}
-
-function writeEntry(entry: Entry): void {
-  if (entry.kind === 'link') symlinkSync(entry.target, entry.path);
-  else if (entry.kind === 'directory') mkdirSync(entry.path, { mode: entry.mode });
-  else writeFileSync(entry.path, entry.content, { mode: entry.mode });
 }

@@ -10,22 +10,55 @@ import { readResultTip } from '../../../src/workspace/result-branch.ts';
 import { stackWork } from '../../../src/workspace/stack.ts';
 import { ownStart, taskOf } from '../../../src/workspace/task-start.ts';
 import { openWorktree, type TaskWorktree } from '../../../src/workspace/worktree.ts';
+import { type DirectoryCopy, readCopy, writeCopy } from './directory-copy.ts';
 
-/** A repository with one commit, and a place for the worktrees of a run beside it. */
+type Files = Readonly<Record<string, string>>;
+
+/** The repositories that this process has created with git, by their files. Later tests get a copy. */
+const prepared = new Map<string, DirectoryCopy>();
+
+/** A repository on the branch `main`, and a place for the worktrees of a run beside it. */
 export class TestRepository {
   readonly folder: string;
   readonly top: string;
   readonly place: RunPlace;
 
-  constructor(name = 'project') {
+  /** Has one commit with `files`, or no commit without them. */
+  constructor(name = 'project', files?: Files) {
     this.folder = realpathSync(mkdtempSync(join(tmpdir(), 'raft-manager-test-')));
     this.top = join(this.folder, name);
     this.place = { repository: this.top, root: `${this.top}.worktrees`, run: 'r1' };
     this.attachToTest();
-    mkdirSync(this.top);
     writeFileSync(join(this.folder, '.gitconfig'), '[user]\n\tname = Ann\n\temail = ann@example.com\n');
+    const key = JSON.stringify({ files });
+    const copy = prepared.get(key);
+    if (copy === undefined) {
+      this.#create(files);
+      prepared.set(key, readCopy(this.top));
+    } else {
+      writeCopy(this.top, copy);
+      if (files !== undefined) this.refreshIndex(this.top);
+    }
+  }
+
+  /** A repository whose only commit has these files. Cheaper than `commit` when several tests use the same files. */
+  static withFiles(files: Files): TestRepository {
+    return new TestRepository(undefined, files);
+  }
+
+  #create(files: Files | undefined): void {
+    mkdirSync(this.top);
     this.git('init', '--quiet');
     this.git('symbolic-ref', 'HEAD', 'refs/heads/main');
+    // The sample hooks would be most of the files of each copy.
+    rmSync(join(this.top, '.git/hooks'), { recursive: true, force: true });
+    mkdirSync(join(this.top, '.git/hooks'));
+    if (files !== undefined) this.commit(files);
+  }
+
+  /** For a copied checkout: commands such as `read-tree -u` take a file with another inode or timestamp for modified. */
+  refreshIndex(checkout: string): void {
+    this.in(checkout, 'update-index', '-q', '--unmerged', '--refresh');
   }
 
   /** Makes the folder the home directory of the current test, and removes it when that test ends. */
@@ -63,7 +96,7 @@ export class TestRepository {
   }
 
   /** Writes files, and commits them all. Returns the commit. */
-  commit(files: Readonly<Record<string, string>>): string {
+  commit(files: Files): string {
     write(this.top, files);
     this.git('add', '--all');
     this.git('-c', 'maintenance.auto=false', 'commit', '--quiet', '--message', 'work');
@@ -72,13 +105,13 @@ export class TestRepository {
 }
 
 /** A repository with these files committed, and `result` at that commit. */
-export async function startedRun(files: Readonly<Record<string, string>>, name?: string): Promise<TestRepository> {
-  const repository = new TestRepository(name);
-  await readResultTip(repository.place, { base: repository.commit(files) });
+export async function startedRun(files: Files, name?: string): Promise<TestRepository> {
+  const repository = new TestRepository(name, files);
+  await readResultTip(repository.place, { base: repository.git('rev-parse', 'HEAD') });
   return repository;
 }
 
-export function write(folder: string, files: Readonly<Record<string, string>>): void {
+export function write(folder: string, files: Files): void {
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), text);
@@ -101,11 +134,7 @@ export async function committed(worktree: TaskWorktree, message = 'work'): Promi
 }
 
 /** A task with these files, merged into the result. */
-export async function finish(
-  place: RunPlace,
-  taskId: string,
-  files: Readonly<Record<string, string>>,
-): Promise<TaskWorktree> {
+export async function finish(place: RunPlace, taskId: string, files: Files): Promise<TaskWorktree> {
   const worktree = await openWorktree(place, taskId);
   write(worktree.path, files);
   const commit = await committed(worktree);

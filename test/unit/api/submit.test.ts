@@ -3,8 +3,7 @@ import { TestRepository } from '../../support/workspace/repository.ts';
 import { openSwarm } from './swarms.ts';
 
 test('tasks in worktrees are set up, verified and merged in the repository of the swarm', async () => {
-  const repository = new TestRepository();
-  repository.commit({ '.gitignore': 'tool\n' });
+  const repository = TestRepository.withFiles({ '.gitignore': 'tool\n' });
   const { client } = await openSwarm({ workspace: repository.top });
   const steps = { workspace: 'worktree', setup: 'echo ready > tool', verify: 'test ! -e bad.txt', retries: 0 } as const;
   const ids = await client.submit([

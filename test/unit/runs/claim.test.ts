@@ -44,8 +44,7 @@ const SLOW_VERIFY =
 
 describe('a claimed task in a worktree', () => {
   test('gets the directory in which its swarm was started, unless it names another', async () => {
-    const repository = new TestRepository();
-    repository.commit(FILES);
+    const repository = TestRepository.withFiles(FILES);
     const client = await openClient(await openSwarm({ workspace: join(repository.top, 'test') }), { name: 'ann' });
     const task = { prompt: 'do it', workspace: 'worktree' } as const;
     await client.submit([

@@ -100,8 +100,12 @@ test('a linked worktree and a bare repository are fine', async () => {
 });
 
 test('tells what worktrees will lack', async () => {
-  const repository = new TestRepository();
-  repository.commit({ ...FILES, '.gitattributes': '*.png filter=lfs\n', 'a.png': '', '.gitmodules': '' });
+  const repository = TestRepository.withFiles({
+    ...FILES,
+    '.gitattributes': '*.png filter=lfs\n',
+    'a.png': '',
+    '.gitmodules': '',
+  });
   write(repository.top, { 'a.txt': 'b', '.gitmodules': '[submodule "x"]' });
   repository.git('commit', '--quiet', '-m', 'x', '.gitmodules');
   expect((await checkRepository(repository.top)).notes).toEqual([
@@ -112,8 +116,7 @@ test('tells what worktrees will lack', async () => {
 });
 
 test('the task file does not count as an uncommitted change', async () => {
-  const repository = new TestRepository();
-  repository.commit(FILES);
+  const repository = TestRepository.withFiles(FILES);
   const notesFor = async (taskFile: string) => (await checkRepository(repository.top, { taskFile })).notes;
   const oneFile = [expect.stringMatching(/uncommitted changes in .*: 1$/)];
   write(repository.top, { 'plans/*.yaml': '' });
@@ -125,8 +128,7 @@ test('the task file does not count as an uncommitted change', async () => {
 });
 
 test('tells that the branch is behind its upstream', async () => {
-  const repository = new TestRepository();
-  repository.commit(FILES);
+  const repository = TestRepository.withFiles(FILES);
   const clone = join(repository.folder, 'clone');
   repository.git('clone', '--quiet', '.', clone);
   repository.commit({ 'b.txt': '' });

@@ -7,8 +7,7 @@ import { TestRepository, write } from '../../support/workspace/repository.ts';
 const FILES = { 'data/.gitattributes': '*.txt filter=a.b\n', 'data/z ü.txt': 'text\n', 'a.sh': 'cat\n' };
 
 function withFilter(settings: Readonly<Record<string, string>>): TestRepository {
-  const repository = new TestRepository();
-  repository.commit(FILES);
+  const repository = TestRepository.withFiles(FILES);
   write(repository.top, { 'untracked.sh': 'cat\n' });
   for (const [name, value] of Object.entries(settings)) repository.git('config', `filter.a.b.${name}`, value);
   return repository;

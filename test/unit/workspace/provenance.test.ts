@@ -143,8 +143,7 @@ test.each([
 });
 
 test('a commit in a submodule that the agent has staged and then discarded is not committed', async () => {
-  const repository = new TestRepository();
-  repository.commit({ 'a.txt': '1' });
+  const repository = TestRepository.withFiles({ 'a.txt': '1' });
   repository.git('-c', 'protocol.file.allow=always', 'submodule', 'add', repository.top, 'library');
   repository.git('branch', 'raft/r1/result', repository.commit({}));
   const task = await opened(repository);
@@ -166,8 +165,7 @@ test.each(['node_modules', 'web/node_modules', 'new/.venv'])(
 );
 
 test('a first setup that was killed while it cloned a submodule can be repeated', async () => {
-  const repository = new TestRepository();
-  repository.commit({ 'a.txt': '1' });
+  const repository = TestRepository.withFiles({ 'a.txt': '1' });
   repository.git('-c', 'protocol.file.allow=always', 'submodule', 'add', repository.top, 'library');
   repository.git('branch', 'raft/r1/result', repository.commit({}));
   const task = await opened(repository);
@@ -265,8 +263,7 @@ test.each([
 });
 
 test('a CRLF blob under eol=lf is committed only if the agent edits it, and does not block a merge', async () => {
-  const repository = new TestRepository();
-  repository.commit({ 'old.txt': 'a\r\n', 'touched.txt': 'b\r\n', 'edited.txt': 'c\r\n' });
+  const repository = TestRepository.withFiles({ 'old.txt': 'a\r\n', 'touched.txt': 'b\r\n', 'edited.txt': 'c\r\n' });
   const commitOnly = (files: Record<string, string>) => {
     write(repository.top, files);
     repository.git('add', ...Object.keys(files));

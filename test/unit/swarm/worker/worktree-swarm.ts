@@ -43,7 +43,7 @@ interface Plan {
 /** Workers with scripted agents that share a log, in a real repository. */
 export class WorktreeSwarm {
   readonly log = new Log();
-  readonly repository = new TestRepository();
+  readonly repository: TestRepository;
   /** What each agent was told, by task. */
   readonly told = new Map<string, (string | undefined)[]>();
   readonly #workers = new Map<string, Worker>();
@@ -68,7 +68,8 @@ export class WorktreeSwarm {
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
     this.#environment = environment;
-    const base = this.repository.commit(files);
+    this.repository = TestRepository.withFiles(files);
+    const base = this.repository.git('rev-parse', 'HEAD');
     const remote = machines === 'one' ? {} : { remote: 'origin' };
     if (machines === 'several') this.#makeRemote();
     this.log.at = Date.now();

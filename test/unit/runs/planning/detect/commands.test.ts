@@ -200,14 +200,12 @@ const CASES: readonly Case[] = [
 ];
 
 test.each(CASES)('$why', async ({ commands, files, reason = '', ...where }) => {
-  const repository = new TestRepository();
-  repository.commit(files);
+  const repository = TestRepository.withFiles(files);
   expect(await detect(repository, where)).toEqual({ commands, reasons: expect.stringContaining(reason) });
 });
 
 test('only committed files count', async () => {
-  const repository = new TestRepository();
-  repository.commit({ 'package.json': pkg() });
+  const repository = TestRepository.withFiles({ 'package.json': pkg() });
   write(repository.top, { 'package.json': '{}', 'package-lock.json': '{}', 'go.mod': '' });
   expect(await detect(repository)).toEqual({
     commands: ['npm install --no-package-lock', 'npm test'],
@@ -216,8 +214,7 @@ test('only committed files count', async () => {
 });
 
 test('the Maven wrapper needs neither Maven nor its executable bit', async () => {
-  const repository = new TestRepository();
-  repository.commit({ 'pom.xml': '', mvnw: '', '.mvn/wrapper/maven-wrapper.properties': '' });
+  const repository = TestRepository.withFiles({ 'pom.xml': '', mvnw: '', '.mvn/wrapper/maven-wrapper.properties': '' });
   expect((await detect(repository, { missing: 'mvn' })).commands).toEqual([null, 'sh mvnw -B test']);
   chmodSync(join(repository.top, 'mvnw'), 0o755);
   repository.commit({});
