@@ -16,26 +16,21 @@ if (process.platform !== 'linux')
 // The temporary folder of macOS is behind a link, and programs tell the path without it.
 process.env.TMPDIR = realpathSync(tmpdir());
 
-/** Started first, so that no processor is idle while the last slow file runs. */
+/** Started first in their project, so that no processor is idle while the last slow file runs. */
 const SLOW =
-  /\/(crash-points|simulation|instances|steering|renewal|rotation|salvage|wal|goal-to-landed|tutorial|demo|landing|e2e\/cli\/(mcp|older-release|run|backup|cli|quorum|service))\.test\.ts$/;
+  /\/(search|steering|rotation|salvage|wal|goal-to-landed|permissions|tutorial|demo|e2e\/runs\/(land.*|revert)|e2e\/cli\/(mcp|older-release|run|backup|cli|quorum|service))\.test\.ts$/;
 
+/** Keeps the files of a project together, because a worker is reused only if the next file is in its project. */
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    const isSlow = ({ moduleId }: TestSpecification): boolean => SLOW.test(moduleId);
-    return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
+    const rankOf = ({ moduleId }: TestSpecification): number => (SLOW.test(moduleId) ? 0 : 1);
+    return sorted.sort((a, b) => a.project.name.localeCompare(b.project.name) || rankOf(a) - rankOf(b));
   }
 }
 
-const processes: Options = {
-  // The code under test runs in separate processes anyway.
-  isolate: false,
-  // Half of their time they wait for elections and leases.
-  maxWorkers: 2 * availableParallelism(),
-  // After the others, because processes without a free core elect slowly.
-  sequence: { groupOrder: 1 },
-};
+/** Each source file is transformed once for all projects and runs, until it changes. */
+const experimental = { fsModuleCache: true };
 
 // Results must not depend on whether the machine has a sandbox, except in the projects that require one.
 process.env.RAFT_MANAGER_NO_SANDBOX = '1';
@@ -48,9 +43,18 @@ const projects: Record<ProjectName, Options> = {
   isolated: {},
   // Loads the code once for many files.
   unit: { isolate: false },
+  // Has its own workers: a fork copies the page tables, and costs several times as much after tests with large buffers.
+  git: { isolate: false },
   architecture: {},
-  process: processes,
-  stories: processes,
+  process: { isolate: false },
+  stories: {
+    isolate: false,
+    // Half of their time they wait for elections and leases.
+    maxWorkers: 2 * availableParallelism(),
+    // After the others, because processes without a free core elect slowly.
+    sequence: { groupOrder: 1 },
+  },
+  seeds: {},
   // These three need the real clients, Chromium and etcd, which `.ci/run` installs.
   client: withSandbox,
   board: {},
@@ -86,6 +90,7 @@ export default defineConfig({
         include: filesOf(name),
         runner: 'test/support/runner.ts',
         setupFiles: ['test/support/setup.ts'],
+        experimental,
         ...timeouts,
         ...options,
       },

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import config from '../../vitest.config.ts';
-import { LINUX_ONLY, MUTANT_TARGET, projectOf, STORIES, THOROUGH } from './projects.ts';
+import { LINUX_ONLY, MUTANT_TARGET, projectOf, SURFACE_STORIES, THOROUGH } from './projects.ts';
 
 const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> };
 const projects = (config.test?.projects ?? []) as readonly { test: { name: string; include: string[] } }[];
@@ -31,7 +31,8 @@ describe('the scripts of package.json', () => {
 
   test.each([
     { path: 'test/support/projects.test.ts', script: 'test' },
-    { path: 'test/e2e/cli/cli.test.ts', script: 'test' },
+    { path: 'test/e2e/runs/cli.test.ts', script: 'test' },
+    { path: 'test/correctness/simulation/seeds/nodes.test.ts', script: 'test:seeds' },
     { path: 'test/e2e/cli/backup.test.ts', script: 'test:stories' },
     { path: 'test/e2e/browser/page.test.ts', script: 'test:board' },
     { path: 'test/e2e/agent-clients/executor.test.ts', script: 'test:client' },
@@ -51,16 +52,27 @@ describe('the scripts of package.json', () => {
     expect(scriptsOf(path)).toContain('test');
   });
 
-  test('are all in .ci/run', () => {
-    const run = [...readFileSync('.ci/run', 'utf8').matchAll(/^\s*run_(?:tests|suite) (\S+) \d+\b/gm)].map(
-      ([, name]) => name,
-    );
-    expect(new Set(run)).toEqual(new Set([...testScripts, 'test:old-git']));
+  test('all run in CI, and only those with optional input under a condition', () => {
+    const calls = [...readFileSync('.ci/run', 'utf8').matchAll(/^( *)run_(?:tests|suite) (\S+) \d+\b/gm)];
+    expect(new Set(calls.map(([, , name]) => name))).toEqual(new Set([...testScripts, 'test:old-git']));
+    const conditional = calls.filter(([, indent]) => indent !== '').map(([, , name]) => name);
+    expect(conditional).toEqual(['test:old-git', 'test:conformance']);
   });
 });
 
+test('only mutants, chaos, faults and random repositories are sampled', () => {
+  const samples = /\b(IS_SAMPLE|TEST_SAMPLE|env\.CI)\b|\b(sample|everyNth)\b[^;]*\/seed\.ts'/;
+  const allowed = /^correctness\/(mutants|chaos|faults|repositories)\/|^support\/(seed|setup|projects)\./;
+  const sampled = readdirSync('test', { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts') && !allowed.test(path))
+    .filter((path) => samples.test(readFileSync(`test/${path}`, 'utf8')));
+  expect(sampled).toEqual([]);
+});
+
 test('the lists of test files name only files that exist', () => {
-  expect([...STORIES, ...LINUX_ONLY, ...THOROUGH, MUTANT_TARGET].filter((path) => !existsSync(path))).toEqual([]);
+  expect([...SURFACE_STORIES, ...LINUX_ONLY, ...THOROUGH, MUTANT_TARGET].filter((path) => !existsSync(path))).toEqual(
+    [],
+  );
 });
 
 // In two parts, so that this file is not isolated itself.
@@ -76,7 +88,8 @@ test.each([
     project: 'client',
   },
   { why: 'of etcd needs no server outside e2e/', path: 'test/unit/etcd/a.test.ts', text: '', project: 'unit' },
-  { why: 'of processes is no story until it is listed', path: 'test/e2e/cli/a.test.ts', text: '', project: 'process' },
+  { why: 'of processes stays out of npm test', path: 'test/e2e/cli/a.test.ts', text: '', project: 'stories' },
+  { why: 'that starts git gets a small worker', path: 'test/unit/workspace/a.test.ts', text: '', project: 'git' },
 ])('a new test file $why', ({ path, project, text }) => {
   expect(projectOf(path, text)).toBe(project);
 });

@@ -3,10 +3,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 /** The projects of `vitest.config.ts`. Each test file is in one of them, and a script of package.json runs each. */
 export type ProjectName =
   | 'unit'
+  | 'git'
   | 'isolated'
   | 'architecture'
   | 'process'
   | 'stories'
+  | 'seeds'
   | 'board'
   | 'client'
   | 'install'
@@ -19,37 +21,14 @@ export type ProjectName =
   | 'chaos'
   | 'attacks';
 
-/** Tests of real processes that take too long for `npm test`. */
-export const STORIES = [
-  'backup',
-  'bad-input',
-  'beside-runs',
-  'claude-swarm',
-  'confirm',
-  'consumer-types',
-  'failover',
-  'import',
-  'init',
-  'init-terminal',
-  'interrupt',
-  'joining',
-  'mcp',
-  'mcp-inspector',
-  'membership',
-  'mixed-swarm',
-  'older-release',
-  'operators',
-  'plan-terminal',
-  'quorum',
-  'review',
-  'service',
-  'standby',
-  'worktrees',
-]
-  .map((name) => `test/e2e/cli/${name}.test.ts`)
-  .concat(
-    ['land-ended', 'landing', 'landing-checks', 'landing-history'].map((name) => `test/e2e/runs/${name}.test.ts`),
-  );
+/** The only tests of `npm test` that start a swarm of processes: CLI, MCP, API, board and Claude Code hook. */
+export const SURFACE_STORIES = [
+  'test/e2e/runs/cli.test.ts',
+  'test/e2e/runs/mcp.test.ts',
+  'test/e2e/runs/api-contract.test.ts',
+  'test/e2e/runs/board.test.ts',
+  'test/e2e/cli/hook.test.ts',
+];
 
 /** Need /proc, a process that hides its environment there, or the `script` of util-linux. */
 export const LINUX_ONLY = [
@@ -84,18 +63,26 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/e2e\/sandbox\//, 'sandbox'],
   [/^test\/correctness\/faults\//, 'faults'],
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],
-  [/^test\/e2e\/(cli|runs)\//, 'process'],
-  [/^test\/security\/trust\/(state-processes|task-environment|task-leftovers|task-secrets)\.test\.ts$/, 'process'],
+  [/^test\/correctness\/simulation\/seeds\//, 'seeds'],
+  // These use the built package, but start no swarm.
+  [/^test\/e2e\/cli\/(completion|consumer-types|init-terminal|release-checks)\.test\.ts$/, 'process'],
+  [/^test\/e2e\//, 'stories'],
+  [/^test\/security\/trust\/(state-processes|task-environment|task-leftovers|task-secrets)\.test\.ts$/, 'stories'],
 ];
 
 /** Tests that replace modules or clocks, or compare objects that others change, cannot share modules with others. */
 const NEEDS_ISOLATION = /\bvi\.(mock|spyOn|useFakeTimers)\(|\bfreezeClock\(|message-codec/;
 
+/** The directories whose tests start git thousands of times. */
+const STARTS_GIT = /^test\/unit\/(workspace|runs|integrations|api|swarm\/(worker|merge-queue|reviewer))\//;
+
 /** `path` is relative to the repository; `text` is the content of that file. */
 export function projectOf(path: string, text: string): ProjectName {
-  if (STORIES.includes(path)) return 'stories';
+  if (SURFACE_STORIES.includes(path)) return 'process';
   const [, project] = BY_PATH.find(([pattern]) => pattern.test(path)) ?? [];
-  return project ?? (NEEDS_ISOLATION.test(text) ? 'isolated' : 'unit');
+  if (project !== undefined) return project;
+  if (NEEDS_ISOLATION.test(text)) return 'isolated';
+  return STARTS_GIT.test(path) ? 'git' : 'unit';
 }
 
 /** The test files that run on this system, with their project. */

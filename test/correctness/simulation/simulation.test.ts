@@ -1,81 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { SEED } from '../../support/seed.ts';
+import { expectProperties } from './expect-properties.ts';
 import { APPLIED_AT_ONCE } from './plan.ts';
-import { type SimulationReport, simulate } from './simulation.ts';
+import { simulate } from './simulation.ts';
 
-const SEEDS = 500;
-/** Separate tests, so that none comes near the timeout on a busy machine. */
-const PARTS = 10;
-
-function describeFailure({ seed, failure }: SimulationReport): string {
-  if (failure === undefined) return `seed ${seed}: all properties hold`;
-  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}\nnpm run test:sim -- --seed ${seed} --trace`;
-}
-
-/** Each of these must have occurred, or a green run would prove nothing. */
-const REQUIRED_EVENTS = [
-  'swarms of 1',
-  'swarms of 2',
-  'swarms of 3',
-  'swarms of 5',
-  'append ok',
-  'read ok',
-  'append PROPOSAL_DROPPED',
-  'append OUTCOME_UNKNOWN',
-  'append BUSY',
-  'crash',
-  'power-cut',
-  'pause',
-  'sleep',
-  'partition',
-  'isolate',
-  'one-way',
-  'clog',
-  'reset',
-  'slow-disk',
-  'stuck-disk',
-  'failed-disk',
-  'stops by a failed disk',
-  'transfer',
-  'graceful-stop',
-  'handicap cut-off',
-  'handicap deaf',
-  'handicap mute',
-  'handicap down',
-  'handicap parted',
-  'handicap stuck-disk',
-  'leadership transfers',
-  'terms with a leader',
-  'entries committed',
-  'entries cut',
-  'writes lost in a crash',
-  'snapshots installed',
-  'wipe',
-  'machines lost',
-  'damage',
-  'logs damaged',
-  'change ok',
-  'change CHANGE_IN_FLIGHT',
-  'change OUTCOME_UNKNOWN',
-  'removals learned',
-  'swarms of two releases',
-  'upgrade',
-];
+/** `npm run test:seeds` simulates many more. */
+const SEEDS = 10;
 
 describe('the node under random faults and membership changes', () => {
-  const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
-
-  test.each(parts)('keeps every property from seed $from on', async ({ from }) => {
-    for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
-      const report = await simulate({ seed });
-      expect(report.failure, describeFailure(report)).toBeUndefined();
-      for (const [name, count] of report.counts) totals.set(name, (totals.get(name) ?? 0) + count);
-    }
-  });
-
-  test('every kind of fault and event has occurred', () => {
-    expect(REQUIRED_EVENTS.filter((name) => (totals.get(name) ?? 0) === 0)).toEqual([]);
+  test('every property holds for a few seeds', async () => {
+    for (let seed = SEED; seed < SEED + SEEDS; seed++) await expectProperties({ seed });
   });
 
   test.each([3, 142, 2026])('seed %i produces the same trace twice', async (seed) => {
@@ -111,15 +45,13 @@ describe('seeds that found a bug', () => {
     { seed: 3900, why: 'an idle learner always reported recent contact to its leader' },
     { seed: 1613, sleeps: true, why: 'a leader that had slept held its lease beside a newer leader' },
   ])('$seed: $why', async ({ seed, sleeps = false }) => {
-    const report = await simulate({
+    await expectProperties({
       seed,
       adjust: (plan) => ({ ...plan, ...APPLIED_AT_ONCE, formerRelease: [], sleeps }),
     });
-    expect(report.failure, describeFailure(report)).toBeUndefined();
   });
 
   test('224568913: the simulator removed a voter that an overwritten change on a disk still needed', async () => {
-    const report = await simulate({ seed: 224_568_913 });
-    expect(report.failure, describeFailure(report)).toBeUndefined();
+    await expectProperties({ seed: 224_568_913 });
   });
 });

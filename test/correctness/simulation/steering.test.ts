@@ -8,53 +8,20 @@ import {
 } from '../../../src/siblings/quorum-manager/autopilot.ts';
 import type { MembershipChange } from '../../../src/swarm/cluster/membership.ts';
 import { SEED } from '../../support/seed.ts';
+import { expectProperties } from './expect-properties.ts';
 import type { Plan } from './plan.ts';
-import { type SimulationReport, simulate } from './simulation.ts';
+import { simulate } from './simulation.ts';
 import type { CreateAutopilot } from './steering.ts';
 
-const SEEDS = 60;
-const PARTS = 4;
+/** `npm run test:seeds` simulates many more. */
+const SEEDS = 3;
 
 /** Seeds within which a faulty autopilot must be detected. */
 const MAX_SEEDS = 60;
 
-function describeFailure({ seed, failure }: SimulationReport): string {
-  if (failure === undefined) return `seed ${seed}: all properties hold`;
-  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}\nnpm run test:sim -- --quorum --seed ${seed} --trace`;
-}
-
-/** Each of these must have occurred, or a green run would prove nothing. */
-const REQUIRED_EVENTS = [
-  'deaths',
-  'flap',
-  'members joined',
-  'changes steered',
-  'dead voters replaced',
-  'leadership placed',
-  'partition',
-  'one-way',
-  'crash',
-  'pause',
-  'stuck-disk',
-];
-
 describe('the quorum manager while machines fail, join, flap and are cut off', () => {
-  const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
-
-  test.each(parts)(
-    'never gives up the quorum, and replaces failed voters in time, from seed $from on',
-    async ({ from }) => {
-      for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
-        const report = await simulate({ seed, steered: true });
-        expect(report.failure, describeFailure(report)).toBeUndefined();
-        for (const [name, count] of report.counts) totals.set(name, (totals.get(name) ?? 0) + count);
-      }
-    },
-  );
-
-  test('every kind of fault and event has occurred', () => {
-    expect(REQUIRED_EVENTS.filter((name) => (totals.get(name) ?? 0) === 0)).toEqual([]);
+  test('every property holds for a few seeds', async () => {
+    for (let seed = SEED; seed < SEED + SEEDS; seed++) await expectProperties({ seed, steered: true });
   });
 
   test('one seed produces the same trace twice', async () => {
@@ -70,8 +37,7 @@ describe('seeds that found a bug', () => {
       why: 'beside a missing voter, a healthy one was swapped for a learner that had just failed',
     },
   ])('$seed: $why', async ({ seed }) => {
-    const report = await simulate({ seed, steered: true });
-    expect(report.failure, describeFailure(report)).toBeUndefined();
+    await expectProperties({ seed, steered: true });
   });
 });
 

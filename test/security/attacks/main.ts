@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { SEED } from '../../support/seed.ts';
 import { runCampaign } from './campaign.ts';
 
-/** `npm run test:attacks`: feeds a million mutated inputs and prints the slowest. Exit code 1 when one was a finding. */
+/** `npm run test:fuzz`: feeds a million mutated inputs and prints the slowest. Exit code 1 when one was a finding. */
 const { values } = parseArgs({
   options: { inputs: { type: 'string', default: '1000000' }, seed: { type: 'string' } },
 });

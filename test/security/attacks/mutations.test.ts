@@ -10,7 +10,7 @@ const SEEDS = [
 
 test.each(SEEDS)('10,000 untrusted inputs cause no crash, seed $seed: $why', async ({ seed }) => {
   const { findings, rows } = await runCampaign(seed, 10_000);
-  // The time they take is measured by `npm run test:attacks`, because the tests here run in parallel.
+  // The time they take is measured by `npm run test:fuzz`, because the tests here run in parallel.
   expect(findings.filter(({ what }) => what !== 'stall')).toEqual([]);
   expect(rows.reduce((sum, { inputs }) => sum + inputs, 0)).toBeGreaterThanOrEqual(10_000);
 });

@@ -1,70 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { SEED } from '../../../support/seed.ts';
+import { expectProperties } from '../expect-properties.ts';
 import type { Plan } from '../plan.ts';
-import { type SimulationReport, simulate } from '../simulation.ts';
+import { simulate } from '../simulation.ts';
 
-const SEEDS = 40;
-/** Separate tests, so that none comes near the timeout on a busy machine. */
-const PARTS = 8;
-
-function describeFailure({ seed, failure }: SimulationReport): string {
-  if (failure === undefined) return `seed ${seed}: all properties hold`;
-  return `${failure.tail.join('\n')}\nseed ${seed}: ${failure.message}\nnpm run test:sim -- --instances --seed ${seed} --trace`;
-}
-
-/** Each of these must have occurred, or a green run would prove nothing. */
-const REQUIRED_EVENTS = [
-  'attempts',
-  'attempts that continue',
-  'reservations of attempts',
-  'attempts in runs',
-  'runs finished',
-  'runs cancelled',
-  'runs interrupted',
-  'runs needs-review',
-  'run add ok',
-  'run close WRONG_STATE',
-  'run linger STALE_FENCE',
-  'run pause ok',
-  'run budget ok',
-  'run die ok',
-  'run delete ok',
-  'run add after the end WRONG_STATE',
-  'decide-merge',
-  'reject-merge',
-  'clock jumps',
-  'snapshots installed',
-  'submit ok',
-  'look ok',
-  'claim ok',
-  'reserve ok',
-  'weigh ok',
-  'snapshot ok',
-  'count ok',
-  'automate ok',
-  'crash',
-  'partition',
-  'pause',
-  'failed-disk',
-  'graceful-stop',
-  'upgrade',
-  'terms with a leader',
-];
+/** `npm run test:seeds` simulates many more. */
+const SEEDS = 2;
 
 describe('whole instances under random faults', () => {
-  const totals = new Map<string, number>();
-  const parts = Array.from({ length: PARTS }, (_, part) => ({ from: SEED + (part * SEEDS) / PARTS }));
-
-  test.each(parts)('keep every promise from seed $from on', async ({ from }) => {
-    for (let seed = from; seed < from + SEEDS / PARTS; seed++) {
-      const report = await simulate({ seed, instances: true });
-      expect(report.failure, describeFailure(report)).toBeUndefined();
-      for (const [name, count] of report.counts) totals.set(name, (totals.get(name) ?? 0) + count);
-    }
-  });
-
-  test('every kind of event has occurred', () => {
-    expect(REQUIRED_EVENTS.filter((name) => (totals.get(name) ?? 0) === 0)).toEqual([]);
+  test('every property holds for a few seeds', async () => {
+    for (let seed = SEED; seed < SEED + SEEDS; seed++) await expectProperties({ seed, instances: true });
   });
 
   test.each([5, 8])('seed %i repeats its run', async (seed) => {
@@ -89,8 +34,7 @@ describe('a busy swarm whose last member is upgraded reaches the new level betwe
   ])('$why', async ({ event, seeds }) => {
     let occurrences = 0;
     for (const seed of seeds) {
-      const report = await simulate({ seed, instances: true, adjust });
-      expect(report.failure, describeFailure(report)).toBeUndefined();
+      const report = await expectProperties({ seed, instances: true, adjust });
       occurrences += report.counts.get(event) ?? 0;
     }
     expect(occurrences).toBeGreaterThan(0);
@@ -107,7 +51,6 @@ describe('seeds that found a bug', () => {
       ...plan,
       instances: plan.instances && { ...plan.instances, hosts: 0, hasMerges: false },
     });
-    const report = await simulate({ seed, instances: true, adjust });
-    expect(report.failure, describeFailure(report)).toBeUndefined();
+    await expectProperties({ seed, instances: true, adjust });
   });
 });
