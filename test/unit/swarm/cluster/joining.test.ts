@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type RunningInstance, startInstance } from '../../../../src/compose.ts';
 import type { NodeStatus } from '../../../../src/node/port.ts';
@@ -117,7 +117,7 @@ test('a member that is removed before it votes is not added again by its admissi
   await lose(swarm, name);
   const { entered, memberId, stop } = await comeBack(swarm, name);
   // It is a learner only briefly, which the pauses of `until` could miss.
-  while (!leaderOf(swarm)?.configuration.learners.includes(memberId)) await turn();
+  while (!leaderOf(swarm)?.configuration.learners.includes(memberId)) await nextTurn();
   const leader = leaderOf(swarm)?.id as NodeId;
   // What let it in may not be committed yet.
   await retry(() => clientOf(swarm.folder, leader).changeMembership([{ type: 'remove', id: memberId }]));
