@@ -10,13 +10,13 @@ import { CodeCache } from './code-cache.js';
  *
  * @param {string} starter the path of the calling file; the chunks are beside it
  * @param {string} entry such as `./dispatch.js`
+ * @param {Pick<CodeCache, 'compile'>} [cache]
  * @throws Error if a chunk cannot be read, and what a chunk throws
  */
-export function runChunk(starter, entry) {
+export function runChunk(starter, entry, cache = new CodeCache(join(starter, '..'))) {
   const directory = join(starter, '..');
   const url = pathToFileURL(starter).href;
   const requireExternal = createRequire(starter);
-  const cache = new CodeCache(directory);
   const loaded = new Map();
 
   function load(name) {

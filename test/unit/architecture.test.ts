@@ -173,8 +173,16 @@ describe('services', () => {
     expect(violations(alone(path, text))).toEqual([
       `${path}:1: ${name}: belongs in a surface; use arguments and events`,
     ]);
-    expect(violations(alone('src/cli/a.ts', text))).toEqual([]);
+    expect(violations(alone('src/mcp/a.ts', text))).toEqual([]);
   });
+});
+
+test.each([
+  { text: 'process.exit(1);', told: 'would end the caller of runCli' },
+  { text: 'console.log(1);', told: 'bypasses the streams of runCli' },
+  { text: "import { stdout } from 'node:process';", told: 'bypasses the streams of runCli' },
+])('a command may not use $text', ({ text, told }) => {
+  expect(violations(alone('src/cli/commands/a.ts', text))).toEqual([expect.stringContaining(told)]);
 });
 
 describe('files', () => {

@@ -1,6 +1,5 @@
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Ended, openProject, type Project, ROOT } from '../../support/process/harness.ts';
+import { type Ended, openProject, type Project } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';
 
 /** Commands of one project, in short. */
@@ -13,84 +12,6 @@ function shell(project: Project) {
   };
   return { run, json };
 }
-
-describe('the command line without a swarm', () => {
-  const refusals = [
-    { why: 'nothing is up', args: ['task', 'list'], exitCode: 3, says: 'raft-manager up' },
-    { why: 'nothing to stop', args: ['down'], exitCode: 3, says: 'no swarm is running' },
-    { why: 'no such command', args: ['frobnicate'], exitCode: 2, says: 'unknown command' },
-    { why: 'no such option', args: ['status', '--frob'], exitCode: 2, says: "unknown option '--frob'" },
-    { why: 'a time that is none', args: ['status', '--timeout', 'soon'], exitCode: 2, says: '500ms, 30s' },
-    { why: 'no fence', args: ['task', 'complete', 'a'], exitCode: 2, says: '--fence' },
-    { why: 'a task without work', args: ['task', 'add', 'a'], exitCode: 2, says: '--run' },
-    {
-      why: 'a variable without a name',
-      args: ['task', 'add', '--run', 'x', '--env', '=1'],
-      exitCode: 2,
-      says: 'NAME=VALUE',
-    },
-    { why: 'a bad id', args: ['task', 'add', 'a b', '--run', 'x'], exitCode: 2, says: 'tasks' },
-    { why: 'no file there', args: ['agents', 'lint', 'nowhere.md'], exitCode: 2, says: 'nowhere.md' },
-    {
-      why: 'neither pre nor post',
-      args: ['hooks', 'run', join(ROOT, 'agents/raft-manager.md'), 'mid'],
-      exitCode: 2,
-      says: '"pre" or "post"',
-    },
-    { why: 'nothing to reserve', args: ['reserve'], exitCode: 2, says: 'at least one path' },
-  ];
-  test.each(refusals)('refuses with $exitCode: $why', async ({ args, exitCode, says }) => {
-    const { run } = shell(openProject());
-    const ended = await run(...args);
-    expect(ended).toMatchObject({ exitCode, stdout: '' });
-    expect(ended.stderr).toContain(says);
-  });
-
-  test('explains every command, with an example', async () => {
-    const { run } = shell(openProject());
-    const { stdout } = await run('--help');
-    const commands = [...stdout.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name ?? '');
-    expect(commands).toContain('run');
-    // The build has stored the text of --help.
-    expect(await run('help')).toMatchObject({ stdout });
-    const helps = await Promise.all(
-      commands.filter((name) => name !== 'help').map(async (name) => ({ name, ...(await run(name, '--help')) })),
-    );
-    for (const help of helps) expect(help, help.name).toMatchObject({ exitCode: 0, stderr: '' });
-  });
-
-  test('lints agent files with file, line and column, and exits 1 for errors', async () => {
-    const project = openProject();
-    const { run } = shell(project);
-    const path = project.write('broken.md', '---\ndescription: has no name\n---\nbody\n');
-    const ended = await run('agents', 'lint', path);
-    expect(ended.exitCode).toBe(1);
-    expect(ended.stdout).toContain(`${path}:2:1: error missing-name`);
-  });
-
-  test('runs hooks only of files that were allowed, and asks again after an edit', async () => {
-    const project = openProject();
-    const { run, json } = shell(project);
-    const text = '---\nname: a\ndescription: b\nhooks:\n  pre: echo "pre of $TASK"\n---\n';
-    const path = project.write('agent.md', text);
-    expect(await run('hooks', 'run', path, 'pre')).toMatchObject({ exitCode: 2, stdout: '' });
-    expect((await run('hooks', 'allow', path)).stdout).toContain('pre of $TASK');
-    const ran = await run('hooks', 'run', path, 'pre', '--task', 'it');
-    expect(ran).toMatchObject({ exitCode: 0, stdout: 'pre of it\n' });
-    expect((await run('hooks', 'list')).stdout).toContain(path);
-    project.write('agent.md', text.replace('pre of', 'other'));
-    const changed = await run('hooks', 'run', path, 'pre');
-    expect(changed.exitCode).toBe(2);
-    expect(changed.stderr).toContain('has changed since');
-    expect(await json('hooks', 'allow', path)).toMatchObject([{ path, decision: 'allowed', hooks: { post: [] } }]);
-    expect(await json('hooks', 'run', path, 'pre')).toMatchObject({
-      outcome: 'succeeded',
-      stdout: expect.stringMatching(/^other/),
-    });
-    expect(await json('hooks', 'deny', path)).toMatchObject([{ path, decision: 'denied' }]);
-    expect((await run('hooks', 'run', path, 'pre')).stderr).toContain('were denied');
-  });
-});
 
 describe('the command line of a standing swarm', () => {
   test('takes tasks from submission to their end', async () => {

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectSwarm, crdt, type Swarm } from '../../../src/index.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
-import { forgetRemoval } from '../../../src/swarm/data-dir/identity.ts';
+import { forgetRemoval, noteRemoval } from '../../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { toDetail } from '../../../src/tasks/task.ts';
@@ -17,12 +17,14 @@ import { finishRun, type InterruptedRunFacts } from '../../compatibility/resumed
 import { holdRunsSession } from '../../compatibility/runs-session.ts';
 import { holdSession, missingAnswers } from '../../compatibility/session.ts';
 import type { SurfaceFacts } from '../../compatibility/surface.ts';
-import { openTerminal } from '../../compatibility/terminal.ts';
 import { type Command, openProject } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
 
 /** Some hundred commands: ten seconds on a machine that has nothing else to do. */
 const SESSION_MS = 600_000;
+
+/** The lines of the session that start or stop a swarm, or run until they are stopped. */
+const NEEDS_PROCESS = /^(up|down|run|agent|board|(task|crdt) watch|.* --follow)\b/;
 
 /** What an instance worked on when it stopped is queued again. All else is as it was. */
 function tasksIn({ tasks }: BusySwarmFacts): readonly object[] {
@@ -84,12 +86,14 @@ test.each(RELEASES)(
       await takeOverProject({ dir: project.state }, async () => undefined);
     const { session } = readFacts<SurfaceFacts>(release, 'surface');
     const folder = standingFolder(project);
-    const terminal = openTerminal(project);
     const answers = await holdSession(project.folder, {
       start(args) {
+        // It was just added again. If it started now it would miss its removal, and delay every later client by seconds.
+        if (args[0] === 'members' && args[1] === 'remove') noteRemoval(folder, 'builder-1' as NodeId);
         // An instance may stop before it learns of its removal, which must not keep `run` from working.
         if (args[0] === 'run') forgetRemoval(folder, 'builder-1' as NodeId);
-        return terminal.start(args);
+        if (NEEDS_PROCESS.test(args.join(' '))) return project.start(args);
+        return { ended: project.call(args), stdout: () => '', signal: () => undefined };
       },
       third: facts.voters.find((id) => id.startsWith('builder-3.')) ?? '',
       async whenUp() {
@@ -98,7 +102,6 @@ test.each(RELEASES)(
           expect(readdirSync(folder.blobs(id as NodeId))).toEqual(facts.blobs);
       },
     });
-    terminal.close();
     const missing = missingAnswers(session, answers);
     expect(missing, missing.join('\n')).toEqual([]);
 

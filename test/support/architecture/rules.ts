@@ -47,6 +47,15 @@ const TERMINAL = /^(console\.|process\.(argv|exit|exitCode|stderr|stdout)$)/;
 const CALLER_INDEPENDENT = ['integrations', 'runs'];
 const CALLER_STATE = /^process\.(chdir|cwd|on|once|stdin)$/;
 
+/** A command may run inside another program (`runCli`). Only these files, which need their own process, may end it. */
+const OWNS_PROCESS =
+  /^src\/cli\/(main|exit|run-in-terminal|entries\/sandbox|commands\/(agent|demo|node|up-supervisor))\.ts$/;
+
+/** `runCli` replaces the streams of the global `process`. These would still use the original ones. */
+const BYPASSES_STREAMS = /^((node:)?process$|console\.)/;
+/** It captures what a package prints to the console. */
+const COMPLETION = 'src/cli/completion.ts';
+
 /** Siblings must not import each other. */
 const SIBLING = /^src\/siblings\/([^/]+)\//;
 
@@ -118,6 +127,7 @@ export function violations(files: FileMap): readonly string[] {
       ...importViolations(source, paths),
       ...purityViolations(source),
       ...(layerOf(source.path) === SURFACE_LAYER ? surfaceViolations(source) : serviceViolations(source)),
+      ...commandViolations(source),
       ...superclassViolations(source),
       ...fileWriteViolations(source),
       ...processStartViolations(source),
@@ -236,6 +246,19 @@ function serviceViolations({ path, imports, members }: Source): readonly string[
     ),
   ];
   return found.map(({ line, name }) => `${path}:${line}: ${name}: belongs in a surface; use arguments and events`);
+}
+
+function commandViolations({ path, imports, members }: Source): readonly string[] {
+  if (folderOf(path) !== 'cli') return [];
+  const exits = OWNS_PROCESS.test(path) ? [] : members.filter(({ name }) => name === 'process.exit');
+  const bypasses =
+    path === COMPLETION ? [] : [...imports, ...members].filter(({ name }) => BYPASSES_STREAMS.test(name));
+  return [
+    ...exits.map(({ line, name }) => `${path}:${line}: ${name}: would end the caller of runCli; set process.exitCode`),
+    ...bypasses.map(
+      ({ line, name }) => `${path}:${line}: ${name}: bypasses the streams of runCli; use the global process`,
+    ),
+  ];
 }
 
 function superclassViolations({ path, superclasses }: Source): readonly string[] {

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, TestRunner } from 'vitest';
+import { inProcessCommandsEnded, isClientCommand, prefersInProcess, runInProcess } from '../cli/in-process.ts';
 import { processesWith } from '../processes.ts';
 import { waitFor } from '../waits.ts';
 import { type Command, type Ended, watchProcess } from './command.ts';
@@ -53,9 +54,11 @@ export interface Project {
   /** Writes a file into the folder and returns its path. */
   write(name: string, text: string): string;
   read(name: string): string;
-  /** Starts `raft-manager ARGS`. */
+  /** Starts `raft-manager ARGS` as a process. */
   start(args: readonly string[], place?: Place): Command;
-  /** Runs it to its end. */
+  /** Runs it inside the test's process. It must not get as far as starting a swarm or a server. */
+  call(args: readonly string[], options?: { readonly cwd?: string; readonly input?: string }): Promise<Ended>;
+  /** Runs it to its end: with `call` if it is a client command and `prefersInProcess`, and otherwise with `start`. */
   run(args: readonly string[], place?: Place): Promise<Ended>;
   /** Live processes that this test has to answer for: commands, nodes, tasks, hooks. */
   processes(): readonly number[];
@@ -83,9 +86,13 @@ export function openProject(more: NodeJS.ProcessEnv = {}): Project {
   };
   const start: Project['start'] = (args, { cwd, program = [process.execPath, MAIN] } = { cwd: folder }) =>
     watchProcess(spawn(program[0], [...program.slice(1), ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }));
+  const call: Project['call'] = (args, { cwd = folder, input = '' } = {}) =>
+    runInProcess(args, { cwd, environment: { ...env }, executable: MAIN, input });
+  const mayCall = prefersInProcess();
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(logsIn(folder));
     await killAll(folder);
+    await inProcessCommandsEnded();
     rmSync(folder, { recursive: true, force: true });
   });
   return {
@@ -93,7 +100,11 @@ export function openProject(more: NodeJS.ProcessEnv = {}): Project {
     state,
     env,
     start,
-    run: (args, place) => start(args, place).ended,
+    call,
+    run(args, place) {
+      const needsProcess = !isClientCommand(args) || place?.program !== undefined || env.NODE_OPTIONS !== undefined;
+      return mayCall && !needsProcess ? call(args, place) : start(args, place).ended;
+    },
     processes: () => processesWith(folder),
     read: (name) => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), 'utf8') : ''),
     write(name, text) {
@@ -122,7 +133,7 @@ export async function ok(project: Pick<Project, 'run'>, args: readonly string[])
   return stdout.trim();
 }
 
-export async function json<T>(project: Project, args: readonly string[]): Promise<T> {
+export async function json<T>(project: Pick<Project, 'run'>, args: readonly string[]): Promise<T> {
   return JSON.parse(await ok(project, [...args, '--json'])) as T;
 }
 

@@ -71,7 +71,7 @@ export class LandingProject {
   }
 
   command(...args: readonly string[]): Promise<Ended> {
-    return this.start(...args).ended;
+    return this.project.run(args, { cwd: this.repository.top });
   }
 
   startRun(...flags: readonly string[]): Command {
