@@ -1,6 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { SNAPSHOT_BUSY_FACTOR, SNAPSHOT_EVERY_ENTRIES } from '../src/protocol/limits.ts';
+import { medianOf } from '../src/siblings/performance-benchmarker/measure.ts';
 import { residentMiB } from './children.ts';
 import { Load, type Stretch } from './soak/load.ts';
 import { plot } from './soak/plot.ts';
@@ -8,8 +10,8 @@ import { Service } from './soak/service.ts';
 
 /**
  * `npm run bench:soak`: a million task commands through a swarm of three processes as `up` starts them. Memory must stay
- * flat after the warm-up, compaction must limit the disk usage, and a restart after kill -9 of all processes must serve
- * within three seconds. Prints a table and writes a plot; exit code 1 when a limit was exceeded.
+ * flat after the warm-up, compaction must limit the disk usage, and a restart after kill -9 of all processes must not
+ * depend on the length of the log. Prints a table and writes a plot; exit code 1 when a limit was exceeded.
  *
  * `--commands N` for fewer, `--plot FILE` for where the plot goes.
  */
@@ -25,9 +27,11 @@ const SAMPLE_MS = 5_000;
 const WARM_SHARE = 0.3;
 /** Allowed growth from the second third to the last one. */
 const MOST_GROWTH = 1.15;
-const MOST_RESTART_MS = 3_000;
+/** Until then heaps and logs still grow to their usual sizes. */
+const WARM_UP_COMMANDS = 300_000;
+/** A restart applies at most about this many entries again. With the snapshot, that must be faster than committing them. */
+const MOST_REPLAYED = SNAPSHOT_EVERY_ENTRIES * SNAPSHOT_BUSY_FACTOR;
 const RESTARTS = 5;
-const YARDSTICK_MS = 500;
 const TABLE_ROWS = 20;
 
 interface Sample extends Stretch {
@@ -65,15 +69,6 @@ async function soak(service: Service): Promise<readonly Sample[]> {
   return samples;
 }
 
-/** Share of a core that a busy loop gets now: on a shared machine all times are longer by this factor. */
-function shareOfCore(): number {
-  const began = performance.now();
-  const before = process.cpuUsage();
-  while (performance.now() - began < YARDSTICK_MS) Math.sqrt(began);
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1000 / (performance.now() - began);
-}
-
 interface Restart {
   readonly tookMs: number;
   readonly cpuMs: number;
@@ -90,6 +85,16 @@ async function measureRestart(service: Service): Promise<Restart> {
   await client.close();
   await up;
   return restart;
+}
+
+/** The medians of several restarts. */
+async function measureRestarts(service: Service): Promise<Restart> {
+  const restarts: Restart[] = [];
+  for (let run = 0; run < RESTARTS; run += 1) restarts.push(await measureRestart(service));
+  return {
+    tookMs: medianOf(restarts.map(({ tookMs }) => tookMs)),
+    cpuMs: medianOf(restarts.map(({ cpuMs }) => cpuMs)),
+  };
 }
 
 function printTable(samples: readonly Sample[]): void {
@@ -150,50 +155,57 @@ function growth(samples: readonly Sample[], value: (sample: Sample) => number): 
   return mean(warm.slice(half).map(value)) / mean(warm.slice(0, half).map(value));
 }
 
-function judge(samples: readonly Sample[], restarts: readonly Restart[]): boolean {
-  const sorted = restarts.map(({ tookMs }) => tookMs).sort((a, b) => a - b);
-  const restartMs = sorted[Math.floor(sorted.length / 2)] ?? 0;
-  const listed = (of: (restart: Restart) => number): string =>
-    restarts.map((restart) => of(restart).toFixed(0)).join(', ');
-  const memory = growth(samples, ({ rssMiB }) => mean(rssMiB));
-  const disk = growth(samples, ({ diskMiB }) => diskMiB);
-  const peak = Math.max(...samples.map(({ diskMiB }) => diskMiB));
-  const last = samples.at(-1);
-  const checks = [
-    {
-      what: `memory after warm-up, second half / first half: ${memory.toFixed(2)}`,
-      ok: memory <= MOST_GROWTH,
-    },
-    {
-      what: `disk after warm-up, second half / first half: ${disk.toFixed(2)}, at most ${peak.toFixed(0)} MiB`,
-      ok: disk <= MOST_GROWTH,
-    },
-    {
-      what: `kill -9 of everything to the first committed write: ${listed(({ tookMs }) => tookMs)} ms`,
-      ok: restartMs <= MOST_RESTART_MS,
-    },
-  ];
-  console.log(`${last?.acknowledged} commands in ${last?.seconds.toFixed(0)} s`);
-  console.log(`CPU time of all swarm processes: ${listed(({ cpuMs }) => cpuMs)} ms`);
-  for (const { what, ok } of checks) console.log(`${ok ? 'ok ' : 'NOT'} ${what}`);
-  return checks.every(({ ok }) => ok);
+interface Check {
+  readonly what: string;
+  readonly ratio: number;
+  readonly limit: number;
+}
+
+function growthChecks(samples: readonly Sample[]): readonly Check[] {
+  const ratios = {
+    memory: growth(samples, ({ rssMiB }) => mean(rssMiB)),
+    disk: growth(samples, ({ diskMiB }) => diskMiB),
+  };
+  return Object.entries(ratios).map(([name, ratio]) => {
+    return { what: `${name} after warm-up, second half / first half`, ratio, limit: MOST_GROWTH };
+  });
+}
+
+function judge(samples: readonly Sample[], restarts: Readonly<Record<'empty' | 'full', Restart>>): boolean {
+  const { acknowledged = 0, seconds = 0 } = samples.at(-1) ?? {};
+  const peakMiB = Math.max(...samples.map(({ diskMiB }) => diskMiB));
+  console.log(`${acknowledged} commands in ${seconds.toFixed(0)} s, with at most ${peakMiB.toFixed(0)} MiB of disk`);
+  for (const [name, { cpuMs, tookMs }] of Object.entries(restarts)) {
+    console.log(`kill -9 of the ${name} swarm to its first write: ${tookMs.toFixed(0)} ms, ${cpuMs} ms of CPU time`);
+  }
+  const committingMs = (1000 * seconds * MOST_REPLAYED) / acknowledged;
+  const restart = {
+    what: `time that the data adds to a restart / time for ${MOST_REPLAYED} commands`,
+    ratio: (restarts.full.tookMs - restarts.empty.tookMs) / committingMs,
+    limit: 1,
+  };
+  const isWarm = COMMANDS * WARM_SHARE >= WARM_UP_COMMANDS;
+  if (!isWarm) console.log(`growth is not checked below ${WARM_UP_COMMANDS / WARM_SHARE} commands`);
+  const checks = [...(isWarm ? growthChecks(samples) : []), restart];
+  for (const { what, ratio, limit } of checks) {
+    console.log(`${ratio <= limit ? 'ok ' : 'NOT'} ${what}: ${ratio.toFixed(2)}, limit ${limit}`);
+  }
+  return checks.every(({ ratio, limit }) => ratio <= limit);
 }
 
 const root = mkdtempSync(join(process.cwd(), '.bench-'));
 const swarm = new Service(root);
 try {
   await swarm.up('--agents', '3');
+  const empty = await measureRestarts(swarm);
   const samples = await soak(swarm);
-  const restarts: Restart[] = [];
-  const share = shareOfCore();
-  for (let run = 0; run < RESTARTS; run += 1) restarts.push(await measureRestart(swarm));
+  const full = await measureRestarts(swarm);
   await swarm.down();
   printTable(samples);
   mkdirSync(dirname(PLOT), { recursive: true });
   writeFileSync(PLOT, draw(samples));
   console.log(`plot: ${PLOT}`);
-  console.log(`before the restarts a busy loop got ${(100 * share).toFixed(0)} % of a core`);
-  process.exitCode = judge(samples, restarts) ? 0 : 1;
+  process.exitCode = judge(samples, { empty, full }) ? 0 : 1;
 } finally {
   await swarm.killAll();
   rmSync(root, { recursive: true, force: true });

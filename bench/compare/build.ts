@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { medianOf } from '../../src/siblings/performance-benchmarker/measure.ts';
 import type { Project } from '../plan/project.ts';
 
 export interface Cost {
@@ -69,8 +70,4 @@ export class Build {
     this.#samples.clear();
     return medians;
   }
-}
-
-function medianOf(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
