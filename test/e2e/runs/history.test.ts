@@ -6,7 +6,7 @@ import type { TaskTranscript } from '../../../src/runs/transcript.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
-import { allGone, json, ok, openProject, type Project } from '../../support/process/harness.ts';
+import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { read, TestRepository } from '../../support/workspace/repository.ts';
 
 interface Costs {
@@ -30,7 +30,12 @@ test('a landed run keeps its history, is followed up, and is counted once until 
   const api = await startClaudeApi([
     write('draft.txt', 'one\n'),
     async () => {
-      live = { transcript: await json(project, ['task', 'logs', 'prune']), costs: await json(project, ['cost']) };
+      // The worker stores both in the background.
+      live = await eventually('the first turn to be stored', async () => {
+        const transcript = await json<TaskTranscript>(project, ['task', 'logs', 'prune']);
+        const costs = await json<Costs>(project, ['cost']);
+        return typesIn(transcript).includes('tool-result') && costs.total.usage.turns > 0 && { transcript, costs };
+      });
       return says('Drafted.');
     },
     write('roses.txt', 'pruned\nred\n'),

@@ -8,9 +8,9 @@ import type * as commands from '../../../src/cli/entries/commands.ts';
 import type { Ended } from '../process/command.ts';
 import { waitFor } from '../waits.ts';
 
-/** Commands that never start or host a swarm, and do not wait for another command. */
+/** Commands that never start, host or reconfigure a swarm, and do not wait for another command. */
 const CLIENT_COMMANDS =
-  /^(agents|cost|crdt|guard|hooks|init|log|members|quorum|status|swarm|transfer|why-slow|(runs|task|worktrees) (list|logs|show))( |$)/;
+  /^(agents|cost|crdt|guard|hooks|init|log|status|swarm|why-slow|(runs|task|worktrees) (list|logs|show))( |$)/;
 const ENDLESS = / (watch|--watch|--follow|-f)( |$)/;
 
 /** Whether the command does the same without a process of its own. */
