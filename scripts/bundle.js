@@ -12,12 +12,18 @@ const OUTPUT_OPTIONS = {
   target: 'node20.19',
   // Identifiers are kept and lines are short, for stack traces.
   minifyWhitespace: true,
-  minifySyntax: true,
   lineLimit: 200,
   legalComments: 'none',
   logLevel: 'warning',
 };
-const BUILD_OPTIONS = { ...OUTPUT_OPTIONS, absWorkingDir: root, bundle: true, metafile: true, write: false };
+const BUILD_OPTIONS = {
+  ...OUTPUT_OPTIONS,
+  absWorkingDir: root,
+  bundle: true,
+  minifySyntax: true,
+  metafile: true,
+  write: false,
+};
 
 /**
  * Writes the command line, the library, the page of the board and the licences of inlined packages to `dist`.
@@ -60,7 +66,7 @@ export async function bundleProgram() {
       },
     ),
     // Separate bundles have fewer chunks, and contain only the code that their entry can reach.
-    commands: bundleChunks({ commands: 'src/cli/entries/commands.ts' }),
+    commands: bundleChunks({ commands: 'src/cli/entries/commands.ts' }, [initializeOnFirstCall('string-width')]),
     hook: bundleChunks({ hook: 'src/cli/entries/hook.ts' }),
     instance: bundleChunks({ instance: 'src/cli/entries/instance.ts' }),
     launcher: bundleChunks({ launcher: 'src/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
@@ -120,6 +126,23 @@ function locateSandboxHelpers() {
         const url = `require('node:url').pathToFileURL($chunk.resolve('${filter.exec(path)[1]}')).href`;
         return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
       });
+    },
+  };
+}
+
+/** Defers the slow initialization of a package whose default export is a function, for callers that cannot await it. */
+function initializeOnFirstCall(name) {
+  return {
+    name: 'initialize-on-first-call',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: new RegExp(`^${name}$`), namespace: 'file' }, ({ path }) => ({
+        path,
+        namespace: 'deferred',
+      }));
+      onLoad({ filter: /./, namespace: 'deferred' }, () => ({
+        contents: `let loaded; export default (...args) => (loaded ??= require('${name}').default)(...args);`,
+        resolveDir: root,
+      }));
     },
   };
 }

@@ -1,6 +1,6 @@
 // Loads the chunks of the program. Node's own loaders accept no code cache before Node 22, and take longer for each file.
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CodeCache } from './code-cache.js';
@@ -16,17 +16,23 @@ import { CodeCache } from './code-cache.js';
 export function runChunk(starter, entry, cache = new CodeCache(join(starter, '..'))) {
   const directory = join(starter, '..');
   const url = pathToFileURL(starter).href;
-  const requireExternal = createRequire(starter);
+  const nodeRequire = createRequire(starter);
   const loaded = new Map();
 
   function load(name) {
-    if (!loaded.has(name)) loaded.set(name, name.startsWith('./') ? evaluate(name.slice(2)) : requireExternal(name));
+    if (!loaded.has(name)) loaded.set(name, name.startsWith('./') ? evaluate(name.slice(2)) : loadBuiltin(name));
     return loaded.get(name);
+  }
+
+  function loadBuiltin(name) {
+    // Some packages try to load optional ones that the program does not need, such as esprima in js-yaml.
+    if (!isBuiltin(name)) throw new Error(`cannot load ${name}: the build has not inlined it`);
+    return nodeRequire(name);
   }
 
   // esbuild guarantees that chunks have no cycle of static imports.
   function evaluate(name) {
-    const chunk = { exports: {}, resolve: requireExternal.resolve, url };
+    const chunk = { exports: {}, resolve: nodeRequire.resolve, url };
     cache.compile(name, readChunk(`${directory}/${name}`)).runInThisContext()(chunk, chunk, load);
     return chunk.exports;
   }

@@ -77,12 +77,15 @@ export function lastLines(lines: readonly string[], limit: number, source: strin
   return missing > 0 ? [`… ${missing} earlier lines omitted; see ${source}`, ...lines.slice(-limit)] : lines;
 }
 
+/** Most text needs no Unicode tables, which take as long to load as Node takes to start. */
+const SINGLE_WIDTH = /^[ -~…]*$/;
+
 /** The number of terminal columns that `text` occupies; it must be `plain`. */
 export function width(text: string): number {
-  return stringWidth(text);
+  return SINGLE_WIDTH.test(text) ? text.length : stringWidth(text);
 }
 
-const GRAPHEMES = new Intl.Segmenter('en', { granularity: 'grapheme' });
+let graphemes: Intl.Segmenter | undefined;
 
 /** Truncates `text` to `columns`, with a trailing `…` if it is too long. */
 export function cut(text: string, columns: number): string {
@@ -90,7 +93,8 @@ export function cut(text: string, columns: number): string {
   if (columns < 1) return '';
   let kept = '';
   let taken = 0;
-  for (const { segment } of GRAPHEMES.segment(text)) {
+  graphemes ??= new Intl.Segmenter('en', { granularity: 'grapheme' });
+  for (const { segment } of graphemes.segment(text)) {
     taken += width(segment);
     if (taken > columns - 1) break;
     kept += segment;

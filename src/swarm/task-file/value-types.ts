@@ -21,9 +21,9 @@ const SCALAR = ['string', 'number', 'boolean'];
 
 const NOT_BLANK = { type: SCALAR, pattern: '\\S' };
 
-/** `16,000`, whatever the locale of the machine. */
+/** An integer as `16,000`. This runs while modules load, where initializing `Intl` would delay most commands. */
 export function grouped(number: number): string {
-  return number.toLocaleString('en-US');
+  return String(number).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 function codeList(words: readonly string[]): string {
