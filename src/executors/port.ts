@@ -136,7 +136,7 @@ export interface Execution extends PlanContext {
   readonly swarm: SwarmTools;
   readonly environment: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Absent if the mode is `off`, or `auto` on a machine without a sandbox. */
+  /** Absent if the mode is `off`, or `auto` on a machine without a sandbox or for work that it does not confine. */
   readonly sandbox?: SandboxPolicy;
   /** Set when `cwd` is in a git worktree dedicated to this task. Edits in it need no permission. */
   readonly worktree?: {
@@ -229,4 +229,9 @@ export type ExecutorName = (typeof EXECUTOR_NAMES)[number] | `exec:${string}`;
 
 export function isExecutorName(text: string): text is ExecutorName {
   return text.startsWith('exec:') || EXECUTOR_NAMES.some((name) => name === text);
+}
+
+/** Whether `sandbox: auto` confines any command of this executor. Only `strict` confines the shell and custom agents. */
+export function confinesUnderAuto(executorName: string): boolean {
+  return executorName !== 'command' && !executorName.startsWith('exec:');
 }

@@ -2,6 +2,7 @@
 import type { AgentDefinition } from '../agents/definition.ts';
 import { loadAgentFile } from '../agents/load.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '../agents/places.ts';
+import { confinesUnderAuto } from '../executors/port.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { ifSwarmError } from '../protocol/errors.ts';
 import { isSandboxDisabled, sandboxProblem } from '../sandbox/availability.ts';
@@ -53,10 +54,7 @@ async function confinedKinds(tasks: readonly TaskSpec[], roster: Roster): Promis
 }
 
 function agentFiles({ sandbox, worktree }: TaskSpec, roster: Roster): readonly string[] {
-  // Only `strict` confines a custom executor.
-  const nodes = roster.nodes.filter(
-    (node) => sandbox === 'strict' || !/^(command$|exec:)/.test(executorOf(roster, node)),
-  );
+  const nodes = roster.nodes.filter((node) => sandbox === 'strict' || confinesUnderAuto(executorOf(roster, node)));
   return unique(
     nodes.map(({ agentFile, isAgentChosen }) =>
       worktree !== undefined && agentFile === DEFAULT_AGENT && !isAgentChosen ? WORKTREE_AGENT : agentFile,

@@ -1,5 +1,6 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 import { loadAgentFile } from '../../agents/load.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
 import type { PlannedRun } from '../../runs/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
@@ -37,8 +38,10 @@ async function sandboxText({ settings, tasks }: PlannedRun, environment: NodeJS.
   const agents = await Promise.all([...files].map((file) => loadAgentFile(file)));
   const modes = new Set(tasks.flatMap((task) => agents.map((agent) => sandboxModeOf(task, agent))));
   const hosts = new Set(tasks.flatMap(({ sandboxHosts = [] }) => sandboxHosts));
-  const problem = modes.has('auto') ? await sandboxProblem(environment) : undefined;
-  const hasCustom = settings.roster.nodes.some((node) => executorOf(settings.roster, node).startsWith('exec:'));
+  const executors = settings.roster.nodes.map((node) => executorOf(settings.roster, node));
+  const mayConfine = modes.has('strict') || executors.some(confinesUnderAuto);
+  const problem = modes.has('auto') && mayConfine ? await sandboxProblem(environment) : undefined;
+  const hasCustom = executors.some((name) => name.startsWith('exec:'));
   return [
     [...modes].join(', '),
     ...(hasCustom && modes.has('auto') ? ['only strict confines "exec:" agents'] : []),

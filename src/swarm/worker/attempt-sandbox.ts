@@ -1,6 +1,6 @@
 /** The sandbox policy of a task. */
 import { join } from 'node:path';
-import type { Environment } from '../../hooks/environment.ts';
+import { confinesUnderAuto } from '../../executors/port.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { policyProblem } from '../../sandbox/confine.ts';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
@@ -37,10 +37,11 @@ export interface AttemptSandbox {
   release(): Promise<void>;
 }
 
-type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'swarmRoot' | 'workspace'>;
+type Settings = Pick<AttemptOptions, 'definition' | 'environment' | 'executor' | 'swarmRoot' | 'workspace'>;
 
 /**
- * The sandbox of an attempt that works in `root`. Undefined if its mode is `off`, or `auto` where no sandbox can run.
+ * The sandbox of an attempt that works in `root`. Undefined if its mode is `off`, or `auto` where no sandbox can run
+ * or nothing would be confined.
  *
  * @throws as `taskPolicy`.
  */
@@ -51,7 +52,7 @@ export async function openSandbox(
 ): Promise<AttemptSandbox | undefined> {
   const { definition, environment, swarmRoot, workspace } = settings;
   const mode = sandboxModeOf(spec, definition);
-  if (mode === 'off' || (mode === 'auto' && !(await needsSandbox(spec, environment)))) return undefined;
+  if (mode === 'off' || (mode === 'auto' && !(await needsSandbox(spec, settings)))) return undefined;
   const { unasked } = decideUnasked(definition, workspace);
   const protectedFiles = [definition.source.path];
   const base = taskPolicy({ environment, mode, protectedFiles, root, spec, swarmRoot, unasked, workspace });
@@ -61,7 +62,7 @@ export async function openSandbox(
   return { policy, release: () => removeTemporary(temporary) };
 }
 
-/** Under `auto`, the command of a `run` task is the user's own and is not confined. */
-async function needsSandbox(spec: TaskSpec, environment: Environment): Promise<boolean> {
-  return isPrompt(spec) && (await sandboxProblem(environment)) === undefined;
+/** Under `auto`, the command of a `run` task is the user's own and is not confined. The probe is last: it starts a sandbox. */
+async function needsSandbox(spec: TaskSpec, { environment, executor }: Settings): Promise<boolean> {
+  return isPrompt(spec) && confinesUnderAuto(executor.name) && (await sandboxProblem(environment)) === undefined;
 }

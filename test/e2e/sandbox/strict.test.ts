@@ -1,4 +1,4 @@
-import { chmodSync } from 'node:fs';
+import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openProject } from '../../support/process/harness.ts';
@@ -109,4 +109,23 @@ test('single strict tasks get their own result, and the commands of a claimant a
   expect(await cli('task', 'complete', 't', '--fence', String(fence))).toMatchObject({ exitCode: 0 });
   expect(repository.git('show', 'raft/strict-tasks/result:new.txt')).toBe('new');
   expect(taken()).toEqual(['setup', 'verify']);
+});
+
+test('a run that confines nothing starts no sandbox, not even to probe it', async () => {
+  const { cli, plan, project, repository } = await probed();
+  const bin = join(repository.folder, 'bin');
+  write(bin, { bwrap: `#!/bin/sh\ntouch '${bin}/started'; exit 1\n` });
+  chmodSync(join(bin, 'bwrap'), 0o755);
+  project.env.PATH = `${bin}:${project.env.PATH}`;
+  const run = (sandbox: string) => {
+    const tasks = [
+      { id: 'command', run: 'true' },
+      { id: 'custom', prompt: 'nothing' },
+    ];
+    return cli('run', plan({ retries: 0, sandbox, tasks }), '--agents', '1', '--executor', 'exec: echo done');
+  };
+  expect(await run('auto')).toMatchObject({ exitCode: 0 });
+  expect(existsSync(join(bin, 'started'))).toBe(false);
+  expect((await run('strict')).exitCode).not.toBe(0);
+  expect(existsSync(join(bin, 'started'))).toBe(true);
 });
