@@ -1,6 +1,7 @@
 // Makes dist/: the command line (dist/bin/main.js), the library (dist/index.js) with its types, and the page of the board
 // (dist/board). Does nothing if dist/ is up to date, unless called with --clean.
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inputsHash, isCurrent, writeStamp } from './build-stamp.js';
@@ -16,10 +17,12 @@ const inputs = inputsHash();
 if (isCurrent(inputs)) process.exit(0);
 
 const tsc = join(root, 'node_modules/typescript/bin/tsc');
-const { status } = spawnSync(process.execPath, [tsc, '-p', root], { stdio: 'inherit' });
+// tsc uses only one core. After a type error there is no stamp, so the next build reports it again.
+const typeCheck = once(spawn(process.execPath, [tsc, '-p', root], { stdio: 'inherit' }), 'exit');
+const scripts = await writeBundles(dist).finally(() => typeCheck);
+const [status] = await typeCheck;
 if (status !== 0) process.exit(status ?? 1);
 
-const scripts = await writeBundles(dist);
 await writeTypes(join(dist, 'types/index.d.ts'), join(dist, 'index.d.ts'));
 
 // Removed last, so that a command started during the build finds its files. This includes the code cache.

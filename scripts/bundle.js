@@ -52,9 +52,10 @@ export async function writeBundles(dist) {
 
 /** Returns esbuild's results by name, without writing them. `mainStarter` is last, because it marks a finished build. */
 export async function bundleProgram() {
-  const bundles = {
+  // One at a time, to limit esbuild's memory.
+  return {
     // The library is a guest in the user's process: it shares that process's packages, and does not touch V8's flags.
-    library: bundle(
+    library: await bundle(
       { index: 'src/index.ts' },
       {
         packages: 'external',
@@ -66,17 +67,14 @@ export async function bundleProgram() {
       },
     ),
     // Separate bundles have fewer chunks, and contain only the code that their entry can reach.
-    commands: bundleChunks({ commands: 'src/cli/entries/commands.ts' }, [initializeOnFirstCall('string-width')]),
-    hook: bundleChunks({ hook: 'src/cli/entries/hook.ts' }),
-    instance: bundleChunks({ instance: 'src/cli/entries/instance.ts' }),
-    launcher: bundleChunks({ launcher: 'src/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
-    dispatch: bundleChunks({ dispatch: 'src/cli/main.ts' }, [separateEntries()]),
-    sandboxStarter: bundleStarter({ file: 'sandbox.js', chunk: 'launcher.js' }),
-    mainStarter: bundleStarter({ file: 'main.js', chunk: 'dispatch.js' }),
+    commands: await bundleChunks({ commands: 'src/cli/entries/commands.ts' }, [initializeOnFirstCall('string-width')]),
+    hook: await bundleChunks({ hook: 'src/cli/entries/hook.ts' }),
+    instance: await bundleChunks({ instance: 'src/cli/entries/instance.ts' }),
+    launcher: await bundleChunks({ launcher: 'src/cli/entries/sandbox.ts' }, [locateSandboxHelpers()]),
+    dispatch: await bundleChunks({ dispatch: 'src/cli/main.ts' }, [separateEntries()]),
+    sandboxStarter: await bundleStarter({ file: 'sandbox.js', chunk: 'launcher.js' }),
+    mainStarter: await bundleStarter({ file: 'main.js', chunk: 'dispatch.js' }),
   };
-  return Object.fromEntries(
-    await Promise.all(Object.entries(bundles).map(async ([name, result]) => [name, await result])),
-  );
 }
 
 /** Bundles an entry with its packages, as chunks for runtime/loader.js. */

@@ -9,7 +9,7 @@ import { root } from '../root.js';
 import { isLocked } from './lock.js';
 import { failureMessage, hasPackages, isReady, lastFailure, reasonOf, SETUP_COMMAND, SETUP_SCRIPT } from './state.js';
 
-/** How long a hook waits when only the build is missing, which takes about a second. Its timeout is 10 s. */
+/** How long a hook waits when only the build is missing, which takes a few seconds. Its timeout is 10 s. */
 const BUILD_WAIT_MS = 4_000;
 const POLL_MS = 100;
 /** After a failure, hooks do not start another attempt for this long. */
