@@ -9,8 +9,11 @@ import { fileURLToPath } from 'node:url';
  * of Node is the lower bound. Hooks of agents are not included: they are users' scripts. `npm run bench:hook`
  */
 const CALLS = Number(process.env.CALLS ?? 60);
-/** The limit for a call, ms. */
-const LIMIT = 150;
+/**
+ * The limit for the median of an event, in bare starts of Node: both depend on the machine and its load alike. It is
+ * 150 ms where Node starts in 44 ms.
+ */
+const MAX_RATIO = 3.4;
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'raft-manager-bench-'));
@@ -62,16 +65,17 @@ async function measure(): Promise<void> {
   if (status !== 0) throw new Error(stderr);
   mkdirSync(join(folder, '.git'));
   command('up', '--agents', '3');
-  console.log(`${CALLS} calls each, ms from start to end of the process${' '.repeat(9)}p50    p99`);
-  print('node -e 0', await times(() => run(['-e', '0'], '')));
-  let slowest = 0;
+  printRow(`${CALLS} calls each, ms from start to end of the process`, ['p50', 'p99', 'Node', 'ratio']);
+  let highestRatio = 0;
   for (const [name, eventOf] of Object.entries(EVENTS)) {
-    const ms = await times((call) => run([main, 'hook'], JSON.stringify({ ...eventOf(call), cwd: folder })));
-    print(name, ms);
-    slowest = Math.max(slowest, quantile(ms, 0.5));
+    const { hookMs, nodeMs } = await measureInTurns(eventOf);
+    const ratio = quantile(hookMs, 0.5) / quantile(nodeMs, 0.5);
+    const durations = [quantile(hookMs, 0.5), quantile(hookMs, 0.99), quantile(nodeMs, 0.5)];
+    printRow(`  ${name}`, [...durations.map((ms) => ms.toFixed(0)), ratio.toFixed(2)]);
+    highestRatio = Math.max(highestRatio, ratio);
   }
-  console.log(`the slowest p50 is ${slowest.toFixed(0)} ms; the limit is ${LIMIT} ms`);
-  if (slowest > LIMIT) process.exitCode = 1;
+  console.log(`the slowest p50 is ${highestRatio.toFixed(2)} times that of node -e 0; the limit is ${MAX_RATIO}`);
+  if (highestRatio > MAX_RATIO) process.exitCode = 1;
 }
 
 function command(...args: readonly string[]): void {
@@ -83,33 +87,35 @@ function command(...args: readonly string[]): void {
   if (status !== 0) console.error(stderr);
 }
 
-async function times(work: (call: number) => Promise<void>): Promise<readonly number[]> {
-  const ms: number[] = [];
+/** The durations of the hook's calls, and of a bare start of Node before each. */
+async function measureInTurns(eventOf: (call: number) => Event): Promise<Record<'hookMs' | 'nodeMs', number[]>> {
+  const hookMs: number[] = [];
+  const nodeMs: number[] = [];
   for (let call = 0; call < CALLS; call++) {
-    const begun = performance.now();
-    await work(call);
-    ms.push(performance.now() - begun);
+    nodeMs.push(await durationMs(['-e', '0'], ''));
+    hookMs.push(await durationMs([main, 'hook'], JSON.stringify({ ...eventOf(call), cwd: folder })));
   }
-  return ms.sort((a, b) => a - b);
+  return { hookMs, nodeMs };
 }
 
-function run(args: readonly string[], input: string): Promise<void> {
+function durationMs(args: readonly string[], input: string): Promise<number> {
+  const begun = performance.now();
   const child = spawn(process.execPath, args, { cwd: folder, env, stdio: ['pipe', 'ignore', 'inherit'] });
   child.stdin.end(input);
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code) => {
-      if (code === 0) resolve();
+      if (code === 0) resolve(performance.now() - begun);
       else reject(new Error(`exit code ${code} of ${args.join(' ')} for ${input}`));
     });
   });
 }
 
-function print(name: string, ms: readonly number[]): void {
-  const [p50, p99] = [0.5, 0.99].map((part) => quantile(ms, part).toFixed(0).padStart(7));
-  console.log(`  ${name.padEnd(56)}${p50}${p99}`);
+function printRow(title: string, cells: readonly string[]): void {
+  console.log(title.padEnd(58) + cells.map((cell) => cell.padStart(7)).join(''));
 }
 
-function quantile(sorted: readonly number[], part: number): number {
+function quantile(values: readonly number[], part: number): number {
+  const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))] ?? Number.NaN;
 }
