@@ -14,13 +14,16 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 
 /** How many combinations of a Node and its V8 flags keep their caches. */
 const MAX_RUNTIMES = 4;
+const RUNTIME_NAME = /^v\d.*-\d+-\d+$/;
+/** A temporary file of this age has no writer any more. */
+const ABANDONED_AFTER_MS = 60_000;
 const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
@@ -35,8 +38,14 @@ export class CodeCache {
   /** @param {string} sourceDirectory */
   constructor(sourceDirectory) {
     this.#sourceDirectory = sourceDirectory;
-    // The tag covers V8's version and flags, and the features of the CPU.
-    const runtime = [process.version, process.platform, process.arch, cachedDataVersionTag()].join('-');
+    // The tag covers V8's version and flags, and the features of the CPU. Two builds of one Node can differ too.
+    const runtime = [
+      process.version,
+      process.platform,
+      process.arch,
+      crc32(process.execPath),
+      cachedDataVersionTag(),
+    ].join('-');
     this.#cacheDirectory = join(sourceDirectory, 'cache', runtime);
     this.#owner = statSync(sourceDirectory).uid;
   }
@@ -54,7 +63,12 @@ export class CodeCache {
     // traces. So the checksum covers the path, the source and the data.
     const key = crc32(source, crc32(path));
     const cachedData = unlessSystemError(() => this.#read(path, key));
-    if (cachedData !== undefined) return new Script(text, { filename, cachedData });
+    if (cachedData !== undefined) {
+      const script = new Script(text, { filename, cachedData });
+      // V8 has compiled the source instead. The next process writes a new cache.
+      if (script.cachedDataRejected) unlessSystemError(() => rmSync(path));
+      return script;
+    }
 
     this.#isWritable ??= unlessSystemError(() => this.#prepareDirectory()) ?? false;
     if (!this.#isWritable) return new Script(text, { filename });
@@ -106,10 +120,12 @@ function removeOutdated(cacheDirectory) {
   const pathsIn = (directory) => readdirSync(directory).map((name) => join(directory, name));
   const ageMs = (path) => Date.now() - statSync(path).mtimeMs;
   const oldRuntimes = pathsIn(join(cacheDirectory, '..'))
-    .filter((path) => path !== cacheDirectory)
+    .filter((path) => path !== cacheDirectory && RUNTIME_NAME.test(basename(path)))
     .sort((a, b) => ageMs(a) - ageMs(b))
     .slice(MAX_RUNTIMES - 1);
-  const abandonedFiles = pathsIn(cacheDirectory).filter((path) => path.endsWith('.tmp') && ageMs(path) > 60_000);
+  const abandonedFiles = pathsIn(cacheDirectory).filter(
+    (path) => path.endsWith('.tmp') && ageMs(path) > ABANDONED_AFTER_MS,
+  );
   for (const path of [...oldRuntimes, ...abandonedFiles]) rmSync(path, { recursive: true, force: true });
 }
 

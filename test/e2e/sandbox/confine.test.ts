@@ -34,6 +34,12 @@ test('a nested bubblewrap starts, also for root, and its command ends with it', 
   expect(stdout, output).toBe('in\n7\nup\nup\n');
 });
 
+test('the launcher finds the helper program that forbids Unix sockets', async () => {
+  const listen = 'net.createServer().listen("own.sock", process.exit).on("error", (e) => console.log(e.code))';
+  const { output, stdout } = await makeMachine().run(`node -e '${listen}'`);
+  expect(stdout, output).toBe('EPERM\n');
+});
+
 test('the sandbox starts with a long TMPDIR, and that of commands has room for the names of sockets', async () => {
   const { run, top } = makeMachine();
   const long = join(top, 't'.repeat(120));
