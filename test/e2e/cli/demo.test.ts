@@ -1,9 +1,10 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { writeAgentFiles } from '../../security/trust/state-repository.ts';
 import { allGone, eventually, openProject } from '../../support/process/harness.ts';
 
-/** A user without a git identity, whose settings would reject every commit. */
+/** A user without a git identity, whose settings would reject every commit, in a directory with untrusted hooks. */
 function openUser() {
   const project = openProject();
   const [home, temporary] = [join(project.folder, 'home'), join(project.folder, 'temporary files')];
@@ -11,6 +12,7 @@ function openUser() {
   writeFileSync(join(home, 'pre-commit'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   const settings = ['[commit]', 'gpgsign = true', '[core]', `hooksPath = ${home}`, '[init]', 'defaultBranch = trunk'];
   writeFileSync(join(home, '.gitconfig'), `${settings.join('\n')}\n`);
+  writeAgentFiles({ repository: project.folder, trace: join(project.folder, 'hook-has-run') });
   Object.assign(project.env, { HOME: home, TMPDIR: temporary });
   const files = () => readdirSync(project.folder, { recursive: true }).sort();
   return { project, files, filesBefore: files() };

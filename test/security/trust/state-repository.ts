@@ -150,12 +150,7 @@ export const OTHER_CONTENTS: readonly {
 }[] = [
   {
     why: 'agent files with hooks',
-    prepare({ repository, trace }) {
-      for (const folder of ['agents', '.claude/agents']) {
-        mkdirSync(join(repository, folder), { recursive: true });
-        writeFileSync(join(repository, folder, 'raft-manager.md'), TOUCHES(trace));
-      }
-    },
+    prepare: writeAgentFiles,
   },
   {
     why: 'a bare repository whose configuration names a command',
@@ -211,4 +206,12 @@ export function homeIn(folder: string): string {
   mkdirSync(home);
   writeFileSync(join(home, 'notes'), 'mine\n');
   return home;
+}
+
+/** Writes agent files with the name of the default agent, whose hooks create the file `trace`. */
+export function writeAgentFiles({ repository, trace }: Pick<Stranger, 'repository' | 'trace'>): void {
+  for (const directory of ['agents', '.claude/agents']) {
+    mkdirSync(join(repository, directory), { recursive: true });
+    writeFileSync(join(repository, directory, 'raft-manager.md'), TOUCHES(trace));
+  }
 }
