@@ -80,6 +80,7 @@ describe('pending output', () => {
           expect(pending.take()).toBe(modelOf(chunks.join('')));
         }
       }),
+      { examples: [[[['a'.repeat(MAX_PROGRESS_CHARS), 'b\n'.repeat(MAX_PROGRESS_CHARS / 2)]]]] },
     );
   });
 });

@@ -39,19 +39,21 @@ describe('a program', () => {
 
   test('that prints faster than its output is processed does not block the event loop', async () => {
     const stop = new AbortController();
-    const chunksPerTurn: number[] = [];
-    let chunks = 0;
+    let [charsInTurn, mostCharsInTurn, totalChars] = [0, 0, 0];
     const onOutput = (text: string): void => {
+      if (stop.signal.aborted) return;
       plainLines(text);
-      chunks += 1;
-      if (chunks > 1 || stop.signal.aborted) return;
+      charsInTurn += text.length;
+      totalChars += text.length;
+      mostCharsInTurn = Math.max(mostCharsInTurn, charsInTurn);
       setImmediate(() => {
-        if (chunksPerTurn.push(chunks) === 10) stop.abort();
-        chunks = 0;
+        charsInTurn = 0;
       });
+      if (totalChars > 2_000_000) stop.abort();
     };
-    await sh('exec yes line', { onOutput, signal: stop.signal });
-    expect(Math.max(...chunksPerTurn)).toBeLessThan(8);
+    // Lines of four bytes fill the pages of a pipe completely.
+    await sh('exec yes abc', { onOutput, signal: stop.signal });
+    expect(mostCharsInTurn).toBeLessThanOrEqual(4 * 64 * 1024);
   });
 
   test('does not wait for a daemon that inherited its input and does not read it', async () => {
