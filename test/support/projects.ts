@@ -65,7 +65,7 @@ const BY_PATH: readonly (readonly [RegExp, ProjectName])[] = [
   [/^test\/correctness\/mutants\/mutants\.test\.ts$/, 'mutants'],
   [/^test\/correctness\/simulation\/seeds\//, 'seeds'],
   // These use the built package, but start no swarm.
-  [/^test\/e2e\/cli\/(completion|consumer-types|init-terminal|release-checks)\.test\.ts$/, 'process'],
+  [/^test\/e2e\/cli\/(consumer-types|init-terminal|release-checks)\.test\.ts$/, 'process'],
   [/^test\/e2e\//, 'stories'],
   [/^test\/security\/trust\/(state-processes|task-environment|task-leftovers|task-secrets)\.test\.ts$/, 'stories'],
 ];
