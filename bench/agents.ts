@@ -1,7 +1,7 @@
 /**
- * Time to lint one agent file: three of 64 KiB (target: under 50 ms), and hostile ones until they are refused (target:
- * under 200 ms). "first" is the first file of a new process, without imports; "warm" is a later one in the same process.
- * Medians in milliseconds.
+ * Time to lint one agent file: three of 64 KiB, and hostile ones until they are refused. Targets are multiples of a bare
+ * start of Node in the same run, which every command that reads the file costs anyway. "first" is the first file of a new
+ * process, without imports; "warm" is a later one in the same process. Medians in milliseconds.
  *
  * node --import tsx bench/agents.ts
  */
@@ -12,7 +12,7 @@ import { HOSTILE_FILES } from '../test/support/agents/hostile-files.ts';
 
 interface Case {
   readonly name: string;
-  readonly targetMs: number;
+  readonly targetStarts: number;
   readonly text: () => string;
 }
 
@@ -31,20 +31,20 @@ const HEAD = '---\nname: large\ndescription: d\n';
 const CASES: readonly Case[] = [
   {
     name: '64 KiB, nearly all body',
-    targetMs: 50,
+    targetStarts: 1,
     text: () => fill(`${HEAD}---\n`, 'A line of instructions that an agent follows.\n', ''),
   },
   {
     name: '64 KiB, nearly all hook script',
-    targetMs: 50,
+    targetStarts: 1,
     text: () => fill(`${HEAD}hooks:\n  pre: |\n`, '    echo "checking: $TASK" # [[ {{\n', '---\n'),
   },
   {
     name: '64 KiB, nearly all list items',
-    targetMs: 50,
+    targetStarts: 1,
     text: () => fill(`${HEAD}examples:\n`, '  - what a person might say to this agent, word for word\n', '---\n'),
   },
-  ...HOSTILE_FILES.map(({ name, text }) => ({ name, targetMs: 200, text })),
+  ...HOSTILE_FILES.map(({ name, text }) => ({ name, targetStarts: 4, text })),
 ];
 
 function timeOnce(text: string): number {
@@ -67,9 +67,17 @@ function timeWarm(text: string): number {
   return median(Array.from({ length: WARM_RUNS }, () => timeOnce(text)));
 }
 
+function timeNodeStart(): number {
+  const start = performance.now();
+  execFileSync(process.execPath, ['-e', '0'], { env: {} });
+  return performance.now() - start;
+}
+
 function printTable(): void {
+  const startMs = median(Array.from({ length: WARM_RUNS }, timeNodeStart));
   console.log(`${'file'.padEnd(32)}${'first ms'.padStart(10)}${'warm ms'.padStart(10)}${'target ms'.padStart(11)}`);
-  for (const [position, { name, text, targetMs }] of CASES.entries()) {
+  for (const [position, { name, text, targetStarts }] of CASES.entries()) {
+    const targetMs = Math.round(targetStarts * startMs);
     const first = timeFirst(position);
     const warm = timeWarm(text());
     const verdict = first < targetMs && warm < targetMs ? '' : '  over';
