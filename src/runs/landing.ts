@@ -14,7 +14,7 @@ import type { TaskJson } from '../tasks/task.ts';
 import { listArchives, type TaskArchive } from '../workspace/archive.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
-import { cleanWorktrees } from '../workspace/clean-up.ts';
+import { type Cleaned, cleanWorktrees } from '../workspace/clean-up.ts';
 import { isTransient } from '../workspace/infrastructure.ts';
 import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch, taskBranch } from '../workspace/place.ts';
@@ -146,12 +146,14 @@ export class Lander {
     const isNeeded = landing.into === null && (delivery !== 'all' || tasks.some(({ merged }) => merged));
     const open = delivery === 'all' ? [] : tasks.filter(({ state }) => state !== 'completed' && state !== 'cancelled');
     const resumable = new Set(open.map(({ id }) => taskBranch(run, id)));
-    const { kept } = await cleanWorktrees(repository, { run, resumable, unfinished: new Set(isNeeded ? [run] : []) });
     // The worktrees of unfinished tasks are expected to stay.
     const completed = new Set(tasks.filter(({ state }) => state === 'completed').map(({ id }) => id));
-    const lines = kept
-      .filter(({ path, task, usedBy }) => path !== null && usedBy === null && task !== null && completed.has(task))
-      .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
+    const keptLines = ({ kept }: Cleaned): string[] =>
+      kept
+        .filter(({ path, task, usedBy }) => path !== null && usedBy === null && task !== null && completed.has(task))
+        .map(({ path, reason }) => plain(`kept ${path}: ${reason}`));
+    const unfinished = new Set(isNeeded ? [run] : []);
+    const lines = await cleanWorktrees(repository, { run, resumable, unfinished }).then(keptLines, cleanUpWarning);
     // The log has the archives of other machines. It lacks one whose worker stopped before it could report.
     const logged = tasks.flatMap((task) => (task.archived === undefined ? [] : [{ task: task.id, ...task.archived }]));
     const all = [...logged, ...(await listArchives(repository, run))];
@@ -366,4 +368,10 @@ async function landAsPullRequest(
     if (!(error instanceof SwarmError)) throw error;
     return { lines: [error.message, `to try again: ${retryCommand}`], record: { error: error.message } };
   }
+}
+
+/** A failed clean-up must not hide that the result has landed. Throws `error` unless it is operational. */
+function cleanUpWarning(error: unknown): string[] {
+  ifSwarmError(error);
+  return [plain(`warning: cannot clean up: ${messageOf(error)}; run "raft-manager worktrees clean"`)];
 }

@@ -200,6 +200,17 @@ describe('a landing that is stopped', () => {
     expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
   });
 
+  test('by a git that is killed during the clean-up is reported as landed', async () => {
+    const story = new LandingProject({ during: MOVES, onLanding: 'touch "$here/armed"' });
+    story.afterGit(`[ -e "$here/armed" ] && [[ "$*" = *'refs/heads/raft refs/raft-manager' ]] || return
+      git -C "$top" cat-file -e main:b.txt && rm "$here/armed" && kill -KILL $$`);
+    const { exitCode, stdout } = await story.startRun(...INTO).ended;
+    expect(stdout).toMatch(/warning: cannot clean up: git for-each-ref .* was killed by SIGKILL/);
+    expect([exitCode, story.history()]).toEqual([0, ['work', 'user: user.txt', 'a', 'b']]);
+    expect(await story.command('worktrees', 'clean')).toMatchObject({ exitCode: 0 });
+    expect(story.git('for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
+  });
+
   test('by a cancel leaves the target alone', async () => {
     const story = new LandingProject({ during: MOVES, onLanding: HOLD });
     const first = story.startRun(...INTO);

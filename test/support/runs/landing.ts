@@ -60,7 +60,7 @@ export class LandingProject {
     const { env, folder } = this.project;
     const wrapper = `#!/bin/bash\nhere='${folder}'; top='${this.repository.top}'; PATH='${env.PATH}'
       after() { ${script}\n}
-      git "$@"; status=$?; after >/dev/null 2>&1; exit $status`;
+      git "$@"; status=$?; after "$@" >/dev/null 2>&1; exit $status`;
     mkdirSync(this.path('bin'));
     writeFileSync(this.path('bin/git'), wrapper, { mode: 0o755 });
     env.PATH = `${this.path('bin')}:${env.PATH}`;
