@@ -71,7 +71,12 @@ export function printResult(
   lines: string | (() => readonly string[]),
 ): void {
   if (json) printJson(value);
-  else for (const line of typeof lines === 'string' ? [lines] : lines()) printLine(line);
+  else printLines(typeof lines === 'string' ? [lines] : lines());
+}
+
+/** One write for all lines, because each is a system call. */
+function printLines(lines: readonly string[]): void {
+  if (lines.length > 0) printLine(lines.join('\n'));
 }
 
 /** Prints one JSON document on one line. */

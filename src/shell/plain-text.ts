@@ -3,12 +3,15 @@ import { stripVTControlCharacters } from 'node:util';
 
 /** The joiner inside emoji is the one format character that people see. */
 const INVISIBLE = /(?!\u200D)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+/** Most lines are, and a transcript can have a million. */
+const PRINTABLE_ASCII = /^[ -~]*$/;
 
 /**
  * `text` as one line without escape sequences, control characters or bidirectional marks. Of a line that carriage returns
  * overwrite, only the final state is kept.
  */
 export function plain(text: string): string {
+  if (PRINTABLE_ASCII.test(text)) return text;
   const lastStates = text.split('\n').map(finalState);
   return stripVTControlCharacters(lastStates.join(' '))
     .replace(/\t/g, ' ')
