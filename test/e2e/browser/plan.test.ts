@@ -79,7 +79,9 @@ test('a goal is planned, edited, revised and started', async () => {
   const head = page.getByRole('region', { name: 'Run', exact: true });
   await head.getByRole('heading', { name: 'Handle <u>dates</u>' }).waitFor();
   await head.getByText('$0.00 of $2.50').waitFor();
-  await page.locator('[data-column="at-work"] [data-task="changelog"]').waitFor();
+  // The scripted agent reports no costs, so the budget parks its tasks and the run stops.
+  await page.locator('[data-column="needs-you"] [data-task="changelog"]').waitFor();
+  await eventually('the end of the run', () => project.processes().every((pid) => pid === board.command.pid));
   await page.locator('[data-column="ready"] [data-task="docs"]').click();
   await page.getByRole('tabpanel').getByText('Handle <u>dates</u>').waitFor();
   await page.getByRole('tabpanel').getByText('docs.txt').waitFor();
