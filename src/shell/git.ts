@@ -155,7 +155,7 @@ function mayConnect(subcommand: string, { access, cwd, environment, hooks }: Git
 /** In a partial clone, any command that reads a file may download it. */
 function isPartialClone(directory: string): boolean {
   try {
-    const shared = sourceOf(directory)?.shared;
+    const shared = sharedFolder(gitFolderOf(directory) ?? directory);
     return (
       shared !== undefined && readdirSync(join(shared, 'objects', 'pack')).some((name) => name.endsWith('.promisor'))
     );
