@@ -15,7 +15,7 @@ import { checkKeysOf } from '../swarm/task-file/checks.ts';
 import { sandboxSpecOf } from '../tasks/sandbox.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
-import { printJson, printLine, printResult, tableOptions } from './reach.ts';
+import { printJson, printLine, printLines, printResult, tableOptions } from './reach.ts';
 import { submitContext } from './task-requests.ts';
 import { followWarnings, importJson, planLines, summaryLines } from './view/import.ts';
 
@@ -118,7 +118,7 @@ async function submit(source: Source, options: ImportOptions, stop: AbortControl
     }
     if (json) return;
     const summary = summaryLines(result, { willMark: willFollow, wouldPrune: prune === true && dryRun === true });
-    for (const line of [...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summary]) printLine(line);
+    printLines([...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summary]);
   };
   const follow = willFollow ? { signal: stop.signal, onProgress: json ? () => undefined : printLine } : undefined;
   const given = present({ batch, dryRun, follow, history, prune, run, setup, verify, workspace });

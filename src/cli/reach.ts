@@ -75,7 +75,7 @@ export function printResult(
 }
 
 /** One write for all lines, because each is a system call. */
-function printLines(lines: readonly string[]): void {
+export function printLines(lines: readonly string[]): void {
   if (lines.length > 0) printLine(lines.join('\n'));
 }
 

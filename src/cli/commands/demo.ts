@@ -4,7 +4,7 @@ import { copySample } from '../../runs/demo/sample.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { ownCommand, packageVersion } from '../own-package.ts';
-import { OPERATOR, printLine } from '../reach.ts';
+import { OPERATOR, printLines } from '../reach.ts';
 import { DemoView } from '../view/demo.ts';
 import { paintFor } from '../view/table.ts';
 
@@ -48,7 +48,7 @@ async function demo({ keep = false }: { readonly keep?: boolean }): Promise<void
   for (const name of Object.keys(process.env)) delete process.env[name];
   Object.assign(process.env, sample.environment);
   const print = (lines: readonly string[]): void => {
-    for (const line of lines) printLine(line);
+    printLines(lines);
   };
   const onEvent = (event: DemoEvent): void => {
     if (event.type !== 'halted') return print(view.take(event));

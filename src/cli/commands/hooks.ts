@@ -8,7 +8,7 @@ import { plainLines } from '../../shell/plain-text.ts';
 import { openTrustStore, runHooks } from '../../swarm/worker/hook-policy.ts';
 import { EXIT, warn } from '../exit.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
-import { printJson, printLine, printResult, tableLines } from '../reach.ts';
+import { printJson, printLine, printLines, printResult, tableLines } from '../reach.ts';
 
 /** Trust in the hooks of agent files, and running one by hand. */
 export function defineHooks(hooks: Command): void {
@@ -74,7 +74,7 @@ async function allowHooks(files: readonly string[], options: PlaceOptions): Prom
   const subjects = await Promise.all(files.map(loadSubject));
   const store = openTrustStore();
   for (const { lines, source } of subjects) {
-    if (!options.json) for (const line of lines) printLine(line);
+    if (!options.json) printLines(lines);
     await store.allow(source);
     if (!options.json) printLine(`allowed: ${source.path}`);
   }

@@ -9,7 +9,7 @@ import { visibleCommand } from '../../tasks/visible-command.ts';
 import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
 import { reportError } from '../exit.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
-import { printJson, printLine, tableOptions } from '../reach.ts';
+import { printJson, printLine, printLines, tableOptions } from '../reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from '../review-dialogue.ts';
 import { readContext, runContext } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
@@ -165,7 +165,7 @@ async function listAll(options: ReviewOptions): Promise<void> {
   for (const item of items) {
     const changes = item.work && (await readChanges(item.work));
     const failure = await readFailedOutput(readContext(options), item.task);
-    for (const line of listedLines(named(item), changes, failure)) printLine(line);
+    printLines(listedLines(named(item), changes, failure));
   }
 }
 
@@ -203,7 +203,7 @@ async function decideEach(
     }
     for (const item of items.values()) {
       const lines = await decide(queue, item, decisionOn(item.task));
-      if (!options.json) for (const line of lines) printLine(line);
+      if (!options.json) printLines(lines);
       else if (item.source.isRunning) printJson(named({ ...item, task: await item.source.detail(item.task.id) }));
     }
     return queue.deferred;

@@ -13,7 +13,7 @@ import type { ClusterClient } from '../../swarm/client/client.ts';
 import { QUARANTINE_POLICY } from '../../swarm/data-dir/identity.ts';
 import { EXIT } from '../exit.ts';
 import { type ReachOptions, withReach } from '../options.ts';
-import { OPERATOR, printJson, printLine, printResult, tableLines, withSwarm } from '../reach.ts';
+import { OPERATOR, printJson, printLine, printLines, printResult, tableLines, withSwarm } from '../reach.ts';
 import type { Column } from '../view/table.ts';
 
 export function auditCommand(): Command {
@@ -102,7 +102,7 @@ async function printRecords(client: ClusterClient, options: AuditOptions): Promi
     const records = readAuditRecords(await auditRecords(client)).filter(({ sequence }) => sequence > last);
     last = records.at(-1)?.sequence ?? last;
     if (options.json) for (const record of records) printJson(record);
-    else for (const line of tableLines(records, AUDIT_COLUMNS).slice(heading)) printLine(line);
+    else printLines(tableLines(records, AUDIT_COLUMNS).slice(heading));
     if (!options.follow) return;
     heading = 1;
   }

@@ -7,7 +7,16 @@ import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { LinkReport } from '../../transport/port.ts';
 import { warn } from '../exit.ts';
 import { type ReachOptions, withReach } from '../options.ts';
-import { clusterStatusOf, printJson, printLine, reachableFolder, tableLines, withClient, withSwarm } from '../reach.ts';
+import {
+  clusterStatusOf,
+  printJson,
+  printLine,
+  printLines,
+  reachableFolder,
+  tableLines,
+  withClient,
+  withSwarm,
+} from '../reach.ts';
 import type { Column } from '../view/table.ts';
 
 export function statusCommand(): Command {
@@ -34,7 +43,7 @@ async function showSecurity(options: ReachOptions): Promise<void> {
   if (rotation !== null)
     printLine(`rotation: ${rotation.phase}, waiting for ${rotation.waitingFor.join(', ') || 'no members'}`);
   const rows = state.certificates.map((one) => ({ ...one, cipher: cipherOf(one.id, nodes) }));
-  if (secured) for (const line of tableLines(rows, CERTIFICATE_COLUMNS)) printLine(line);
+  if (secured) printLines(tableLines(rows, CERTIFICATE_COLUMNS));
   for (const { name, role, expiresAt } of clients) printLine(`client ${name}: ${role}, ${expiryOf(expiresAt)}`);
   const { open, used, expired } = joinTokens;
   if (secured) printLine(`join tokens: ${open} unused, ${used} used, ${expired} expired`);

@@ -15,7 +15,15 @@ import { noTasks } from '../../tasks/task.ts';
 import { NO_USAGE } from '../../tasks/usage.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
-import { clusterStatusOf, folderOfSwarm, printLine, printResult, tableOptions, withClient } from '../reach.ts';
+import {
+  clusterStatusOf,
+  folderOfSwarm,
+  printLine,
+  printLines,
+  printResult,
+  tableOptions,
+  withClient,
+} from '../reach.ts';
 import { readContext } from '../run-context.ts';
 import { queueLines } from '../view/queue.ts';
 import { runTable } from '../view/runs.ts';
@@ -120,7 +128,7 @@ function watching({ json }: StatusOptions): (look: Look, options: StatusOptions)
       const text = linesOf(look, options).map((line) => `${line}${CLEAR_LINE_END}\n`);
       // Drawn over the former text in one write, so that the terminal never shows an empty or half a screen.
       process.stdout.write(`${HOME}${text.join('')}${CLEAR_BELOW}`);
-    } else for (const line of changedLines(former, look)) printLine(line);
+    } else printLines(changedLines(former, look));
     former = look;
   };
 }
