@@ -4,7 +4,7 @@ import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeC
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
 import { forkOf } from './lineage.ts';
 import { deferLockConflicts } from './lock-files.ts';
-import { gitIn, isMergedInto, resultBranch } from './place.ts';
+import { type AbortOptions, gitIn, isMergedInto, resultBranch } from './place.ts';
 import { isMergeIntact } from './reconcile.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { attach, currentBranch, hasOnlyCommits, mergeHeads, readReflog, setCheckpoint } from './reflog.ts';
@@ -14,9 +14,9 @@ import { commitSettings } from './signing.ts';
 import type { Step } from './step.ts';
 import { ownStart, START_TRAILER, taskOf } from './task-start.ts';
 import { unmergedPaths } from './versions.ts';
-import type { OpenOptions, TaskWorktree } from './worktree.ts';
+import type { TaskWorktree } from './worktree.ts';
 
-export interface CatchUpOptions extends OpenOptions {
+export interface CatchUpOptions extends AbortOptions {
   /** The head of the result according to the log. */
   readonly head: string;
   /** The task's `WorktreeSpec.base`. */
@@ -150,7 +150,7 @@ async function combine(worktree: TaskWorktree, { base, head, signal }: CatchUpOp
  */
 async function supersede(
   worktree: TaskWorktree,
-  { before, signal, start }: OpenOptions & { readonly before: string; readonly start: string },
+  { before, signal, start }: AbortOptions & { readonly before: string; readonly start: string },
 ): Promise<string> {
   const { identity, isSigned } = await commitSettings(worktree);
   const message = startMessage(worktree, `Replace ${before.slice(0, 12)} with ${resultBranch(worktree.place.run)}`);
@@ -161,7 +161,7 @@ async function supersede(
 /** False if it stopped at conflicts. */
 async function merge(
   worktree: TaskWorktree,
-  { commit, message, signal }: OpenOptions & { readonly commit: string; readonly message: string },
+  { commit, message, signal }: AbortOptions & { readonly commit: string; readonly message: string },
 ): Promise<boolean> {
   await removeReplacedFiles(worktree, commit);
   const { identity, isSigned } = await commitSettings(worktree);
@@ -194,7 +194,7 @@ function startMessage({ place, record }: TaskWorktree, subject: string): string 
 /** The conflicts that `catchUpWithHead` has left and that are not resolved. None if the agent has aborted the merge. */
 export async function openConflicts(
   worktree: TaskWorktree,
-  { signal }: OpenOptions = {},
+  { signal }: AbortOptions = {},
 ): Promise<readonly Conflict[]> {
   const record = await recordUnmerged(worktree);
   if (record === undefined || !(await isMergeIntact(worktree, record, await readReflog(worktree)))) return [];

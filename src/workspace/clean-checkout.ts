@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
 import { endDaemons } from './daemons.ts';
-import { gitIn, type Worktree } from './place.ts';
+import { type AbortOptions, gitIn, type Worktree } from './place.ts';
 import { changeRecord } from './record.ts';
 import { removeAll } from './remove-all.ts';
-import { type OpenOptions, populate, writeExcludes } from './worktree.ts';
+import { populate, writeExcludes } from './worktree.ts';
 
 /**
  * Deletes everything in a worktree, then checks out `commit` and copies the files of `.worktreeinclude`. The next
@@ -14,7 +14,7 @@ import { type OpenOptions, populate, writeExcludes } from './worktree.ts';
  *
  * `git clean` is not enough: it skips submodules, and fails on read-only folders.
  */
-export async function makeClean(worktree: Worktree, commit: string, { signal }: OpenOptions = {}): Promise<void> {
+export async function makeClean(worktree: Worktree, commit: string, { signal }: AbortOptions = {}): Promise<void> {
   const { path, place, record } = worktree;
   await endDaemons(worktree);
   await changeRecord(record, { prepared: undefined });

@@ -1,6 +1,6 @@
 import { ifCode } from '../protocol/errors.ts';
-import type { RunPlace, Worktree } from './place.ts';
-import { type OpenOptions, openFolder } from './worktree.ts';
+import type { AbortOptions, RunPlace, Worktree } from './place.ts';
+import { openFolder } from './worktree.ts';
 
 /** True for the record name of a checkout of the merge queue. No task has such a name, as no id ends with `+`. */
 export function isMergeCheckout(name: string): boolean {
@@ -13,7 +13,7 @@ export function isMergeCheckout(name: string): boolean {
  *
  * @throws SwarmError as `openWorktree` does, except for DATA_LOCKED.
  */
-export async function openCheckout(place: RunPlace, { signal }: OpenOptions = {}): Promise<Worktree> {
+export async function openCheckout(place: RunPlace, { signal }: AbortOptions = {}): Promise<Worktree> {
   for (let number = 1; ; number += 1) {
     const target = { name: `merge${number === 1 ? '' : number}+`, branch: undefined, signal, timeoutMs: 0 };
     const checkout = await openFolder(place, target).catch(ifCode('DATA_LOCKED'));

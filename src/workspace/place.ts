@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
 import { gitRestrictions } from '../shell/git-environment.ts';
 import { factAbout, isSameCommit } from './known-facts.ts';
-import { withoutGitWrapper } from './shared-state/git-wrapper.ts';
+import { withoutGitWrapper } from './wrapper-path.ts';
 
 /** Where the worktrees and branches of one run are. */
 export interface RunPlace {
@@ -29,6 +29,11 @@ export interface Worktree {
   readonly record: string;
   /** Must be called when the work in it has ended; until then no other attempt can open it. Repeatable. */
   release(): void;
+}
+
+/** The options of an operation that can be aborted. */
+export interface AbortOptions {
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The branch with the merged work of a run. */

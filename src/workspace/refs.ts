@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { rm } from '../shell/files.ts';
 import { lockError, oneLine } from './infrastructure.ts';
-import { gitAt, gitFolder, type RunPlace, refName } from './place.ts';
-import type { OpenOptions } from './worktree.ts';
+import { type AbortOptions, gitAt, gitFolder, type RunPlace, refName } from './place.ts';
 
 /** Git holds the lock of a ref for milliseconds, so an older one belongs to a process that was killed. */
 const STALE_LOCK_MS = 60_000;
@@ -34,7 +33,7 @@ export function branchPrefix(run: string): string {
 export async function readRefs(
   place: RunPlace,
   patterns: readonly string[],
-  { signal }: OpenOptions = {},
+  { signal }: AbortOptions = {},
 ): Promise<ReadonlyMap<string, Ref>> {
   const format = '--format=%(refname)%00%(objectname)%00%(worktreepath)%00';
   const { stdout } = await gitAt(place, ['for-each-ref', format, ...patterns], { signal });
@@ -55,7 +54,7 @@ export async function readRefs(
 export async function updateRefs(
   place: RunPlace,
   updates: readonly RefUpdate[],
-  { signal }: OpenOptions = {},
+  { signal }: AbortOptions = {},
 ): Promise<boolean> {
   if (updates.length === 0) return true;
   const { exitCode, output } = await gitAt(place, ['update-ref', '-m', 'raft-manager', '--no-deref', '--stdin'], {

@@ -3,14 +3,13 @@ import type { GitAnswer } from '../shell/git.ts';
 import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
 import { lockError, oneLine, transientError } from './infrastructure.ts';
 import { uploadLfsObjects } from './lfs.ts';
-import { gitAt, type RunPlace } from './place.ts';
+import { type AbortOptions, gitAt, type RunPlace } from './place.ts';
 import type { RefUpdate } from './refs.ts';
-import type { OpenOptions } from './worktree.ts';
 
 // Every function throws BAD_INPUT if the remote is not configured or rejects a push, and a transient error if it is
 // unreachable or a ref is locked there.
 
-export interface RemoteOptions extends OpenOptions {
+export interface RemoteOptions extends AbortOptions {
   readonly remote: string;
 }
 
@@ -53,7 +52,7 @@ export async function fetchObjects(place: RunPlace, refs: readonly string[], opt
 export async function hasObjects(
   place: RunPlace,
   commits: readonly string[],
-  options: OpenOptions & { readonly remote?: string | undefined },
+  options: AbortOptions & { readonly remote?: string | undefined },
 ): Promise<boolean> {
   // An interrupted or concurrent fetch can have stored a commit without its files.
   const scope = options.remote === undefined ? ['--no-walk'] : ['--objects', '--not', '--all'];
@@ -92,7 +91,7 @@ export async function pushRefs(
   return isComplete;
 }
 
-function exchange(place: RunPlace, args: readonly string[], { signal }: OpenOptions): Promise<GitAnswer> {
+function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOptions): Promise<GitAnswer> {
   const exitCodes = [1, 128, USAGE_ERROR];
   return gitAt(place, args, { environment: { LC_ALL: 'C' }, exitCodes, signal, timeoutMs: EXCHANGE_TIMEOUT_MS });
 }

@@ -1,10 +1,10 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { transientError } from './infrastructure.ts';
 import { uploadLfsObjects } from './lfs.ts';
-import { commitOf, gitAt, gitIn, isMergedInto, type RunPlace, resultBranch } from './place.ts';
+import { type AbortOptions, commitOf, gitAt, gitIn, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs } from './remote-refs.ts';
-import type { OpenOptions, TaskWorktree } from './worktree.ts';
+import type { TaskWorktree } from './worktree.ts';
 
 // Machines share the branches of a run through a remote repository.
 
@@ -20,7 +20,7 @@ const MAX_ATTEMPTS = 5;
  *
  * @throws SwarmError BAD_INPUT, which is transient if the remote is unreachable or a ref is locked.
  */
-export async function fetchRun(place: RunPlace, remote: string, { signal }: OpenOptions = {}): Promise<void> {
+export async function fetchRun(place: RunPlace, remote: string, { signal }: AbortOptions = {}): Promise<void> {
   const here = branchPrefix(place.run);
   const copyOf = (ref: string): string => `refs/remotes/${remote}/${ref.slice('refs/heads/'.length)}`;
   for (let attempt = 1; ; attempt += 1) {
@@ -49,7 +49,7 @@ export async function fetchRun(place: RunPlace, remote: string, { signal }: Open
 }
 
 /** Fast-forwards a task's worktree to the last commit that another machine has pushed, unless work here would be lost. */
-export async function catchUp(worktree: TaskWorktree, remote: string, { signal }: OpenOptions = {}): Promise<void> {
+export async function catchUp(worktree: TaskWorktree, remote: string, { signal }: AbortOptions = {}): Promise<void> {
   const { branch, place } = worktree;
   const copy = `refs/remotes/${remote}/${branch}`;
   const pushed = await commitOf(place, copy, { signal });
@@ -71,7 +71,7 @@ export async function catchUp(worktree: TaskWorktree, remote: string, { signal }
 export async function pushTask(
   { branch, place }: Pick<TaskWorktree, 'branch' | 'place'>,
   remote: string,
-  { commit, signal }: OpenOptions & { readonly commit: string },
+  { commit, signal }: AbortOptions & { readonly commit: string },
 ): Promise<void> {
   await pushRefs(place, [{ ref: `refs/heads/${branch}`, to: commit }], { remote, signal });
 }
@@ -80,7 +80,7 @@ export async function pushTask(
 export async function pushResult(
   place: RunPlace,
   remote: string,
-  { commit, signal }: OpenOptions & { readonly commit: string },
+  { commit, signal }: AbortOptions & { readonly commit: string },
 ): Promise<boolean> {
   const ref = `refs/heads/${resultBranch(place.run)}`;
   await uploadLfsObjects(place, [{ ref, to: commit }], { remote, signal });
@@ -90,7 +90,7 @@ export async function pushResult(
 async function push(
   place: RunPlace,
   remote: string,
-  { refspec, signal }: OpenOptions & { readonly refspec: string },
+  { refspec, signal }: AbortOptions & { readonly refspec: string },
 ): Promise<boolean> {
   const run = { signal, exitCodes: [1], timeoutMs: EXCHANGE_TIMEOUT_MS };
   const { exitCode, output } = await gitAt(place, ['push', '--quiet', '--no-verify', remote, refspec], run);

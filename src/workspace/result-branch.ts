@@ -4,11 +4,10 @@ import { shellWord } from '../shell/processes.ts';
 import { moveForward } from './branches.ts';
 import { transientError } from './infrastructure.ts';
 import { operationOn } from './operation.ts';
-import { isMergedInto, privatePrefix, type RunPlace, resultBranch, taskBranch } from './place.ts';
+import { type AbortOptions, isMergedInto, privatePrefix, type RunPlace, resultBranch, taskBranch } from './place.ts';
 import { branchPrefix, type Ref, type RefUpdate, readRefs, updateRefs } from './refs.ts';
 import { fetchObjects, hasObjects, listRemote, pushRefs, type RemoteOptions } from './remote-refs.ts';
 import { type Move, moveTaskBranches } from './task-branches.ts';
-import type { OpenOptions } from './worktree.ts';
 
 // The head in the log is authoritative, and these refs follow it:
 //
@@ -19,7 +18,7 @@ import type { OpenOptions } from './worktree.ts';
 //
 // Errors for which `isTransient` is true leave every ref in a state from which the same call can be repeated.
 
-export interface SharedOptions extends OpenOptions {
+export interface SharedOptions extends AbortOptions {
   readonly remote?: string | undefined;
 }
 

@@ -2,11 +2,11 @@
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { asSubject } from './commit-message.ts';
-import { commitOf, gitAt, gitIn, privatePrefix, type RunPlace } from './place.ts';
+import { type AbortOptions, commitOf, gitAt, gitIn, privatePrefix, type RunPlace } from './place.ts';
 import { fetchCommits } from './result-branch.ts';
 import { isAncestor } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
-import type { OpenOptions, TaskWorktree } from './worktree.ts';
+import type { TaskWorktree } from './worktree.ts';
 
 interface LoggedCommit {
   readonly id: string;
@@ -88,7 +88,7 @@ interface RevertOutcome {
 export async function revertCommit(
   worktree: TaskWorktree,
   commit: string,
-  { remote, signal }: OpenOptions & { readonly remote?: string | undefined },
+  { remote, signal }: AbortOptions & { readonly remote?: string | undefined },
 ): Promise<RevertOutcome> {
   await fetchCommits(worktree.place, [commit], { remote, signal });
   const reverted = await currentCopy(worktree, commit);

@@ -1,9 +1,8 @@
 import { updateMessage } from './base-commits.ts';
-import { isMergedInto, type RunPlace, type Worktree } from './place.ts';
+import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from './place.ts';
 import { type Rewrite, replay, rewritableCommits } from './restack.ts';
 import { taskTrailer } from './trailer.ts';
 import { type Commit, type Tip, TreeMerger } from './tree-merger.ts';
-import type { OpenOptions } from './worktree.ts';
 
 /** The submitted work of one task. All commits are full ids. */
 export interface Work {
@@ -27,7 +26,7 @@ export interface Stack {
   readonly rewritten: readonly Rewrite[];
 }
 
-export interface HistoryOptions extends OpenOptions {
+export interface HistoryOptions extends AbortOptions {
   /** Default: `linear`. */
   readonly history?: 'linear' | 'merge' | undefined;
   /** With a remote, the result counts as pushed and is never rewritten. */

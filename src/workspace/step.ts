@@ -15,11 +15,6 @@ import { gitIn, type Worktree } from './place.ts';
 import { asSetup } from './provenance.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { includeAllFiles } from './sparse-checkout.ts';
-import { Checkout } from './test-results/checkout.ts';
-import { TestOutputReader } from './test-results/output.ts';
-import { watchReports } from './test-results/reports.ts';
-import { type TestResults, totalOf } from './test-results/results.ts';
-import { takeVerifySeat } from './verify-seats.ts';
 
 /** A command of the plan that this program runs in a worktree. */
 export interface Step {
@@ -41,7 +36,7 @@ export interface Step {
 
 /**
  * `could-not-start`: nothing is proven, neither good nor bad: a program is missing, or the command failed
- * without finding a test. With exit code 0 the kind is `passed` even if no test passed: see `tests`.
+ * without finding a test.
  * `reason`: for people; undefined when it passed.
  */
 export interface StepResult {
@@ -51,8 +46,6 @@ export interface StepResult {
   /** The end of both streams. */
   readonly output: string;
   readonly durationMs: Millis;
-  /** Of `verify`. Absent if the command is not a known test runner. */
-  readonly tests?: TestResults;
 }
 
 /** Longer, and others could not verify their work for too long. */
@@ -140,7 +133,7 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
   // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
   const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
   const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
-  const result = resultOf(await asSetup(worktree, run), step);
+  const result = await asSetup(worktree, run);
   if (result.kind !== 'passed') return result;
   await includeAllFiles(worktree);
   await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
@@ -149,58 +142,10 @@ export async function runSetup(worktree: Worktree, step: Step): Promise<StepResu
 
 const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined, output: '', durationMs: 0 };
 
-/**
- * Runs `verify` in a clean checkout, where its output stays. At most `jobs` (default 1) run at a time on this machine,
- * over all processes of this user; waiting does not count for the timeout. Its daemons end before the next one starts.
- *
- * @throws SwarmError STOPPED after `signal` while it waits.
- */
-export async function runVerify(worktree: Worktree, step: Step & { readonly jobs?: number }): Promise<StepResult> {
-  const { jobs = 1, signal } = step;
-  const release = await takeVerifySeat(jobs, {
-    signal,
-    onWait: () => step.onOutput?.('waiting for another verify command to finish\n'),
-  });
-  try {
-    return await (step.report === undefined
-      ? runAndReadOutput(worktree, step)
-      : runAndReadReports(worktree, step, step.report));
-  } finally {
-    await endDaemons(worktree, 'verify').finally(release);
-  }
-}
-
-async function runAndReadReports(worktree: Worktree, step: Step, pattern: string): Promise<StepResult> {
-  const readReports = await watchReports(worktree, { pattern, directory: step.directory ?? '', signal: step.signal });
-  const result = resultOf(await runStep(worktree, step, 'verify'), step);
-  if (result.kind !== 'passed' && result.kind !== 'failed') return result;
-  const outcome = await readReports();
-  if ('tests' in outcome) return withTests(result, outcome.tests);
-  // A command that has failed, for example in the compiler, has a better reason than its missing report.
-  return result.kind === 'failed' ? result : { ...result, kind: 'failed', reason: outcome.error };
-}
-
-async function runAndReadOutput(worktree: Worktree, step: Step): Promise<StepResult> {
-  const reader = new TestOutputReader(new Checkout(worktree.path, step.directory));
-  const onOutput = (text: string): void => {
-    reader.write(text);
-    step.onOutput?.(text);
-  };
-  // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
-  const command = `exec 2>&1; ${step.command}`;
-  return withTests(resultOf(await runStep(worktree, { ...step, command, onOutput }, 'verify'), step), reader.end());
-}
-
-function withTests(result: StepResult, tests: TestResults | undefined): StepResult {
-  if (tests === undefined) return result;
-  if (result.kind !== 'failed' || totalOf(tests.counts) > 0) return { ...result, tests };
-  const reason = `no tests ran (${result.reason}), so nothing was verified`;
-  return { ...result, tests, kind: 'could-not-start', reason };
-}
-
-function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Promise<ProgramResult> {
+/** Runs the command once. `kind` marks its daemons, which the caller must end. */
+export async function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Promise<StepResult> {
   const mark = daemonMark(worktree, kind === 'setup' ? step : kind);
-  return runBash({
+  const result = await runBash({
     ...step,
     script: step.command,
     // Without a terminal, runners must neither watch for changes nor write missing snapshots.
@@ -208,6 +153,7 @@ function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Prom
     cwd: join(worktree.path, step.directory ?? ''),
     launch: (run) => runIsolated(worktree, step.confinement, run),
   });
+  return resultOf(result, step);
 }
 
 function resultOf({ durationMs, end, output }: ProgramResult, { confinement, timeoutMs }: Step): StepResult {

@@ -2,10 +2,9 @@ import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifCode, orElse } from '../protocol/errors.ts';
 import { lockOneOf } from './locks.ts';
-import { gitIn, type RunPlace, refName, type Worktree } from './place.ts';
+import { type AbortOptions, gitIn, type RunPlace, refName, type Worktree } from './place.ts';
 import { readRecord, recordFolder } from './record.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
-import type { OpenOptions } from './worktree.ts';
 
 export interface Move {
   readonly ref: string;
@@ -23,7 +22,7 @@ const MAX_NAMED_REFS = 200;
 export async function moveTaskBranches(
   place: RunPlace,
   moves: readonly Move[],
-  { signal }: OpenOptions,
+  { signal }: AbortOptions,
 ): Promise<void> {
   const patterns = moves.length > MAX_NAMED_REFS ? [`${branchPrefix(place.run)}task/`] : moves.map(({ ref }) => ref);
   const refs = await readRefs(place, patterns, { signal });
@@ -42,7 +41,7 @@ export async function moveTaskBranches(
 async function moveWorktree(
   place: RunPlace,
   move: Move,
-  { checkout: path, signal }: OpenOptions & { readonly checkout: string },
+  { checkout: path, signal }: AbortOptions & { readonly checkout: string },
 ): Promise<void> {
   const record = recordFolder(place, refName(move.taskId));
   const own = (await readRecord(record))?.path;

@@ -1,5 +1,5 @@
 import { lockOneOf, machineFolder } from './locks.ts';
-import type { OpenOptions } from './worktree.ts';
+import type { AbortOptions } from './place.ts';
 
 /**
  * Waits for one of `jobs` seats, which limit the concurrent verify commands of this user on this machine. The seat of a
@@ -8,7 +8,7 @@ import type { OpenOptions } from './worktree.ts';
  * @returns a function that releases the seat.
  * @throws SwarmError STOPPED after `signal`.
  */
-export function takeVerifySeat(jobs: number, options: OpenOptions & { onWait(): void }): Promise<() => void> {
+export function takeVerifySeat(jobs: number, options: AbortOptions & { onWait(): void }): Promise<() => void> {
   const seats = Array.from({ length: jobs }, (_, at) => machineFolder(`verify-${at + 1}`));
   return lockOneOf(seats, { ...options, hasHeartbeat: true });
 }

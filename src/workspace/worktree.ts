@@ -16,6 +16,7 @@ import { unshareFiles } from './isolation/shared-files.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
 import { attributeRepositories } from './nested-repositories.ts';
 import {
+  type AbortOptions,
   commitOf,
   excludeFile,
   gitAt,
@@ -54,11 +55,7 @@ export interface TaskWorktree extends Worktree {
   readonly missing: readonly string[];
 }
 
-export interface OpenOptions {
-  readonly signal?: AbortSignal | undefined;
-}
-
-export interface OpenTaskOptions extends OpenOptions {
+export interface OpenTaskOptions extends AbortOptions {
   /** Called when the worktree is locked, before it is created or changed. The wait may have been long. */
   readonly onLocked?: (() => Promise<unknown>) | undefined;
 }

@@ -5,7 +5,8 @@ import type { Failure } from '../../tasks/merge-policy.ts';
 import { hasDirectory } from '../../workspace/directory.ts';
 import type { Worktree } from '../../workspace/place.ts';
 import { guardSharedState } from '../../workspace/shared-state/guard.ts';
-import { runSetup, runVerify, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
+import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
+import { runVerify } from '../../workspace/verify.ts';
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from '../worker/worktree-feedback.ts';
 import type { CheckOutcome } from './port.ts';
 

@@ -18,7 +18,7 @@ import { type Judgement, judgeEarlierTests, type Trial } from '../../workspace/e
 import { openCheckout } from '../../workspace/merge-checkout.ts';
 import { gitIn, type Worktree } from '../../workspace/place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../workspace/record.ts';
-import { withGitWrapper, withoutGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
+import { withGitWrapper, withoutGitWrapper } from '../../workspace/wrapper-path.ts';
 import { checkClean } from '../merge-queue/clean-check.ts';
 import type { DeliveryOptions } from './delivery-options.ts';
 import { outputTail } from './worktree-feedback.ts';

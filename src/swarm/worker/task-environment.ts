@@ -1,7 +1,7 @@
 import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { agentEnvironment, type Worktree } from '../../workspace/place.ts';
-import { withGitWrapper } from '../../workspace/shared-state/git-wrapper.ts';
+import { withGitWrapper } from '../../workspace/wrapper-path.ts';
 
 /** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
 const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];

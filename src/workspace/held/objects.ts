@@ -2,7 +2,6 @@
 import { randomUUID } from 'node:crypto';
 import { factAbout } from '../known-facts.ts';
 import { gitAt, type RunPlace } from '../place.ts';
-import { withoutNul } from './user-secrets.ts';
 
 export const LINK_MODE = '120000';
 export const GITLINK_MODE = '160000';
@@ -24,6 +23,11 @@ const BATCH_BYTES = 8 * 1024 * 1024;
 
 export function isFile({ mode }: Entry): boolean {
   return mode.startsWith('100');
+}
+
+/** Makes the ASCII characters of UTF-16 text readable. */
+export function withoutNul(text: string): string {
+  return text.replaceAll('\0', '');
 }
 
 export class Objects {

@@ -8,6 +8,7 @@ import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { Pauses } from '../changes.ts';
 import { isDependencyPath } from '../dependency-folders.ts';
 import { gitFolder } from '../place.ts';
+import { withoutNul } from './objects.ts';
 import { type SecretValue, searchFor, secretValuesOf } from './secret-values.ts';
 import type { Match } from './tokens.ts';
 
@@ -59,11 +60,6 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
     },
     valuesIn: searchFor(values),
   };
-}
-
-/** Makes the ASCII characters of UTF-16 text readable. */
-export function withoutNul(text: string): string {
-  return text.replaceAll('\0', '');
 }
 
 function normalized(text: string): string {

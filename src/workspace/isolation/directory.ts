@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { rm } from '../../shell/files.ts';
 import type { Worktree } from '../place.ts';
 import { removeAll } from '../remove-all.ts';
-import { wrapperDirectory } from '../shared-state/git-wrapper.ts';
+import { wrapperDirectory } from '../wrapper-path.ts';
 
 /** Beside the git wrapper, where a sandbox can read it and the project's tools do not find it. */
 export function isolationDirectory({ slot }: Pick<Worktree, 'slot'>): string {

@@ -9,8 +9,8 @@ import { absolutePath, type ProgramResult, type ProgramRun } from '../../shell/p
 import { type Confinement, runIn, withWritable } from '../confinement.ts';
 import { parentsOf } from '../dependency-folders.ts';
 import type { Worktree } from '../place.ts';
-import { wrapperDirectory } from '../shared-state/git-wrapper.ts';
 import { replaceFile } from '../shared-state/store.ts';
+import { wrapperDirectory } from '../wrapper-path.ts';
 import { isolationDirectory } from './directory.ts';
 import { counterpartOf, type Redirection, redirectionTo } from './other-checkouts.ts';
 import { copyingVariables, installCopyingWrappers } from './package-managers.ts';

@@ -8,33 +8,9 @@ import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { rmSync } from '../../shell/files.ts';
 import { gitFolderOf } from '../../shell/git.ts';
-import { machineFolder } from '../locks.ts';
+import { wrapperDirectory } from '../wrapper-path.ts';
 import { readText, replaceFile } from './store.ts';
 import { wrapperScript } from './wrapper-script.ts';
-
-type Variables = Readonly<Record<string, string>>;
-
-/** The directory with the wrapper of the worktree in `slot`. */
-export function wrapperDirectory(slot: number): string {
-  return join(machineFolder('git-wrappers'), String(slot));
-}
-
-/** `environment` with the wrapper of a worktree first in its `PATH`. */
-export function withGitWrapper(environment: Variables, { slot }: { readonly slot: number }): Variables {
-  const { GIT_CONFIG_GLOBAL: global = '', HOME: home = '', PATH: path } = environment;
-  const bin = join(wrapperDirectory(slot), 'bin');
-  if (path === undefined || bin.includes(':')) return environment;
-  return { ...environment, PATH: `${bin}:${path}`, RAFT_MANAGER_GIT_HOME: `${home}:${global}` };
-}
-
-/** For our own git commands, which must not see what a task has configured. */
-export function withoutGitWrapper(environment: Variables = {}): Variables {
-  const { PATH: path } = environment;
-  if (path === undefined) return environment;
-  const wrappers = `${machineFolder('git-wrappers')}/`;
-  const entries = path.split(':').filter((entry) => !entry.startsWith(wrappers));
-  return { ...environment, PATH: entries.join(':') };
-}
 
 interface Installation {
   readonly path: string;

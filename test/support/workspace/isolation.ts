@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished } from 'vitest';
 import { executorEnvironment } from '../../../src/workspace/isolation/environment.ts';
-import { runSetup, runVerify } from '../../../src/workspace/step.ts';
+import { runSetup } from '../../../src/workspace/step.ts';
+import { runVerify } from '../../../src/workspace/verify.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import type { TestRepository } from './repository.ts';
 

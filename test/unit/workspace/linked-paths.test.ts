@@ -1,8 +1,8 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { runVerify } from '../../../src/workspace/step.ts';
 import { Checkout } from '../../../src/workspace/test-results/checkout.ts';
+import { runVerify } from '../../../src/workspace/verify.ts';
 import { textInWorktree } from '../../../src/workspace/versions.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { startedRun, write } from '../../support/workspace/repository.ts';

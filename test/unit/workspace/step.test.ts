@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { runSetup, runVerify, type Step } from '../../../src/workspace/step.ts';
+import { runSetup, type Step } from '../../../src/workspace/step.ts';
+import { runVerify } from '../../../src/workspace/verify.ts';
 import { openWorktree } from '../../../src/workspace/worktree.ts';
 import { preparedTask } from '../../support/workspace/prepared.ts';
 import { commitWork, read, startedRun, write } from '../../support/workspace/repository.ts';

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { runVerify, type Step } from '../../../../src/workspace/step.ts';
+import type { Step } from '../../../../src/workspace/step.ts';
+import { runVerify } from '../../../../src/workspace/verify.ts';
 import { openWorktree } from '../../../../src/workspace/worktree.ts';
 import { startedRun } from '../../../support/workspace/repository.ts';
 
