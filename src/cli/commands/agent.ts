@@ -12,7 +12,6 @@ import { present } from '../../protocol/present.ts';
 import { DOMAIN_VARIABLE } from '../../siblings/quorum-manager/requests.ts';
 import { prepareToJoin } from '../../siblings/security-manager/join.ts';
 import { executorIn } from '../../swarm/cluster/agent-commands.ts';
-import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/cluster/child.ts';
 import { type JoinPlan, joinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { idStem, parseAdvertised } from '../../swarm/cluster/plan-swarm.ts';
 import { forgetEarlierRun, runToHelp } from '../../swarm/cluster/run-helper.ts';
@@ -20,6 +19,7 @@ import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { type CompactOptions, chooseRetention, saveRetention } from '../../swarm/data-dir/etcd-retention.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import { INSTANCE_EXIT, instanceExitCode } from '../../swarm/server/exit-codes.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { EXIT, Interrupts, reportError, warn } from '../exit.ts';
 import {

@@ -6,9 +6,10 @@ import type { NodeId } from '../../protocol/ids.ts';
 import { sendToParent } from '../../shell/parent-channel.ts';
 import { reportSessions } from '../../shell/processes.ts';
 import { loadAssignment } from '../../swarm/cluster/assignment.ts';
-import { type ChildOrder, type ChildWord, INSTANCE_EXIT, instanceExitCode, named } from '../../swarm/cluster/child.ts';
+import type { ChildOrder, ChildWord } from '../../swarm/cluster/child.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
+import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '../../swarm/server/exit-codes.ts';
 import { HeldOutput } from '../held-output.ts';
 import { type InstanceOptions, packageVersion } from '../own-package.ts';
 
@@ -35,7 +36,7 @@ export async function runNode({ assigned, id, swarm }: InstanceOptions): Promise
   const notify = (message: ChildWord): void => sendToParent(message);
   reportSessions((pid, change, graceMs) => notify({ type: 'group', pid, change, graceMs }));
   const stopFor = (cause: unknown, what: string): void => {
-    const error = named(cause);
+    const error = asDiskFull(cause);
     const exitCode = instanceExitCode(error);
     log.fatal({ err: error, exitCode }, `${what}: ${messageOf(error)}`);
     reportFatal(error, () => process.exit(exitCode));

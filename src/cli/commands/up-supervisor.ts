@@ -10,7 +10,6 @@ import {
   markTemporary,
   unmarkTemporary,
 } from '../../swarm/cluster/background-swarm.ts';
-import { named } from '../../swarm/cluster/child.ts';
 import type { StartupMessage } from '../../swarm/cluster/detach.ts';
 import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
 import { Keeper, type KeeperOptions } from '../../swarm/cluster/keeper.ts';
@@ -21,6 +20,7 @@ import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
+import { named } from '../../swarm/server/exit-codes.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
 import { packageVersion } from '../own-package.ts';

@@ -11,7 +11,7 @@ import { soundJson } from '../data-dir/checked-json.ts';
 import { isRemoved, memberIdOf, quarantineOf, standingOf } from '../data-dir/identity.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
-import { INSTANCE_EXIT } from './child.ts';
+import { INSTANCE_EXIT } from '../server/exit-codes.ts';
 
 /**
  * One thing that `doctor` has to say.

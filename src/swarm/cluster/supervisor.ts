@@ -9,16 +9,8 @@ import { loadSpawn, type Spawn } from '../../shell/spawn.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
 import { isLeftDown, isRemoved } from '../data-dir/identity.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
-import {
-  type Child,
-  type ChildExit,
-  type ChildMessage,
-  describeExit,
-  fateOf,
-  INSTANCE_EXIT,
-  isOfTheSwarm,
-  startChild,
-} from './child.ts';
+import { fateOf, INSTANCE_EXIT, isOfTheSwarm } from '../server/exit-codes.ts';
+import { type Child, type ChildExit, type ChildMessage, describeExit, startChild } from './child.ts';
 
 export type SupervisorEvent =
   | { readonly type: 'started'; readonly id: NodeId; readonly pid: number | undefined }

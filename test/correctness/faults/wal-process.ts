@@ -3,7 +3,7 @@ import { logIndex } from '../../../src/protocol/ids.ts';
 import type { SnapshotMeta } from '../../../src/protocol/state.ts';
 import { openWal } from '../../../src/storage/wal.ts';
 import { type OpenWalFile, openWalFile } from '../../../src/storage/wal-file.ts';
-import { instanceExitCode } from '../../../src/swarm/cluster/child.ts';
+import { instanceExitCode } from '../../../src/swarm/server/exit-codes.ts';
 import { entry, OWNER, snapshotAt } from '../../support/storage/log-writes.ts';
 import { pieces } from '../../support/storage/snapshots.ts';
 

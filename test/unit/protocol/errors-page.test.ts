@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT } from '../../../src/cli/exit.ts';
 import { RETRY_SAFETY } from '../../../src/protocol/errors.ts';
-import { INSTANCE_EXIT } from '../../../src/swarm/cluster/child.ts';
+import { INSTANCE_EXIT } from '../../../src/swarm/server/exit-codes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');

@@ -6,9 +6,9 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { InvariantError, SwarmError } from '../../../../src/protocol/errors.ts';
 import { nodeId } from '../../../../src/protocol/ids.ts';
 import { lockFolder } from '../../../../src/storage/folder-lock.ts';
-import { INSTANCE_EXIT, instanceExitCode, named } from '../../../../src/swarm/cluster/child.ts';
 import { Supervisor, type SupervisorEvent } from '../../../../src/swarm/cluster/supervisor.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
+import { asDiskFull, INSTANCE_EXIT, instanceExitCode } from '../../../../src/swarm/server/exit-codes.ts';
 import { processesWith } from '../../../support/processes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raft-manager-supervisor-'));
@@ -335,7 +335,7 @@ test.each([
   { why: 'a broken promise', error: new InvariantError('x'), code: 70 },
   { why: 'a bug', error: new TypeError('x'), code: 1 },
 ])('an instance ends with $code: $why', ({ error, code }) => {
-  expect(instanceExitCode(named(error))).toBe(code);
+  expect(instanceExitCode(asDiskFull(error))).toBe(code);
 });
 
 test('every exit code is in the table that tells people what to do', () => {
