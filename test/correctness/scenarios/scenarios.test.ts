@@ -3,14 +3,14 @@ import { describe, expect, test } from 'vitest';
 import { COMMANDS } from './commands.ts';
 import { runScenario } from './interpreter.ts';
 
-// Each test/correctness/scenarios/*.txt is one test: commands with their expected output. To write the actual output into the
+// Each test/correctness/scenarios/*/*.txt is one test: commands with their expected output. To write the actual output into the
 // files, and then review the difference:
 //
 //   UPDATE_SCENARIOS=1 npx vitest run --project unit test/correctness/scenarios
 const isUpdate = process.env.UPDATE_SCENARIOS === '1';
 
 const FOLDER = new URL('./', import.meta.url);
-const files = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));
+const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));
 const read = (file: string): string => readFileSync(new URL(file, FOLDER), 'utf8');
 
 describe('scenarios', () => {

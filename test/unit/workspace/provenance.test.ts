@@ -187,11 +187,11 @@ test("a second setup takes none of the agent's files", async () => {
 
 test('what setup wrote before its process was killed is still its own', async () => {
   const repository = await startedRun({ 'a.txt': '1' });
-  const source = (name: string) => JSON.stringify(new URL(`../../../src/workspace/${name}.ts`, import.meta.url).href);
+  const source = (path: string) => JSON.stringify(new URL(path, import.meta.url).href);
   const program = `
     import { writeFileSync } from 'node:fs';
-    import { asSetup } from ${source('provenance')};
-    import { openWorktree } from ${source('worktree')};
+    import { asSetup } from ${source('../../../src/workspace/provenance.ts')};
+    import { openWorktree } from ${source('../../../src/workspace/worktree.ts')};
     const worktree = await openWorktree(${JSON.stringify(repository.place)}, 't');
     writeFileSync(worktree.path + '/own', '1');
     await asSetup(worktree, async () => {

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { OUTPUT, recorded, resultsOf } from './recorded.ts';
 
 const NAMES = readdirSync(OUTPUT)
+  .flatMap((runner) => readdirSync(`${OUTPUT}${runner}`))
   .map((file) => file.replace(/\.txt$/, ''))
   .filter((name) => !name.startsWith('report-'));
 

@@ -9,7 +9,8 @@ import type { TestResults } from '../../../../src/workspace/test-results/results
 export const OUTPUT = fileURLToPath(new URL('../../../fixtures/runners/output/', import.meta.url));
 
 export function recorded(name: string): string {
-  return readFileSync(`${OUTPUT}${name}.txt`, 'utf8');
+  const [runner] = name.split(/[^a-z]/);
+  return readFileSync(`${OUTPUT}${runner}/${name}.txt`, 'utf8');
 }
 
 /** The checkout of the recordings, with the files that node:test reports in place of tests. */
