@@ -76,7 +76,7 @@ function parseFile(part: string, remainingLines: number): ChangedFile | undefine
     was: before !== undefined && before !== path ? before : null,
     added: added ?? 0,
     removed: removed ?? 0,
-    hunks: patch.hunks.map((hunk, at) => ({ header: headers[at] ?? '', lines: linesOf(hunk) })),
+    hunks: patch.hunks.map((hunk, at) => ({ header: headers[at] ?? '', lines: changedLines(hunk) })),
     omitted: omissionOf(patch, isTooLarge),
   };
 }
@@ -98,7 +98,7 @@ function nameOf(name: string | undefined): string | undefined {
   return name === undefined || name === '/dev/null' ? undefined : name.slice(2);
 }
 
-function linesOf({ lines, newStart, oldStart }: StructuredPatchHunk): readonly ChangedLine[] {
+function changedLines({ lines, newStart, oldStart }: StructuredPatchHunk): readonly ChangedLine[] {
   let [from, to] = [oldStart, newStart];
   const changed: ChangedLine[] = [];
   for (const line of lines) {

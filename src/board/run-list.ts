@@ -1,6 +1,6 @@
 /** Builds the list of runs, and chooses the run that the board shows by default. */
 import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { shortened } from '../tasks/text.ts';
+import { oneLine, shortened } from '../tasks/text.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 
@@ -38,8 +38,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
   const { branch, counts, createdAt, endedAt, id, into, result, state, usage } = run;
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
-    goal: oneLine(goal),
-    title: oneLine(title ?? goal),
+    goal: excerptOf(goal),
+    title: excerptOf(title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     total: Object.values(counts).reduce((sum, count) => sum + count, 0),
     completed: counts.completed,
@@ -47,8 +47,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
   };
 }
 
-function oneLine(text = ''): string | null {
-  return shortened(text.trim().replaceAll(/\s+/g, ' '), MAX_GOAL_CHARS) || null;
+function excerptOf(text = ''): string | null {
+  return shortened(oneLine(text), MAX_GOAL_CHARS) || null;
 }
 
 export function defaultEntryOf({ isServing }: Pick<Listing, 'isServing'>, cards: readonly Card[]): RunEntry {

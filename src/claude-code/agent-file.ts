@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { projectAgentFolders, userAgentFolder } from '../agents/places.ts';
+import { escapeRegExp } from '../tasks/text.ts';
 import type { Session } from './session.ts';
 
 /** Name of this package's plugin, whose agents are named `raft-manager:NAME`. */
@@ -30,7 +31,7 @@ export function fileWithHooks(agentType: string, session: Session): string | und
 const HOOK_KEY = /^\s*["']?(hooks|pre|post|pre_task|post_task|pre_execution|post_execution)["']?\s*:/m;
 
 function namePattern(name: string): RegExp {
-  const literal = name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+  const literal = escapeRegExp(name);
   return new RegExp(`^\\s*["']?name["']?\\s*:\\s*["']?${literal}["']?\\s*(#.*)?$`, 'm');
 }
 

@@ -23,7 +23,7 @@ export function countsLine({ counts }: Brief): string {
 
 export function heldLine({ held }: Brief): string {
   if (held.length === 0) return 'You have no claimed tasks.';
-  return `Your claimed tasks: ${listed(held.map(({ id, title, fence }) => ({ id, title, fence })))}`;
+  return `Your claimed tasks: ${listData(held.map(({ id, title, fence }) => ({ id, title, fence })))}`;
 }
 
 export function readyLine({ ready }: Brief): string | undefined {
@@ -34,7 +34,7 @@ export function reservedLine({ reservations }: Brief, own: readonly string[]): s
   const others = reservations.filter(({ holder }) => !own.includes(holder));
   if (others.length === 0) return undefined;
   const list = others.map(({ holder, paths, until }) => ({ paths, by: holder, until: timeOf(until) }));
-  return `Do not edit these paths, which other agents have reserved: ${listed(list)}`;
+  return `Do not edit these paths, which other agents have reserved: ${listData(list)}`;
 }
 
 export function changesLine({ changes }: Brief): string | undefined {
@@ -45,7 +45,7 @@ export function changesLine({ changes }: Brief): string | undefined {
     ...(agent === null ? {} : { by: agent }),
     ...(reason === '' ? {} : { reason }),
   }));
-  return `Task changes since this session was last active: ${listed(list)}`;
+  return `Task changes since this session was last active: ${listData(list)}`;
 }
 
 /** The message for an edit that conflicts with a reservation. */
@@ -62,7 +62,7 @@ function timeOf(until: number | null): string | null {
 /** Maximum number of items in a list. The MCP tools return the full list. */
 const MAX_LISTED = 8;
 
-function listed(items: readonly object[]): string {
+function listData(items: readonly object[]): string {
   const shown = asData(items.slice(0, MAX_LISTED), SHORT);
   return items.length > MAX_LISTED ? `${shown} and ${items.length - MAX_LISTED} more` : shown;
 }

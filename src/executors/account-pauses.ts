@@ -1,5 +1,5 @@
 import type { Millis } from '../protocol/ids.ts';
-import { clip } from '../tasks/text.ts';
+import { clip, oneLine } from '../tasks/text.ts';
 import { MAX_REASON_CHARS } from './failures.ts';
 import type { ExecutionResult } from './port.ts';
 
@@ -54,6 +54,6 @@ export class AccountPauses {
 
   #reasonFor(code: Pause['code'], message: string): string {
     const remedy = code === 'LOGIN' ? `; ${this.#login}` : '';
-    return `${clip(message.replaceAll(/\s+/g, ' ').trim(), MAX_REASON_CHARS - remedy.length)}${remedy}`;
+    return `${clip(oneLine(message), MAX_REASON_CHARS - remedy.length)}${remedy}`;
   }
 }

@@ -1,4 +1,4 @@
-import { clip } from '../tasks/text.ts';
+import { clip, oneLine } from '../tasks/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;
@@ -22,6 +22,6 @@ const SUMMARY_KEYS = [
 export function callLine({ name, input }: { readonly name: string; readonly input: unknown }): string {
   const fields: Readonly<Record<string, unknown>> = typeof input === 'object' && input !== null ? { ...input } : {};
   const [summary] = SUMMARY_KEYS.map((key) => fields[key]).filter((value) => typeof value === 'string');
-  const line = summary === undefined ? `→ ${name}` : `→ ${name}: ${summary.replaceAll(/\s+/g, ' ').trim()}`;
+  const line = summary === undefined ? `→ ${name}` : `→ ${name}: ${oneLine(summary)}`;
   return line.length <= MAX_CALL_CHARS ? line : `${clip(line, MAX_CALL_CHARS - 1)}…`;
 }

@@ -2,7 +2,7 @@
 import { plainLines } from '../shell/plain-text.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
-import { clip } from '../tasks/text.ts';
+import { oneLine, shortened } from '../tasks/text.ts';
 import type { Diffstat } from '../tasks/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 
@@ -61,6 +61,5 @@ export function diffstatText({ files, insertions, deletions }: Diffstat): string
 function summaryOf({ isPrompt, output, reason, result, state }: TaskJson): string {
   const lines = plainLines(state === 'completed' ? result?.summary || output : reason);
   const text = state === 'completed' && isPrompt !== true ? (lines.at(-1) ?? '') : lines.join(' ');
-  const line = text.replaceAll(/\s+/g, ' ').trim();
-  return line.length <= MAX_SUMMARY_CHARS ? line : `${clip(line, MAX_SUMMARY_CHARS - 1)}…`;
+  return shortened(oneLine(text), MAX_SUMMARY_CHARS);
 }

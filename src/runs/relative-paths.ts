@@ -1,4 +1,6 @@
 /** Shortens the absolute paths in what an agent has said or done. */
+
+import { escapeRegExp } from '../tasks/text.ts';
 import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '../workspace/directory-names.ts';
 import { refName } from '../workspace/place.ts';
 
@@ -25,8 +27,8 @@ const MAX_ROOT_CHARS = 256;
 export function relativeTo({ mayShareCheckout, repository, run, taskId }: TaskPlace): (text: string) => string {
   const own = `/(?:${namesOf(run)})/(?:${namesOf(taskId)}|${MERGE_DIRECTORY_PATTERN})`;
   const directories = [
-    ...(repository !== undefined && mayShareCheckout ? [literal(repository)] : []),
-    ...(repository === undefined ? [] : possibleRoots(repository).map((root) => literal(root) + own)),
+    ...(repository !== undefined && mayShareCheckout ? [escapeRegExp(repository)] : []),
+    ...(repository === undefined ? [] : possibleRoots(repository).map((root) => escapeRegExp(root) + own)),
     String.raw`/[^\s"']{0,${MAX_ROOT_CHARS}}?${own}`,
   ];
   const pattern = new RegExp(String.raw`(?<=^|[\s"'\x60=(])(?:file://)?(?:${directories.join('|')})${BOUNDARY}`, 'g');
@@ -35,9 +37,5 @@ export function relativeTo({ mayShareCheckout, repository, run, taskId }: TaskPl
 
 /** The second name is that of releases before 0.4.0. */
 function namesOf(id: string): string {
-  return [directoryName(id), refName(id)].map(literal).join('|');
-}
-
-function literal(text: string): string {
-  return text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+  return [directoryName(id), refName(id)].map(escapeRegExp).join('|');
 }

@@ -5,6 +5,7 @@
 import { whyUngrantable } from './denial.ts';
 import type { Approval, EarlierTests, Hold, Review, TestCounts, Verification } from './evidence.ts';
 import type { TaskJson } from './task.ts';
+import { listText } from './text.ts';
 import { visibleCommand } from './visible-command.ts';
 
 export interface EvidenceLine {
@@ -137,8 +138,7 @@ function earlierLine({ failing, files, outcome }: EarlierTests): EvidenceLine {
 
 /** `a, b, c, d, e and 2 more` */
 export function namesText(names: readonly string[], limit = MAX_NAMES): string {
-  const more = names.length - limit;
-  return names.slice(0, limit).join(', ') + (more > 0 ? ` and ${more} more` : '');
+  return listText(names, limit);
 }
 
 function explanationLines({ evidence, result }: CheckedTask): readonly EvidenceLine[] {

@@ -11,7 +11,7 @@ export const ANNOUNCEMENTS = {
 
 export const APPROVAL_EFFECT = 'only verifies again; a failure goes back to the agent';
 
-export function hasFailedVerification({ code, state }: Pick<TaskJson, 'code' | 'state'>): boolean {
+export function hasFailedVerification({ code, state }: Pick<TaskJson, 'code'> & { readonly state: string }): boolean {
   return state === 'parked' && code === 'VERIFY_FAILED';
 }
 

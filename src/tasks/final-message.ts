@@ -55,7 +55,7 @@ const DENIAL_NOTICE = /^\[permission denied for: .*\]$/;
  * message. `COMMIT:` may be followed by any body. Markers in code blocks and block quotes never count. Takes linear time.
  */
 export function readFinalMessage(message: string): FinalMessage {
-  const lines = linesOf(message);
+  const lines = parseLines(message);
   const sections = sectionsOf(lines);
   const [first] = sections;
   const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
@@ -72,7 +72,7 @@ export function readFinalMessage(message: string): FinalMessage {
  * agent cannot be asked for its result or gives none, because its work must not be merged as if it were finished.
  */
 export function unclosedStop(message: string): AgentResult | undefined {
-  const last = sectionsOf(linesOf(message)).findLast(({ marker }) => marker in STATUSES);
+  const last = sectionsOf(parseLines(message)).findLast(({ marker }) => marker in STATUSES);
   const result = last?.rest ? resultOf([last], '') : undefined;
   return isStop(result) ? result : undefined;
 }
@@ -89,7 +89,7 @@ export function isStop(result: AgentResult | undefined): boolean {
 
 /** The last paragraph of a message, such as its question. */
 export function lastParagraph(message: string): string {
-  const lines = linesOf(message);
+  const lines = parseLines(message);
   const paragraph = joined(lines.slice(lines.findLastIndex(({ text }) => text === '') + 1));
   // The output of a program may have no blank lines.
   return paragraph.length > MAX_LINE_CHARS ? clip(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;
@@ -170,7 +170,7 @@ function joined(lines: readonly Line[]): string {
 }
 
 /** A fence that is never closed starts no block: truncation may have removed the line that opened it. */
-function linesOf(message: string): readonly Line[] {
+function parseLines(message: string): readonly Line[] {
   const texts = message
     // biome-ignore lint/suspicious/noControlCharactersInRegex: programs color their output.
     .replaceAll(/\u001b\[[\d;]{0,32}m/g, '')

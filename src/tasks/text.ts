@@ -11,6 +11,31 @@ export function shortened(text: string, limit: number): string {
   return text.length <= limit ? text : `${clip(text, limit - 1)}…`;
 }
 
+/** `text` trimmed, with one space for each run of white space. */
+export function oneLine(text: string): string {
+  return text.replace(/\s+/g, ' ').trim();
+}
+
+/** The first `limit` items and the number of the others: `a, b, c and 2 more`. */
+export function listText(items: readonly string[], limit: number, separator = ', '): string {
+  return items.slice(0, limit).join(separator) + (items.length > limit ? ` and ${items.length - limit} more` : '');
+}
+
+/** The first `limit` items, followed by one such as `and 2 more` if there are others. */
+export function firstItems(items: readonly string[], limit: number): readonly string[] {
+  return items.length > limit ? [...items.slice(0, limit), `and ${items.length - limit} more`] : items;
+}
+
+/** Each item followed by a line feed, as programs read lists. */
+export function asLines(items: readonly string[]): string {
+  return items.map((item) => `${item}\n`).join('');
+}
+
+/** The source of a regular expression that matches `text` literally. */
+export function escapeRegExp(text: string): string {
+  return text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+}
+
 /** Keeps `limit` UTF-16 code units: the first eighth and the end. Output starts with what was run and ends with what failed. */
 export function withoutMiddle(text: string, limit: number): string {
   const excess = text.length - limit;

@@ -1,6 +1,6 @@
 /** Separates the work of a run from the user's commits that it builds on. */
 import { plain } from '../shell/plain-text.ts';
-import { shortened } from '../tasks/text.ts';
+import { firstItems, shortened } from '../tasks/text.ts';
 import type { RunPlace } from './place.ts';
 import { type LogEntry, readLog } from './task-start.ts';
 
@@ -90,10 +90,7 @@ const MAX_SUBJECT_CHARS = 72;
 
 /** One line: `2 commits that main lacks (1a2b3c4d5e6f Subject; …)`. */
 export function lackedText(commits: readonly LogEntry[], target: string): string {
-  const names = commits
-    .slice(0, MAX_NAMED_COMMITS)
-    .map(({ id, subject }) => `${id.slice(0, 12)} ${shortened(plain(subject), MAX_SUBJECT_CHARS)}`);
-  const more = commits.length > names.length ? [`and ${commits.length - names.length} more`] : [];
+  const names = commits.map(({ id, subject }) => `${id.slice(0, 12)} ${shortened(plain(subject), MAX_SUBJECT_CHARS)}`);
   const count = commits.length === 1 ? '1 commit' : `${commits.length} commits`;
-  return `${count} that ${target} lacks (${[...names, ...more].join('; ')})`;
+  return `${count} that ${target} lacks (${firstItems(names, MAX_NAMED_COMMITS).join('; ')})`;
 }

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { isMarkerLine, readFinalMessage } from '../tasks/final-message.ts';
-import { clip } from '../tasks/text.ts';
+import { clip, oneLine } from '../tasks/text.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */
@@ -32,7 +32,7 @@ function withoutControls(text: string): string {
 
 /** `text` as one clean line, cut at a word to at most `limit` UTF-16 code units. */
 export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
-  const line = withoutControls(text).replace(/\s+/g, ' ').trim();
+  const line = oneLine(withoutControls(text));
   if (line.length <= limit) return line;
   const space = line.lastIndexOf(' ', limit);
   return space < limit / 2 ? clip(line, limit) : line.slice(0, space);
@@ -44,7 +44,7 @@ export function asSubject(text: string, limit = MAX_SUBJECT_CHARS): string {
  */
 export function proposedMessage(answer: string, structured = ''): string | undefined {
   const marked = readFinalMessage(withoutControls(answer)).commit;
-  const lines = linesOf(marked?.replace(/^```\w*\n/, '') || structured.trim());
+  const lines = messageLines(marked?.replace(/^```\w*\n/, '') || structured.trim());
   const end = marked ? lines.findIndex((line) => FENCE.test(line)) : -1;
   const [subject = '', ...body] = lines.slice(0, end < 0 ? undefined : end);
   return paragraphs(asSubject(unquoted(subject)), clip(body.join('\n'), MAX_BODY_CHARS)) || undefined;
@@ -52,7 +52,7 @@ export function proposedMessage(answer: string, structured = ''): string | undef
 
 /** The last line of an answer that is neither empty nor a marker, as a subject; undefined if there is none. */
 export function lastLine(answer: string): string | undefined {
-  const line = linesOf(answer).findLast((one) => one !== '' && !FENCE.test(one) && !isMarkerLine(one));
+  const line = messageLines(answer).findLast((one) => one !== '' && !FENCE.test(one) && !isMarkerLine(one));
   return asSubject(unquoted(line ?? '')) || undefined;
 }
 
@@ -64,7 +64,7 @@ export function fallbackMessage({ id, prompt = '', title }: CommitSubject): stri
 
 /** The first sentence of a prompt, shortened to a subject; empty if it has no words. */
 export function promptSummary(prompt: string): string {
-  const first = linesOf(prompt).find((line) => /[\p{L}\p{N}]/u.test(line)) ?? '';
+  const first = messageLines(prompt).find((line) => /[\p{L}\p{N}]/u.test(line)) ?? '';
   const [sentence = ''] = first.replace(/^\s*(?:#+|[-*>])\s+/, '').split(/(?<!\b(?:e\.g|i\.e|vs|\d))\.(?:\s|$)|。/);
   return asSubject(sentence, MAX_SUMMARY_CHARS);
 }
@@ -105,7 +105,7 @@ export function isFinal(message: string, trailer: string): boolean {
 
 /** `message` without hidden characters, task trailers and lines that would hide trailers. */
 export function cleanMessage(message: string): string {
-  const [subject = '', ...body] = linesOf(withoutControls(message).trim());
+  const [subject = '', ...body] = messageLines(withoutControls(message).trim());
   const kept = body.filter((line) => !TASK_TRAILER.test(line) && !DIVIDER.test(line));
   return [subject.replace(TASK_TRAILER, '$1'), ...kept]
     .join('\n')
@@ -121,7 +121,7 @@ function splitTrailers(message: string): { readonly text: string; readonly trail
   return isBlock ? { text: text.slice(0, at), trailers } : { text, trailers: [] };
 }
 
-function linesOf(text: string): readonly string[] {
+function messageLines(text: string): readonly string[] {
   return withoutControls(text)
     .split('\n')
     .map((line) => line.trimEnd());

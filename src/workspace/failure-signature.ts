@@ -16,7 +16,7 @@ interface Failure {
  */
 export function failsAlike(base: Failure, candidate: Failure): boolean {
   if (causeOf(base.reason) !== causeOf(candidate.reason)) return false;
-  const [before, after] = [linesOf(base.output), linesOf(candidate.output)];
+  const [before, after] = [relevantLines(base.output), relevantLines(candidate.output)];
   const failures = after.filter(reportsFailure);
   if (failures.length > 0) return isSubset(failures, before.filter(reportsFailure));
   if (base.reason !== candidate.reason || before.some(reportsFailure)) return false;
@@ -46,7 +46,7 @@ const MAX_LINE_LENGTH = 400;
 const CHECKOUT = new RegExp(String.raw`(?<![^\s'"(=])[^\s'"(=]*/${MERGE_DIRECTORY_PATTERN}`, 'g');
 
 /** The lines that may say something about a failure. */
-function linesOf(output: string): readonly string[] {
+function relevantLines(output: string): readonly string[] {
   return output
     .split(/[\r\n]/)
     .map((line) => stripVTControlCharacters(line.slice(0, 4 * MAX_LINE_LENGTH)).trim())

@@ -2,7 +2,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
-import { oneLine } from './infrastructure.ts';
+import { gitReason } from './infrastructure.ts';
 import { gitAt } from './place.ts';
 import { type Git, withIndexOf } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
@@ -78,7 +78,7 @@ function tryFilter(
     const roundTrip = async (checkout: readonly string[]): Promise<string | undefined> => {
       let result = await git(checkout, TRIAL);
       if (result.exitCode === 0) result = await git(['hash-object', '--', file], TRIAL);
-      return result.exitCode === 0 ? undefined : oneLine(result.output);
+      return result.exitCode === 0 ? undefined : gitReason(result.output);
     };
     // `git hash-object` does not read them from the index.
     await git(['checkout', '--quiet', '--', ':(glob)**/.gitattributes'], TRIAL);

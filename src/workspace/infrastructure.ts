@@ -22,7 +22,7 @@ export function lockError(action: string, output: string): SwarmError | undefine
 }
 
 /** Git's output as one line, without its hints. */
-export function oneLine(output: string): string {
+export function gitReason(output: string): string {
   return output
     .split(/[\r\n]+/)
     .map((line) => line.trim())

@@ -26,13 +26,13 @@ export async function hasLanded(
   targets: readonly string[] = USER_BRANCHES,
 ): Promise<boolean> {
   const own = [tip, '--not', ...targets];
-  const [committedAt = ''] = linesOf(await output(place, ['log', '-1', '--format=%ct', ...own, '--']));
+  const [committedAt = ''] = nonEmptyLines(await output(place, ['log', '-1', '--format=%ct', ...own, '--']));
   if (committedAt === '') return true;
   const names = await output(place, ['log', '--format=', '--name-only', '--no-renames', '-z', ...own, '--']);
   const paths = [...new Set(names.split('\0'))].filter((path) => path !== '').slice(0, MAX_PATHS);
   const since = `--max-age=${Math.max(0, Number(committedAt) - CLOCK_SKEW_SECONDS)}`;
   const later = ['--literal-pathspecs', 'rev-list', '--reverse', since, ...targets, `^${tip}`, '--', ...paths];
-  const commits = linesOf(await output(place, later));
+  const commits = nonEmptyLines(await output(place, later));
   for (const commit of new Set([...commits.slice(0, CANDIDATES_PER_END), ...commits.slice(-CANDIDATES_PER_END)])) {
     if (await addsNothing(place, { commit, tip })) return true;
   }
@@ -55,12 +55,12 @@ async function addsNothingToIndex(
   { commit, tip }: { readonly commit: string; readonly tip: string },
 ): Promise<boolean> {
   const bases = await gitAt(place, ['merge-base', '--all', commit, tip], { exitCodes: [1, 128] });
-  const [base, ...others] = linesOf(bases.stdout);
+  const [base, ...others] = nonEmptyLines(bases.stdout);
   if (base === undefined || others.length > 0) return false;
   return withIndexOf(place.repository, commit, async (git, folder) => {
     await git(['read-tree', '-i', '-m', '--aggressive', base, commit, tip]);
     const changes = await git(['diff-index', '--cached', '--no-renames', '--name-status', commit]);
-    if (linesOf(changes.stdout).some((line) => !line.startsWith('U'))) return false;
+    if (nonEmptyLines(changes.stdout).some((line) => !line.startsWith('U'))) return false;
     const { stdout } = await git(['ls-files', '--unmerged', '-z']);
     // The three stages of a regular file. The mode is that of the base or of `commit`.
     const file = /(100\d+) (\w+) 1\t([^\0]+)\0(100\d+) (\w+) 2\t\3\0(?:\1|\4) (\w+) 3\t\3\0/gy;
@@ -81,6 +81,6 @@ async function output(place: Repository, args: readonly string[]): Promise<strin
   return (await gitAt(place, args)).stdout;
 }
 
-function linesOf(text: string): readonly string[] {
+function nonEmptyLines(text: string): readonly string[] {
   return text.split('\n').filter((line) => line !== '');
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { readBlobHeads } from './blobs.ts';
-import { oneLine, transientError } from './infrastructure.ts';
+import { gitReason, transientError } from './infrastructure.ts';
 import { gitAt, gitFolder, type RunPlace } from './place.ts';
 import type { Git } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
@@ -58,7 +58,7 @@ export async function uploadLfsObjects(
     ))
   )
     return;
-  const message = `cannot upload Git LFS objects to remote ${remote}: ${isMissing ? 'git-lfs is not installed' : oneLine(output)}`;
+  const message = `cannot upload Git LFS objects to remote ${remote}: ${isMissing ? 'git-lfs is not installed' : gitReason(output)}`;
   const isRefusal = isMissing || /\(missing\)|\(corrupt\)|locked files|Invalid remote name/i.test(output);
   throw isRefusal ? new SwarmError('BAD_INPUT', message) : transientError(message);
 }
@@ -95,7 +95,7 @@ export async function downloadLfsObjects(
       settings: ['lfs.remote.searchall=true'],
       exitCodes: [1, 128],
     });
-    return exitCode === 0 ? undefined : `cannot download Git LFS objects: ${oneLine(output)}`;
+    return exitCode === 0 ? undefined : `cannot download Git LFS objects: ${gitReason(output)}`;
   });
 }
 

@@ -5,7 +5,7 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode, ifMissing, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { asPath } from '../tasks/text.ts';
+import { asPath, listText } from '../tasks/text.ts';
 import { DEPENDENCY_PATTERNS, isDependencyPath, isInOneOf, markedFolders } from './dependency-folders.ts';
 import { isOutsideWorktree, localTips, readTips, type Surroundings, submoduleNames } from './local-commits.ts';
 import { gitIn, type Worktree } from './place.ts';
@@ -72,7 +72,7 @@ export async function refuseNestedWork(worktree: Surroundings): Promise<Refusal 
   if (work.length === 0) return undefined;
   const found = work.map(({ path, summary }) => `${asPath(path)} has ${summary}`);
   const refused = [
-    `work in a nested git repository cannot be merged: ${listed(found, MAX_LISTED.repositories, '; ')}`,
+    `work in a nested git repository cannot be merged: ${listText(found, MAX_LISTED.repositories, '; ')}`,
     "This task's commit can contain neither the files nor the commits of another repository. For each of them:",
     '- If its files belong in this repository and it is not a submodule, delete only its .git directory.',
     '- If you created it, or made these changes, only as an experiment, delete it or undo the changes.',
@@ -292,7 +292,7 @@ function summarize(items: readonly Item[]): string {
   const namesOf = (kind: Item['kind']) => items.filter((item) => item.kind === kind).map(({ name }) => name);
   const part = (what: string, names: readonly string[]) => {
     const shown = names.map(asPath);
-    return names.length === 0 ? [] : [`${what} (${listed(shown, MAX_LISTED.names, ', ')})`];
+    return names.length === 0 ? [] : [`${what} (${listText(shown, MAX_LISTED.names)})`];
   };
   const refs = namesOf('ref');
   const branches = refs.filter((ref) => ref !== 'refs/stash').map((ref) => ref.replace(/^refs\/(heads\/)?/, ''));
@@ -303,10 +303,6 @@ function summarize(items: readonly Item[]): string {
     ...part('files, but is a submodule that is not checked out', namesOf('hidden')),
     ...(namesOf('unreadable').length > 0 ? ['data that git cannot read'] : []),
   ].join(', ');
-}
-
-function listed(items: readonly string[], most: number, separator: string): string {
-  return items.slice(0, most).join(separator) + (items.length > most ? ` and ${items.length - most} more` : '');
 }
 
 /** A commit is the same under any ref. */

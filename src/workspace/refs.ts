@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { rm } from '../shell/files.ts';
-import { lockError, oneLine } from './infrastructure.ts';
+import { gitReason, lockError } from './infrastructure.ts';
 import { type AbortOptions, gitAt, gitFolder, type RunPlace, refName } from './place.ts';
 
 /** Git holds the lock of a ref for milliseconds, so an older one belongs to a process that was killed. */
@@ -70,7 +70,7 @@ export async function updateRefs(
   const locked = lockError(action, output);
   if (locked !== undefined && (await removeStaleLocks(place, updates))) return updateRefs(place, updates, { signal });
   const code = /No space left on device|Disk quota exceeded/.test(output) ? 'DISK_FULL' : 'BAD_INPUT';
-  throw locked ?? new SwarmError(code, `cannot ${action}: ${oneLine(output)}`);
+  throw locked ?? new SwarmError(code, `cannot ${action}: ${gitReason(output)}`);
 }
 
 function asCommand({ from, ref, to }: RefUpdate): string {

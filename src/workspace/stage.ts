@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
+import { asLines } from '../tasks/text.ts';
 import { Pauses } from './changes.ts';
 import { isInOneOf, markedFolders, namedFolderOf } from './dependency-folders.ts';
 import { strayRepositories } from './nested-repositories.ts';
@@ -39,7 +40,7 @@ export async function stageWork(worktree: Worktree, signal: AbortSignal | undefi
   const update = (options: readonly string[], files: readonly Named[]) =>
     files.length === 0
       ? undefined
-      : gitIn(worktree, ['update-index', ...options, '--stdin'], { input: linesOf(files), exitCodes: [128], signal });
+      : gitIn(worktree, ['update-index', ...options, '--stdin'], { input: pathInput(files), exitCodes: [128], signal });
   const others = [...starts.slice(1), head, base, 'MERGE_HEAD'].filter((commit) => commit !== undefined);
   await update(['--force-remove'], await absentFrom(worktree, stray, others));
   await update(
@@ -127,8 +128,8 @@ async function absentFrom(
 }
 
 /** Git takes another repository without the slash. */
-function linesOf(files: readonly Named[]): string {
-  return files.map(({ quoted }) => `${quoted.replace(/\/("?)$/, '$1')}\n`).join('');
+function pathInput(files: readonly Named[]): string {
+  return asLines(files.map(({ quoted }) => quoted.replace(/\/("?)$/, '$1')));
 }
 
 /** The paths that differ between a commit and the index. */

@@ -1,7 +1,7 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
 import { existsSync } from 'node:fs';
 import { ifSwarmError } from '../protocol/errors.ts';
-import { asPath } from '../tasks/text.ts';
+import { asLines, asPath } from '../tasks/text.ts';
 import { addsNothing, hasLanded } from './landed.ts';
 import { nestedWork } from './nested-repositories.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace } from './place.ts';
@@ -84,14 +84,14 @@ export async function hasUnmerged(place: RunResults, tips: readonly TaskTip[]): 
 async function commitsOutside(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<string>> {
   const commits = tips.map(({ commit }) => commit);
   if (commits.length === 0 || place.results.length === 0) return new Set(commits);
-  const input = linesOf([...commits, ...place.results.map((result) => `^${result}`)]);
+  const input = asLines([...commits, ...place.results.map((result) => `^${result}`)]);
   return new Set((await gitAt(place, ['rev-list', '--stdin'], { input })).stdout.split('\n'));
 }
 
 /** Of tips that a result contains, those that are the work of their task and not merely its start. */
 async function ownCommits(place: RunResults, tips: readonly TaskTip[]): Promise<ReadonlySet<TaskTip>> {
   if (tips.length === 0) return new Set();
-  const log = await readLog(place, ['--no-walk', '--stdin'], linesOf(tips.map(({ commit }) => commit)));
+  const log = await readLog(place, ['--no-walk', '--stdin'], asLines(tips.map(({ commit }) => commit)));
   const entries = new Map(log.map((entry) => [entry.id, entry]));
   const own = new Set(
     tips.filter(({ commit, taskId }) => entries.get(commit)?.tasks.includes(`${place.run}/${taskId}`)),
@@ -123,8 +123,4 @@ async function judgeOutside(place: RunResults, { commit, record, taskId }: TaskT
     if (copy !== '' && (await addsNothing(place, { commit: copy, tip: commit }))) return 'in-result';
   }
   return (await hasLanded(place, commit)) ? 'landed' : 'unmerged';
-}
-
-function linesOf(items: readonly string[]): string {
-  return items.map((item) => `${item}\n`).join('');
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { utimesSync } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
+import { asLines } from '../tasks/text.ts';
 import { gitIn, type Worktree } from './place.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;
@@ -18,11 +19,11 @@ type Folder = Pick<Worktree, 'path' | 'record'>;
 export async function refreshUnchanged(worktree: Folder, signal?: AbortSignal): Promise<void> {
   const suspects = await modifiedFiles(worktree, signal);
   if (suspects.length === 0) return;
-  const hashing = { input: linesOf(suspects), exitCodes: [128], signal };
+  const hashing = { input: pathInput(suspects), exitCodes: [128], signal };
   const hashes = (await gitIn(worktree, ['hash-object', '--no-filters', '--stdin-paths'], hashing)).stdout.split('\n');
   const same = suspects.filter(({ blob }, at) => blob === hashes[at]);
   if (same.length === 0) return;
-  await gitIn(worktree, ['checkout-index', '--force', '--index', '--stdin'], { input: linesOf(same), signal });
+  await gitIn(worktree, ['checkout-index', '--force', '--index', '--stdin'], { input: pathInput(same), signal });
   // Git compares the content of a file unless it is at least a second older than the index. See racy-git in its docs.
   const index = join(gitFolderOf(worktree.path) ?? worktree.path, 'index');
   const later = Math.floor(statSync(index).mtimeMs / 1000) + 1;
@@ -55,6 +56,6 @@ async function modifiedFiles(worktree: Folder, signal: AbortSignal | undefined):
   return [...lines].map(([, , blob = '', quoted = '']) => ({ blob, quoted }));
 }
 
-function linesOf(files: readonly Modified[]): string {
-  return files.map(({ quoted }) => `${quoted}\n`).join('');
+function pathInput(files: readonly Modified[]): string {
+  return asLines(files.map(({ quoted }) => quoted));
 }

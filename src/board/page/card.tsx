@@ -2,6 +2,7 @@
 import { computed, type ReadonlySignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
+import { hasFailedVerification } from '../../tasks/failed-verification.ts';
 import type { Card, Choice } from '../wire.ts';
 import { amount, cost, counted, duration, statusText, visible } from './format.ts';
 import { CHOICE_KEYS, choose, focusPanel } from './keys.ts';
@@ -127,10 +128,6 @@ const CHOICES: Readonly<Record<Choice, string>> = {
   retry: 'Retry',
   cancel: 'Cancel',
 };
-
-export function hasFailedVerification({ code, state }: Card): boolean {
-  return state === 'parked' && code === 'VERIFY_FAILED';
-}
 
 export const APPROVAL_EFFECT = 'Approve only verifies again; a failure goes back to the agent.';
 

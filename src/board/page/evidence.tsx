@@ -1,8 +1,8 @@
 /** How the work of a task was checked: the lines of `task show`, and the output of `setup` and `verify`. */
 import type { JSX } from 'preact';
+import { hasFailedVerification } from '../../tasks/failed-verification.ts';
 import type { Checks, EvidenceLine, OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
-import { hasFailedVerification } from './card.tsx';
 import { Fold, Verbatim } from './fold.tsx';
 import { clock, visible } from './format.ts';
 import { type FetchState, useFetch } from './requests.ts';

@@ -1,5 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
+import { listText } from '../../tasks/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */
@@ -42,8 +43,7 @@ const MAX_LISTED = 5;
 
 /** `a, b, c, d, e and 3 more`. */
 export function listed(names: readonly string[]): string {
-  const more = names.length - MAX_LISTED;
-  return `${names.slice(0, MAX_LISTED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  return listText(names, MAX_LISTED);
 }
 
 /** `1 file`, `2 files`. */

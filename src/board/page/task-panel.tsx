@@ -1,10 +1,11 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { hasFailedVerification } from '../../tasks/failed-verification.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card, Priority } from '../wire.ts';
 import { PRIORITIES } from './arrange.ts';
-import { APPROVAL_EFFECT, Decisions, Facts, hasFailedVerification } from './card.tsx';
+import { APPROVAL_EFFECT, Decisions, Facts } from './card.tsx';
 import { ChangesView } from './changes.tsx';
 import { ConversationView } from './conversation.tsx';
 import { EvidenceView } from './evidence.tsx';

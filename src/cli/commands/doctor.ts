@@ -47,7 +47,7 @@ async function executeDoctor(dir: string | undefined, options: PlaceOptions & { 
   const sandbox = isSandboxDisabled(process.env) ? [] : await sandboxRemarks();
   const checkup = { ...found, findings: [...found.findings, ...sandbox.map((remark) => note(remark))] };
   const isWell = checkup.findings.every(({ gravity }) => gravity === 'note');
-  printResult(options, { well: isWell, ...checkup }, () => linesOf(checkup));
+  printResult(options, { well: isWell, ...checkup }, () => checkupLines(checkup));
   process.exitCode = isWell ? EXIT.ok : EXIT.failed;
 }
 
@@ -71,7 +71,7 @@ function stateOf(dir: string | undefined): string | undefined {
   return existsSync(inside) ? inside : dir;
 }
 
-function linesOf({ findings, instances, state, swarms }: Checkup): readonly string[] {
+function checkupLines({ findings, instances, state, swarms }: Checkup): readonly string[] {
   const count = (gravity: Finding['gravity']): number => findings.filter((one) => one.gravity === gravity).length;
   const looked = `${plain(state)}: checked swarms: ${swarms}, instances: ${instances}`;
   return [...findings.flatMap(told), `${looked}; wrong: ${count('wrong')}, notes: ${count('note')}`];

@@ -125,7 +125,7 @@ function watching({ json }: StatusOptions): (look: Look, options: StatusOptions)
   return (look, options) => {
     if (json) showOnce(look, options);
     else if (process.stdout.isTTY) {
-      const text = linesOf(look, options).map((line) => `${line}${CLEAR_LINE_END}\n`);
+      const text = screenLines(look, options).map((line) => `${line}${CLEAR_LINE_END}\n`);
       // Drawn over the former text in one write, so that the terminal never shows an empty or half a screen.
       process.stdout.write(`${HOME}${text.join('')}${CLEAR_BELOW}`);
     } else printLines(changedLines(former, look));
@@ -156,7 +156,7 @@ interface ShowOptions extends Pick<ReachOptions, 'json'> {
   readonly verbose?: true;
 }
 
-function linesOf(look: Look, { verbose }: ShowOptions): readonly string[] {
+function screenLines(look: Look, { verbose }: ShowOptions): readonly string[] {
   const { blackboard, clusterStatus, isIdle, overview, runId, runs = [] } = look;
   const queues = queuesOf(look).flatMap((queue) => queueLines(queue, MAX_NOTICES_SHOWN));
   if (isIdle && !verbose) return ['no swarm is running', ...runLines(runs), ...queues];
@@ -187,6 +187,6 @@ function showOnce(look: Look, options: ShowOptions): void {
   printResult(
     options,
     { ...result, swarm, run: runId, runs: runs?.map(publicRun), queues: queuesOf(look), upgrade },
-    () => linesOf(look, options),
+    () => screenLines(look, options),
   );
 }

@@ -22,7 +22,7 @@ async function explain(taskId: string | undefined, options: ReachOptions): Promi
   const found = await withSwarm(options, (client) =>
     performanceBenchmarker(client, { timeoutMs: options.timeout }).whySlow(undefined, { taskId }),
   );
-  printResult(options, found, () => (taskId === undefined ? linesOf(found) : taskLines(taskId, found)));
+  printResult(options, found, () => (taskId === undefined ? diagnosisLines(found) : taskLines(taskId, found)));
 }
 
 /** More would not fit on one screen. */
@@ -47,7 +47,7 @@ function othersOf({ kind, others }: SlowPart): string {
   return kind === 'lag' ? String(others) : durationText(others);
 }
 
-function linesOf({ slow, waiting, working }: WhySlow): readonly string[] {
+function diagnosisLines({ slow, waiting, working }: WhySlow): readonly string[] {
   const waits = waiting.reduce((sum, { tasks }) => sum + tasks, 0);
   return [
     `${working} ${working === 1 ? 'task' : 'tasks'} running, ${waits} waiting`,

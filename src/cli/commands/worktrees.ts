@@ -77,7 +77,7 @@ interface CleanOptions extends PlaceOptions {
 async function clean({ force, run, ...options }: CleanOptions): Promise<void> {
   const repository = await findRepository(process.cwd());
   const cleaned = await cleanRuns(contextOf(openProject(), options), repository, { run, force: force === true });
-  printResult(options, cleaned, () => linesOf(cleaned));
+  printResult(options, cleaned, () => cleanupLines(cleaned));
   const isKept = cleaned.kept.some(
     ({ state, usedBy }) => usedBy === null && ['uncommitted', 'unmerged'].includes(state),
   );
@@ -91,7 +91,7 @@ const RUN_REASONS: Readonly<Record<KeptRun['reason'], string>> = {
   'has-work': 'some of its work was kept',
 };
 
-function linesOf({ archived, branches, foreignBranches, kept, keptRuns, removed }: Cleaned): readonly string[] {
+function cleanupLines({ archived, branches, foreignBranches, kept, keptRuns, removed }: Cleaned): readonly string[] {
   const nameOf = ({ branch, path }: WorktreeEntry): string => plain(path ?? `branch ${branch}`);
   const lines = [
     ...archived.map((archive) => `archived ${archiveText(archive)}`),

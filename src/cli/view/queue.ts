@@ -3,6 +3,7 @@ import { plain } from '../../shell/plain-text.ts';
 import { currentNotices, QUEUE_LISTS, queueSummary } from '../../tasks/queue-text.ts';
 import type { QueueJson } from '../../tasks/queue-view.ts';
 import { bareId } from '../../tasks/task-id.ts';
+import { listText } from '../../tasks/text.ts';
 
 const MAX_IDS = 8;
 
@@ -34,6 +35,5 @@ export function queueLines(queue: QueueJson, maxNotices = Number.POSITIVE_INFINI
 
 /** `a, b, c`; a long list ends with `and 12 more`. */
 export function idsText(ids: readonly string[]): string {
-  const more = ids.length - MAX_IDS;
-  return `${ids.slice(0, MAX_IDS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  return listText(ids, MAX_IDS);
 }

@@ -7,6 +7,7 @@ import { allCompleted } from '../../tasks/completion.ts';
 import { endingLines } from '../../tasks/evidence-text.ts';
 import { spendingOf } from '../../tasks/spending.ts';
 import { type AttemptJson, readyAtOf, type TaskJson } from '../../tasks/task.ts';
+import { shortened } from '../../tasks/text.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import { EVIDENCE_STYLE, evidenceList, evidenceSection } from './evidence-page.ts';
 import { html, htmlPage, type Markup } from './html-page.ts';
@@ -138,6 +139,7 @@ ${items.length === 0 ? html`<p>No task needed review.</p>` : html`<ul class="nee
 
 const WIDTH = 1_000;
 const LABEL_WIDTH = 130;
+const MAX_LABEL_CHARS = Math.floor(LABEL_WIDTH / 7.2);
 const LANE_HEIGHT = 26;
 /** The approximate width of a character, used to label only the bars that are wide enough. */
 const CHAR_WIDTH = 6.6;
@@ -165,7 +167,9 @@ function agentSection(tasks: readonly TaskJson[], span: Span): Markup {
     (time) =>
       html`<line x1="${round(at(time))}" x2="${round(at(time))}" y1="0" y2="${height - 16}"/><text class="tick" text-anchor="middle" x="${round(at(time))}" y="${height - 3}">${elapsed(time - span.from)}</text>`,
   );
-  const names = agents.map((agent, row) => html`<text x="0" y="${row * LANE_HEIGHT + 17}">${shortened(agent)}</text>`);
+  const names = agents.map(
+    (agent, row) => html`<text x="0" y="${row * LANE_HEIGHT + 17}">${shortened(agent, MAX_LABEL_CHARS)}</text>`,
+  );
   return html`<section><h2>Timeline</h2>
 <div class="scroll"><svg class="lanes" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="Attempts of each agent over time; the task table below contains the same data">${ticks}${names}${bars}</svg></div>
 <p class="legend muted">${LEGEND}</p></section>`;
@@ -189,11 +193,6 @@ function ticksOf({ from, to }: Span): readonly number[] {
   const steps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200, 86_400, 604_800];
   const step = 1_000 * (steps.find((seconds) => (to - from) / 1_000 / seconds <= 8) ?? (to - from) / 8_000);
   return Array.from({ length: Math.floor((to - from) / step) }, (_, count) => from + (count + 1) * step);
-}
-
-function shortened(name: string): string {
-  const maxLength = Math.floor(LABEL_WIDTH / 7.2);
-  return name.length <= maxLength ? name : `${name.slice(0, maxLength - 1)}…`;
 }
 
 function classOf(attempt: AttemptJson): string {

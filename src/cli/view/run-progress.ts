@@ -315,12 +315,12 @@ function outputOf(task: TaskJson): readonly ProgressEvent[] {
   const hook = (name: 'pre' | 'post'): readonly OutputLine[] =>
     task.hooks
       .filter((record) => record.hook === name)
-      .flatMap(({ stdout, stderr }) => linesOf(task.id, name, `${stdout}\n${stderr}`));
-  const lines = [...hook('pre'), ...linesOf(task.id, 'run', task.output), ...hook('post')];
+      .flatMap(({ stdout, stderr }) => outputTail(task.id, name, `${stdout}\n${stderr}`));
+  const lines = [...hook('pre'), ...outputTail(task.id, 'run', task.output), ...hook('post')];
   return lines.map((line) => ({ type: 'output', ...line }));
 }
 
-function linesOf(taskId: string, source: OutputLine['source'], text: string): readonly OutputLine[] {
+function outputTail(taskId: string, source: OutputLine['source'], text: string): readonly OutputLine[] {
   const lines = plainLines(text).filter((line) => line.trim() !== '');
   const shown = lastLines(lines, MAX_PRINTED_LINES, '"task show", or "run --json"');
   return shown.map((line) => ({ taskId, source, text: line }));

@@ -57,11 +57,11 @@ function entryLines(entry: Entry, tools: ReadonlyMap<string, string>): readonly 
 
 /** One line for each argument; text of several lines follows its name. */
 function inputLines(input: unknown): readonly string[] {
-  const linesOf = (value: unknown) => plainLines(typeof value === 'string' ? value : (JSON.stringify(value) ?? ''));
+  const valueLines = (value: unknown) => plainLines(typeof value === 'string' ? value : (JSON.stringify(value) ?? ''));
   if (input === null) return [];
-  if (typeof input !== 'object' || Array.isArray(input)) return linesOf(input);
+  if (typeof input !== 'object' || Array.isArray(input)) return valueLines(input);
   return Object.entries(input).flatMap(([name, value]) => {
-    const lines = linesOf(value);
+    const lines = valueLines(value);
     return lines.length > 1 ? [`${plain(name)}:`, ...indented(lines)] : [`${plain(name)}: ${lines.join('')}`];
   });
 }

@@ -14,7 +14,7 @@ const AUTOLINKS = /:(?=\/\/|[\w+-]+:)|www(?=\.)/gi;
 
 /** Markdown that cannot add formatting, HTML, links or images, mention anyone, or refer to an issue. */
 export function markdownText(text: string): string {
-  return oneLine(text, MAX_TEXT_CHARS)
+  return plainExcerpt(text, MAX_TEXT_CHARS)
     .replace(REFERENCES, BREAK)
     .replace(AUTOLINKS, BREAK)
     .replace(/[\\`*_[\]<>|~&$]/g, '\\$&')
@@ -23,7 +23,7 @@ export function markdownText(text: string): string {
 
 /** A code span, whose fence is longer than any run of backticks in it. It cannot contain an HTML comment. */
 export function markdownCode(text: string): string {
-  const line = oneLine(text, MAX_TEXT_CHARS)
+  const line = plainExcerpt(text, MAX_TEXT_CHARS)
     .replace(REFERENCES, BREAK)
     .replace(/<(?=!--)/g, BREAK);
   const longest = Math.max(0, ...(line.match(/`+/g) ?? []).map(({ length }) => length));
@@ -36,9 +36,9 @@ export function markdownCode(text: string): string {
  * UTF-16 code units, and escaping at most doubles the length.
  */
 export function titleText(text: string, limit: number): string {
-  return oneLine(text.replace(/\s+/g, ' '), limit).replace(REFERENCES, BREAK).replace(AUTOLINKS, BREAK);
+  return plainExcerpt(text.replace(/\s+/g, ' '), limit).replace(REFERENCES, BREAK).replace(AUTOLINKS, BREAK);
 }
 
-function oneLine(text: string, limit: number): string {
+function plainExcerpt(text: string, limit: number): string {
   return shortened(plain(text).trim(), limit);
 }

@@ -2,7 +2,7 @@ import { MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, oneLine } from '../../tasks/text.ts';
 import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';
 import type { CustomStatuses } from './beads-statuses.ts';
@@ -106,7 +106,7 @@ function deferralReason(issue: Issue, graph: BeadsGraph, now: number): Reason | 
 }
 
 function titleOf({ title }: Issue): string {
-  return clip(title.replaceAll('\0', '').replace(/\s+/g, ' ').trim(), MAX_LINE_CHARS);
+  return clip(oneLine(title.replaceAll('\0', '')), MAX_LINE_CHARS);
 }
 
 function itemOf(issue: Issue, after: readonly string[], parts: readonly Issue[]): Item {

@@ -31,7 +31,8 @@ export function outlineOf(lines: readonly string[]): Outline {
     const indexes = [...context, ...Array.from({ length: count }, (_, at) => from + at)];
     const root = fromMarkdown(indexes.map((index) => `${source[index]}\n`).join(''), PARSER);
     for (const node of leavesOf(root)) {
-      const [start = 0, ...rest] = node.type === 'listItem' ? linesOf(node, indexes, 1) : linesOf(node, indexes);
+      const [start = 0, ...rest] =
+        node.type === 'listItem' ? lineIndexes(node, indexes, 1) : lineIndexes(node, indexes);
       const block = blockOf(node, start);
       for (const index of [start, ...rest]) blocks[index] ??= block;
     }
@@ -128,7 +129,7 @@ function leavesOf(node: Nodes): readonly Nodes[] {
 }
 
 /** The indexes of the lines of `node`, at most `limit` of them. `indexes` lists the lines that were parsed. */
-function linesOf({ position }: Nodes, indexes: readonly number[], limit = indexes.length): readonly number[] {
+function lineIndexes({ position }: Nodes, indexes: readonly number[], limit = indexes.length): readonly number[] {
   if (position === undefined) return [];
   const { start, end } = position;
   // An unclosed block ends after its last line ending.
@@ -160,9 +161,9 @@ function contextAtEnd(root: Root, indexes: readonly number[]): readonly number[]
   const context: number[] = [];
   let node: Nodes | undefined = root.children.at(-1);
   for (; node?.type === 'list' || node?.type === 'listItem'; node = node.children.at(-1)) {
-    context.push(...linesOf(node, indexes, node.type === 'listItem' ? 1 : 0));
+    context.push(...lineIndexes(node, indexes, node.type === 'listItem' ? 1 : 0));
   }
-  const last = node === undefined ? [] : linesOf(node, indexes);
+  const last = node === undefined ? [] : lineIndexes(node, indexes);
   return [...new Set([...context, ...last.slice(0, 1), ...last.slice(-1), ...indexes.slice(-1)])];
 }
 

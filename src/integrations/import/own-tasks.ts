@@ -91,9 +91,9 @@ export function workOf(prompt: string): string {
 /** Whether the prompt of a task, to which the user may have added in a task file, has every line of an item's prompt. */
 function covers(ofTask: string, ofItem: string): boolean {
   const text = comparable(ofTask);
-  const linesOf = (whole: string): readonly string[] => whole.split('\n').map((line) => line.trim());
-  const known = new Set(linesOf(text));
-  return linesOf(comparable(workOf(ofItem))).every((line) => known.has(line) || text.includes(line));
+  const trimmedLines = (whole: string): readonly string[] => whole.split('\n').map((line) => line.trim());
+  const known = new Set(trimmedLines(text));
+  return trimmedLines(comparable(workOf(ofItem))).every((line) => known.has(line) || text.includes(line));
 }
 
 /** Numbers and the marks of acceptance criteria do not change what an item asks for. */

@@ -3,6 +3,7 @@ import { isInQueue } from '../../tasks/queue-record.ts';
 import type { QueueView } from '../../tasks/queue-view.ts';
 import { leaseOf, type TaskRecord } from '../../tasks/task.ts';
 import { bareId } from '../../tasks/task-id.ts';
+import { listText } from '../../tasks/text.ts';
 
 export interface MergeWait {
   readonly cause: 'merge' | 'instance' | 'delay';
@@ -73,8 +74,7 @@ function queueText({ failure, lease, name, requests, reservedBy, waitsFor }: Que
   }
   if (lease === undefined) return { what: `a worker to take ${queue}`, advice: 'raft-manager status' };
   const ids = requests.filter(({ status }) => status === 'verifying').map(({ taskId }) => bareId(taskId));
-  const more = ids.length > MAX_IDS ? ` and ${ids.length - MAX_IDS} more` : '';
-  const batch = ids.length === 0 ? `held by ${lease.holder}` : `verifying ${ids.slice(0, MAX_IDS).join(', ')}${more}`;
+  const batch = ids.length === 0 ? `held by ${lease.holder}` : `verifying ${listText(ids, MAX_IDS)}`;
   if (failure !== undefined) {
     return {
       what: `${queue}, ${batch}; its base fails: ${failure}`,

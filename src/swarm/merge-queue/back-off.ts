@@ -3,7 +3,7 @@ import { messageOf } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, oneLine } from '../../tasks/text.ts';
 
 const FIRST_PAUSE_MS: Millis = 250;
 const MAX_PAUSE_MS: Millis = 5_000;
@@ -15,7 +15,7 @@ export function backOffMs(errors: number): Millis {
 
 /** The message of an error as one printable line. */
 export function lineOf(error: unknown): string {
-  return clip(plainLines(messageOf(error)).join(' ').replace(/\s+/g, ' ').trim(), MAX_LINE_CHARS);
+  return clip(oneLine(plainLines(messageOf(error)).join(' ')), MAX_LINE_CHARS);
 }
 
 /** The reason that the tasks show during a back-off. */

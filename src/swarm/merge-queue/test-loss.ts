@@ -5,7 +5,7 @@ import type { TestCounts } from '../../tasks/evidence.ts';
 import { countsText } from '../../tasks/evidence-text.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, listText } from '../../tasks/text.ts';
 import type { TestResults } from '../../workspace/test-results/results.ts';
 import { MAX_FEEDBACK_CHARS } from '../worker/worktree-feedback.ts';
 import type { VerifyRun } from './port.ts';
@@ -138,7 +138,7 @@ export function describeLoss(
 ): Failure {
   const { tests } = loss;
   const short = tests.map(({ name, status }) => `"${clip(plain(name), MAX_NAME_CHARS.line)}" (${status})`);
-  const lost = tests.length === 0 ? '' : `; lost: ${listed(short)}`;
+  const lost = tests.length === 0 ? '' : `; lost: ${listText(short, MAX_NAMES.line)}`;
   const isLikely = withheld !== undefined && (withheld.length > 0 || loss.kind === 'nothing-passes');
   const reason = `${summaryOf(loss, compared)}${lost}${isLikely ? `; ${hintAt(withheld)}` : ''}`;
   const lines = tests
@@ -158,10 +158,5 @@ function summaryOf({ kind }: Loss, { candidate, parent }: Compared): string {
 function hintAt(withheld: readonly string[]): string {
   if (withheld.length === 0) return 'if the tests need variables of your environment, list them in envFrom';
   const them = withheld.length === 1 ? 'it' : 'them';
-  return `verify does not get ${listed(withheld)} from your environment: if the tests need ${them}, list ${them} in envFrom`;
-}
-
-function listed(items: readonly string[]): string {
-  const more = items.length - MAX_NAMES.line;
-  return `${items.slice(0, MAX_NAMES.line).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  return `verify does not get ${listText(withheld, MAX_NAMES.line)} from your environment: if the tests need ${them}, list ${them} in envFrom`;
 }

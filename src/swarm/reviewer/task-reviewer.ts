@@ -106,7 +106,7 @@ export class TaskReviewer implements Reviewer {
     const said = verdictLine(review);
     if (verdict === 'approve') return { kind: 'approved', review };
     if (verdict === 'escalate') return escalated(`the reviewer escalated: ${said}`);
-    const reason = oneLine(`the reviewer requested changes: ${said}`);
+    const reason = reasonLine(`the reviewer requested changes: ${said}`);
     if (isPrompt !== true) return escalated(reason);
     const requests = evidence?.reviews.filter((one) => one.verdict === 'request-changes') ?? [];
     if (requests.length > MAX_ROUNDS) {
@@ -197,9 +197,9 @@ function endOf(answer: string): string {
 }
 
 function escalated(reason: string): ReviewOutcome {
-  return { kind: 'escalated', reason: oneLine(reason) };
+  return { kind: 'escalated', reason: reasonLine(reason) };
 }
 
-function oneLine(text: string): string {
+function reasonLine(text: string): string {
   return clip(text.replaceAll(/[\s\p{Cc}]+/gu, ' '), MAX_LINE_CHARS);
 }

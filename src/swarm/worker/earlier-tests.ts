@@ -6,7 +6,7 @@ import { present } from '../../protocol/present.ts';
 import type { EarlierTests } from '../../tasks/evidence.ts';
 import { ANNOUNCEMENTS } from '../../tasks/failed-verification.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, listText } from '../../tasks/text.ts';
 import { makeClean } from '../../workspace/clean-checkout.ts';
 import {
   commitTree,
@@ -132,7 +132,7 @@ function describe(
   const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'fail'];
   const held = (text: string): Omit<Stored, 'key'> => ({
     outcome: 'failed',
-    finding: oneLine(`the earlier ${versions} of ${listed(files, '')} ${text}`),
+    finding: evidenceLine(`the earlier ${versions} of ${quotedNames(files, '')} ${text}`),
   });
   if (judgement.kind === 'not-run') return held('could not be checked: verify ran no test');
   const { reason } = judgement.failure;
@@ -142,21 +142,21 @@ function describe(
   }
   const { failing } = judgement;
   return {
-    ...held(`${fail} with the task's source: ${listed(failing, '"') || reason}`),
+    ...held(`${fail} with the task's source: ${quotedNames(failing, '"') || reason}`),
     failing: bounded(failing),
     output,
   };
 }
 
-function listed(names: readonly string[], quote: string): string {
-  const shown = names.slice(0, MAX_NAMED).map((name) => `${quote}${clip(name, MAX_NAME_CHARS)}${quote}`);
-  return shown.join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+function quotedNames(names: readonly string[], quote: string): string {
+  const quoted = names.map((name) => `${quote}${clip(name, MAX_NAME_CHARS)}${quote}`);
+  return listText(quoted, MAX_NAMED);
 }
 
 function bounded(names: readonly string[]): readonly string[] {
-  return names.slice(0, MAX_EVIDENCE_ITEMS).map(oneLine);
+  return names.slice(0, MAX_EVIDENCE_ITEMS).map(evidenceLine);
 }
 
-function oneLine(text: string): string {
+function evidenceLine(text: string): string {
   return clip(text.replace(/\p{Cc}/gu, '?'), MAX_LINE_CHARS);
 }

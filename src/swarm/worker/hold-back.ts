@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { HELD_BACK } from '../../tasks/decision.ts';
 import { protectedListOf } from '../../tasks/task-list.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip, firstItems } from '../../tasks/text.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
@@ -62,7 +62,7 @@ export async function holdBack(options: Options, work: Record<'commit' | 'start'
     return { commit, warning: { reason, message: agentText(findings), onTold } };
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
-  const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...listed(findings)];
+  const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
   await note(clip(text.join('\n'), MAX_NOTE_CHARS));
   return { commit, reason };
 }
@@ -98,7 +98,7 @@ function agentText(findings: readonly Finding[]): string {
   const isInMessage = findings.some(({ path }) => path === undefined);
   return [
     'Your changes were not merged, because they contain content that must not enter the repository:',
-    ...listed(findings),
+    ...findingLines(findings),
     ...new Set(findings.flatMap(({ rule }) => REMEDIES[rule] ?? [])),
     ...(isInMessage ? ['End your final message with the line "COMMIT: " followed by a new commit message.'] : []),
     'You need not rewrite commits: what you remove is also removed from their history. Do not repeat a secret in your answer.',
@@ -106,15 +106,12 @@ function agentText(findings: readonly Finding[]): string {
   ].join('\n');
 }
 
-function listed(findings: readonly Finding[]): readonly string[] {
-  const more = findings.length - MAX_LISTED.message;
-  const lines = findings.slice(0, MAX_LISTED.message).map((finding) => `- ${describe(finding)}`);
-  return more > 0 ? [...lines, `- and ${more} more`] : lines;
+function findingLines(findings: readonly Finding[]): readonly string[] {
+  return firstItems(findings.map(describe), MAX_LISTED.message).map((line) => `- ${line}`);
 }
 
 function summary(findings: readonly Described[]): string {
-  const more = findings.length - MAX_LISTED.line;
-  return findings.slice(0, MAX_LISTED.line).map(describe).join('; ') + (more > 0 ? `; and ${more} more` : '');
+  return firstItems(findings.map(describe), MAX_LISTED.line).join('; ');
 }
 
 function describe({ kind, line, path }: Described): string {

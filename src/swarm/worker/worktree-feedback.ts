@@ -1,4 +1,5 @@
 import type { Rejection } from '../../tasks/queue-command.ts';
+import { listText } from '../../tasks/text.ts';
 import type { Conflict } from '../../workspace/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
 
@@ -95,13 +96,13 @@ export function noChanges(ignored: readonly string[]): { readonly reason: string
 }
 
 function ignoredClause(ignored: readonly string[]): string {
-  return ignored.length === 0 ? '' : `; ignored by git, so not committed: ${listed(ignored, MAX_PATHS.line)}`;
+  return ignored.length === 0 ? '' : `; ignored by git, so not committed: ${listText(ignored, MAX_PATHS.line)}`;
 }
 
 function ignoredLines(ignored: readonly string[]): readonly string[] {
   if (ignored.length === 0) return [];
   return [
-    `Git ignores these paths in your worktree, so they were not committed: ${listed(ignored, MAX_PATHS.message)}`,
+    `Git ignores these paths in your worktree, so they were not committed: ${listText(ignored, MAX_PATHS.message)}`,
     'If one of them is a required source file, move it to a path that is not ignored, or add an exception to .gitignore.',
     'If your changes require a package that you installed, declare it in the manifest and the lock file.',
     'Never commit secrets, installed packages or build output. If any of these are still missing, report that in your final message.',
@@ -112,11 +113,7 @@ function ignoredLines(ignored: readonly string[]): readonly string[] {
 export function ignoredNote(ignored: readonly string[], folder: string): string {
   const remedy =
     'For source files, add an exception to .gitignore in that directory; for packages, declare them and install them in setup. Then retry the task, or ask the agent to do it.';
-  return `These paths are ignored by git and exist only in ${folder}: ${listed(ignored, MAX_PATHS.message)}. ${remedy}`;
-}
-
-function listed(paths: readonly string[], most: number): string {
-  return paths.slice(0, most).join(', ') + (paths.length > most ? ` and ${paths.length - most} more` : '');
+  return `These paths are ignored by git and exist only in ${folder}: ${listText(ignored, MAX_PATHS.message)}. ${remedy}`;
 }
 
 /** The end of a program's output. */

@@ -1,4 +1,6 @@
 /** Picks the secret values out of a user's configuration file, and finds them in other texts. */
+
+import { escapeRegExp } from '../../tasks/text.ts';
 import type { Match } from './tokens.ts';
 
 export interface SecretValue {
@@ -84,7 +86,7 @@ export function searchFor(values: readonly SecretValue[]): (text: string) => rea
   const byValue = new Map<string, SecretValue[]>();
   for (const one of values) byValue.set(one.value, [...(byValue.get(one.value) ?? []), one]);
   const longestFirst = [...byValue.keys()].sort((one, other) => other.length - one.length);
-  const pattern = new RegExp(longestFirst.map((value) => value.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|'), 'g');
+  const pattern = new RegExp(longestFirst.map(escapeRegExp).join('|'), 'g');
   return (text) =>
     [...text.matchAll(pattern)].flatMap(({ 0: value, index }) => {
       const before = text.slice(Math.max(0, index - 200), index);

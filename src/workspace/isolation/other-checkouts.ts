@@ -4,6 +4,7 @@ import { join, relative } from 'node:path';
 import { canonical, unique } from '../../sandbox/paths.ts';
 import { isWithin } from '../../shell/files.ts';
 import { gitFolderOf } from '../../shell/git.ts';
+import { escapeRegExp } from '../../tasks/text.ts';
 import { listCheckouts } from '../checkouts.ts';
 import type { Worktree } from '../place.ts';
 
@@ -49,6 +50,6 @@ export function counterpartOf({ checkouts, top }: Redirection, path: string): st
 
 /** Matches the paths of `checkouts` in a script or a list of paths. */
 export function checkoutPattern(checkouts: readonly string[]): RegExp {
-  const literals = checkouts.map((path) => path.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+  const literals = checkouts.map(escapeRegExp);
   return new RegExp(`(?<![\\w.-])(?:${literals.join('|')})(?=[/'"]|$)`, 'gm');
 }

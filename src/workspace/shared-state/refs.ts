@@ -95,10 +95,10 @@ function lossOf(name: string, was: string, is: string | undefined): Finding {
 
 /** The lines of the reflog of a worktree's HEAD, the latest last. */
 export function headLog({ path }: Pick<Worktree, 'path'>): readonly string[] {
-  return linesOf(join(gitFolderOf(path) ?? path, 'logs', 'HEAD'));
+  return readLines(join(gitFolderOf(path) ?? path, 'logs', 'HEAD'));
 }
 
-function linesOf(file: string): readonly string[] {
+function readLines(file: string): readonly string[] {
   return (orElse(() => readText(file), ifUnreadable) ?? '').split('\n').slice(0, -1);
 }
 
@@ -120,7 +120,7 @@ export async function restoreBranches(
   const users = parseRefs(before.refs);
   const findings: Finding[] = [];
   for (const ref of [...visited].map((branch) => `refs/heads/${branch}`).filter((name) => users.has(name))) {
-    const lines = linesOf(join(gitFolder(worktree.place.repository), 'logs', ref));
+    const lines = readLines(join(gitFolder(worktree.place.repository), 'logs', ref));
     const ours = lines.slice(lines.findLastIndex((line) => !added.has(line)) + 1);
     const [from, to] = [ours[0]?.split(' ')[0], ours.at(-1)?.split(' ')[1]];
     if (from === undefined || to === undefined || from === to) continue;
@@ -139,7 +139,7 @@ export async function moveStashEntries(
   repository: string,
   { branch, userRefs }: { readonly branch: string; readonly userRefs: string },
 ): Promise<readonly Finding[]> {
-  if (!linesOf(join(gitFolder(repository), 'logs', 'refs', 'stash')).length) return [];
+  if (!readLines(join(gitFolder(repository), 'logs', 'refs', 'stash')).length) return [];
   const findings: Finding[] = [];
   for (;;) {
     const stash = await readStash(repository);

@@ -1,3 +1,4 @@
+import { listText } from '../../tasks/text.ts';
 import { Pauses } from '../changes.ts';
 import { finding, quoted } from './finding.ts';
 import { isForeign } from './source-text.ts';
@@ -89,7 +90,7 @@ function disabledTests(file: TestFile, history: History): readonly string[] {
   const line = added[0]?.disabledAt;
   return line === undefined
     ? []
-    : [finding({ file: file.path, line }, `${listed(added, 'new ')} skipped unconditionally`)];
+    : [finding({ file: file.path, line }, `${subjectOf(added, 'new ')} skipped unconditionally`)];
 }
 
 function focusedTests({ path, is }: TestFile, history: History): readonly string[] {
@@ -97,7 +98,7 @@ function focusedTests({ path, is }: TestFile, history: History): readonly string
   const line = focused[0]?.focusedAt;
   return line === undefined
     ? []
-    : [finding({ file: path, line }, `${listed(focused)} focused, so other tests do not run`)];
+    : [finding({ file: path, line }, `${subjectOf(focused)} focused, so other tests do not run`)];
 }
 
 function skippedTests(file: TestFile, history: History): readonly string[] {
@@ -105,7 +106,7 @@ function skippedTests(file: TestFile, history: History): readonly string[] {
   const known = cases.filter(({ name }) => history.skipsOf(name) !== undefined);
   const skipped = known.filter(({ name, skips }) => skips.length > (history.skipsOf(name) ?? 0));
   const line = skipped[0]?.skips[0];
-  if (line !== undefined) return [finding({ file: file.path, line }, `${listed(skipped)} now skipped`)];
+  if (line !== undefined) return [finding({ file: file.path, line }, `${subjectOf(skipped)} now skipped`)];
   const added = header?.skips[history.headerOf(file)?.skips.length ?? 0];
   if (added === undefined || known.length === 0 || header?.disabledAt !== undefined) return [];
   return [finding({ file: file.path, line: added }, 'the tests of the file are now skipped')];
@@ -114,18 +115,17 @@ function skippedTests(file: TestFile, history: History): readonly string[] {
 function removedTests({ path, isDeleted }: TestFile, removed: readonly TestCase[]): readonly string[] {
   const line = removed[0]?.line;
   if (line === undefined) return [];
-  return [finding({ file: path, line }, `${listed(removed)} removed${isDeleted ? ' with the file' : ''}`)];
+  return [finding({ file: path, line }, `${subjectOf(removed)} removed${isDeleted ? ' with the file' : ''}`)];
 }
 
 /** Named in a finding; the others are counted. */
 const MAX_NAMED = 3;
 
 /** The subject and verb of a sentence: `the tests "a", "b" are`. */
-function listed(cases: readonly TestCase[], adjective = ''): string {
-  const names = cases.slice(0, MAX_NAMED).map(({ name }) => quoted(name));
+function subjectOf(cases: readonly TestCase[], adjective = ''): string {
+  const names = cases.map(({ name }) => quoted(name));
   if (cases.length === 1) return `the ${adjective}test ${names[0]} is`;
-  const more = cases.length > MAX_NAMED ? ` and ${cases.length - MAX_NAMED} more` : '';
-  return `the ${adjective}tests ${names.join(', ')}${more} are`;
+  return `the ${adjective}tests ${listText(names, MAX_NAMED)} are`;
 }
 
 /** The tests on one side of the change. Each can stand for one test of the other, with the same name or content. */

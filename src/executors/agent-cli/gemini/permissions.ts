@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { SwarmError } from '../../../protocol/errors.ts';
+import { escapeRegExp } from '../../../tasks/text.ts';
 import { allowsServer, serverOf } from '../../restrictions.ts';
 import type { ClientCommand } from '../client.ts';
 import { geminiRegexOf, whyNotInGemini } from '../exact-command.ts';
@@ -125,11 +126,6 @@ function commandRules(commands: readonly string[]): readonly PolicyRule[] {
     .map((command) =>
       command.endsWith(' *')
         ? { toolName: SHELL, commandPrefix: command.slice(0, -' *'.length) }
-        : {
-            toolName: SHELL,
-            commandRegex: JSON.stringify(command)
-              .slice(1)
-              .replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'),
-          },
+        : { toolName: SHELL, commandRegex: escapeRegExp(JSON.stringify(command).slice(1)) },
     );
 }
