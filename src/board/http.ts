@@ -1,6 +1,7 @@
 /** Reads requests and writes responses. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type ErrorCode, RETRY_SAFETY, SwarmError } from '../protocol/errors.ts';
+import { ISOLATION_HEADERS } from '../protocol/http-headers.ts';
 import type { Refusal } from './guard.ts';
 import { LineStream } from './line-stream.ts';
 import type { Refused } from './wire.ts';
@@ -11,11 +12,7 @@ const MAX_BODY_BYTES = 1024 * 1024;
 export const HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'no-referrer',
-  'x-content-type-options': 'nosniff',
-  'x-frame-options': 'DENY',
+  ...ISOLATION_HEADERS,
 } as const;
 
 export function streamTo(response: ServerResponse): LineStream {

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { messageOf, type Outcome } from '../protocol/errors.ts';
+import { ISOLATION_HEADERS } from '../protocol/http-headers.ts';
 import { type Address, authorityOf } from './address.ts';
 import type { HttpText, LinkRole } from './port.ts';
 
@@ -74,11 +75,7 @@ function pathOf(url: string): string {
 const HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'no-referrer',
-  'x-content-type-options': 'nosniff',
-  'x-frame-options': 'DENY',
+  ...ISOLATION_HEADERS,
 } as const;
 
 const STATUS_TEXTS = {
