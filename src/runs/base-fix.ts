@@ -3,8 +3,8 @@
 import type { TaskSpec } from '../tasks/command.ts';
 import { canProgress } from '../tasks/completion.ts';
 import { openCheckout } from '../workspace/merge-checkout.ts';
+import { isAncestor } from '../workspace/place.ts';
 import { updateResult } from '../workspace/stack.ts';
-import { isAncestor } from '../workspace/task-start.ts';
 import type { RunContext } from './context.ts';
 import type { HeldResult } from './held-result.ts';
 import type { RunStore } from './run-store.ts';
@@ -28,7 +28,7 @@ export async function findBaseFix({ project }: RunContext, store: RunStore): Pro
   const { place } = await joinRun({ ...run, base }, settings, { merging: {}, remote: undefined, dryRun: true });
   const task = await store.spec(parked);
   if (task === null || settings.worktrees === undefined) return undefined;
-  const isKnown = await isAncestor({ ...settings.worktrees, run: run.id }, place.base, queue.head);
+  const isKnown = await isAncestor(settings.worktrees, place.base, queue.head);
   return isKnown ? undefined : { commit: place.base, task };
 }
 

@@ -10,7 +10,6 @@ import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import type { QueueRecord } from '../tasks/queue-record.ts';
-import { bareId } from '../tasks/task-id.ts';
 import { clip } from '../tasks/text.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { tipOf } from '../workspace/branches.ts';
@@ -19,8 +18,8 @@ import { headRef, type RunPlace, resultBranch } from '../workspace/place.ts';
 import {
   dropStaging,
   fetchCommits,
+  followDecision,
   followHead,
-  followTasks,
   pinCandidate,
   readResultTip,
 } from '../workspace/result-branch.ts';
@@ -231,9 +230,7 @@ export class HeldResult {
       for (const notice of notices) if (notice !== undefined) onNotice(notice);
       return;
     }
-    const notice = joinNotices([aboutDecision, await followHead(place, { ...follow, remote })]);
-    const moves = decision.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) }));
-    await followTasks(place, moves, { remote });
+    const notice = joinNotices([aboutDecision, await followDecision(place, decision, { ...follow, remote })]);
     await this.#queue.record({ head, ...present({ notice }) });
     await dropStaging(place, { fence: this.#queue.fence, remote });
   }

@@ -7,9 +7,9 @@ import { type Division, lackedText } from '../workspace/base-commits.ts';
 import { switchCommand, tipOf } from '../workspace/branches.ts';
 import { USER_BRANCHES } from '../workspace/landed.ts';
 import { readCheckout } from '../workspace/later-base.ts';
-import { commitOf, type RunPlace, resultBranch } from '../workspace/place.ts';
+import { commitOf, isAncestor, type RunPlace, resultBranch } from '../workspace/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '../workspace/remote-refs.ts';
-import { isAncestor, readLog } from '../workspace/task-start.ts';
+import { readLog } from '../workspace/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

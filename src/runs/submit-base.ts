@@ -1,13 +1,13 @@
 /** Chooses the commit from which a task starts when it is added to an existing result. */
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { ifGitRefuses } from '../shell/git.ts';
 import { type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
 import type { QueueView } from '../tasks/queue-view.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { isFinished } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import {
-  commonAncestor,
   hasLandedIn,
   type Origin,
   pushBase,
@@ -18,8 +18,7 @@ import {
   recordOrigin,
   restartResult,
 } from '../workspace/later-base.ts';
-import { commitOf, type RunPlace, resultBranch, taskBranch } from '../workspace/place.ts';
-import { isAncestor } from '../workspace/task-start.ts';
+import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '../workspace/place.ts';
 import { baseWarnings } from './manual-merge.ts';
 import type { RunSettings } from './settings.ts';
 import type { Target } from './submit-target.ts';
@@ -162,7 +161,7 @@ async function allLanded(
 /** For a result of which neither the log nor a ref has a record. */
 async function guessStart(place: RunPlace, tip: string | undefined, latest: Origin): Promise<Origin> {
   if (tip === undefined) return latest;
-  return { commit: (await commonAncestor(place, [tip, latest.commit])) ?? tip, branch: undefined };
+  return { commit: (await mergeBase(place, [tip, latest.commit]).catch(ifGitRefuses)) ?? tip, branch: undefined };
 }
 
 /** The user's `latest` commit if it descends from `start` on the same branch. Otherwise `start`, with a warning. */

@@ -51,6 +51,11 @@ export function lastValue(settings: readonly GitSetting[], ...names: readonly st
   return settings.findLast(({ name }) => names.includes(name))?.value;
 }
 
+/** Whether a boolean setting is true, in any of git's spellings. */
+export function isEnabled(settings: readonly GitSetting[], name: string): boolean {
+  return /^(true|yes|on|-?0*[1-9]\d*)$/i.test(lastValue(settings, name) ?? '');
+}
+
 /**
  * The settings of a checkout, as the same array while they are unchanged. Undefined if they include further files, because
  * only git knows which of those apply to a checkout and its branch.

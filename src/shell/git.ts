@@ -289,6 +289,11 @@ function failureOf(
   }
 }
 
+/** For `catch`: undefined if git has run and exited with an error. Throws every other error. */
+export function ifGitRefuses(error: unknown): undefined {
+  if (!(error instanceof SwarmError) || typeof error.details.exitCode !== 'number') throw error;
+}
+
 function notFound(): SwarmError {
   return new SwarmError('BAD_INPUT', 'git was not found; install it or add it to PATH');
 }

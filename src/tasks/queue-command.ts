@@ -62,6 +62,7 @@ export interface Rejection {
   readonly isBaseRed?: true;
 }
 
+/** A commit and the commit that replaces it. */
 export interface Rewrite {
   readonly from: string;
   readonly to: string;

@@ -1,5 +1,5 @@
 /** Finds the filters of files (gitattributes(5)). */
-import { gitAt } from './place.ts';
+import { settingsAt } from './place.ts';
 import type { Git } from './temporary-index.ts';
 
 /** The name of each path's filter. Paths without one are left out. */
@@ -16,9 +16,8 @@ export async function filtersOf(git: Git, paths: Iterable<string>): Promise<Read
 
 /** The filters that the configuration defines or requires. Git silently skips all others. */
 export async function definedFilters(repository: string): Promise<ReadonlySet<string>> {
-  const args = ['config', '-z', '--get-regexp', '^filter\\..+\\.(clean|smudge|process|required)$'];
-  const { stdout } = await gitAt({ repository }, args, { exitCodes: [1] });
-  return new Set(stdout.split('\0').flatMap((entry) => /^filter\.(.+)\.\w+(?:\n[^\n]|$)/.exec(entry)?.[1] ?? []));
+  const names = (await settingsAt({ repository })).filter(({ value }) => value !== '').map(({ name }) => name);
+  return new Set(names.flatMap((name) => /^filter\.(.+)\.(?:clean|smudge|process|required)$/.exec(name)?.[1] ?? []));
 }
 
 /** True for git-crypt, whose further keys have the filters `git-crypt-NAME`. */

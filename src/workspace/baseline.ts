@@ -1,9 +1,9 @@
 /** Combines the start of a task with the user's commits, where no commit has both. */
 import { join } from 'node:path';
 import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
-import { gitIn, type Worktree } from './place.ts';
+import { gitIn, isAncestor, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
-import { isAncestor, ownStart } from './task-start.ts';
+import { ownStart } from './task-start.ts';
 import { isFile, modeOf, objectOf, type Sides, setEntries, unmergedPaths, type Version } from './versions.ts';
 
 /**

@@ -6,8 +6,9 @@ import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { canonical } from '../sandbox/paths.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../shell/git.ts';
+import { BoundedMap } from '../tasks/state.ts';
 import { checkFilters } from './filter-check.ts';
-import { factAbout } from './known-facts.ts';
+import { factAbout, isCommitId } from './known-facts.ts';
 import { commitOf, gitAt, type RunPlace } from './place.ts';
 import { signingNote } from './signing.ts';
 import { isSparse } from './sparse-checkout.ts';
@@ -51,6 +52,9 @@ export async function checkRepository(cwd: string, options: CheckOptions = {}): 
   return { ...place, base, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
 
+/** By the directory and the base for which `checkGit` has passed. */
+const checkedRepositories = new BoundedMap<string>(1_000);
+
 /**
  * As `checkRepository` for a task of a run that has started: no notes or check of filters, and `worktrees` is as in
  * `usableRoot`. Git, the repository and the base are checked once per process.
@@ -60,8 +64,9 @@ export async function checkWorktrees(
   options: CheckOptions & { readonly base: string },
 ): Promise<Pick<RunPlace, 'repository' | 'root'>> {
   const { base } = options;
-  const about = { repository: cwd, question: 'repository', commits: [base] };
-  const repository = await factAbout(about, async () => (await checkGit(cwd, base)).repository);
+  const key = `${cwd}\0${base}`;
+  const repository = checkedRepositories.get(key) ?? (await checkGit(cwd, base)).repository;
+  if (isCommitId(base)) checkedRepositories.set(key, repository);
   const place = { repository, root: checkRoot(repository, options) };
   await checkSpace(place, base, options.count);
   return place;

@@ -1,16 +1,13 @@
 /** Stores the conflicts that git has left in a worktree, because staging a file erases git's own record of them. */
 import { readdirSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import * as z from 'zod';
-import { checked } from '../protocol/checked.ts';
-import { ifMissing } from '../protocol/errors.ts';
-import { parseJson } from '../protocol/stored-format.ts';
-import { rename, rm, writeFile } from '../shell/files.ts';
+import { rm, writeFile } from '../shell/files.ts';
 import { filtersOf } from './attributes.ts';
 import { hasMarkers, markerSizes, resolvedText } from './conflict-markers.ts';
 import { isLockFile } from './lock-tools.ts';
 import { gitIn, type Worktree } from './place.ts';
+import { readStored, writeStored } from './record.ts';
 import {
   GITLINK,
   isFile,
@@ -90,18 +87,12 @@ function fileOf({ record }: Worktree): string {
 
 /** @throws SwarmError DATA_FOREIGN when a later release wrote it; DATA_DAMAGED. */
 export async function readConflicts(worktree: Worktree): Promise<ConflictRecord | undefined> {
-  const path = fileOf(worktree);
-  const text = await readFile(path, 'utf8').catch(ifMissing);
-  if (text === undefined) return undefined;
-  return checked(recordSchema, parseJson(text, path), `${path} is corrupt; delete it`, 'DATA_DAMAGED');
+  return readStored(fileOf(worktree), recordSchema);
 }
 
 /** Replaces the record atomically; undefined deletes it. */
 export async function writeConflicts(worktree: Worktree, record: ConflictRecord | undefined): Promise<void> {
-  const path = fileOf(worktree);
-  if (record === undefined) return rm(path, { force: true });
-  await writeFile(`${path}.draft`, JSON.stringify({ format: 1, ...record }), { mode: 0o600, flush: true });
-  await rename(`${path}.draft`, path);
+  await writeStored(fileOf(worktree), record);
 }
 
 export function pathsOf({ entries }: StoredConflict): readonly string[] {

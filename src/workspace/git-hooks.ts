@@ -6,7 +6,7 @@ import { ifCode, orElse } from '../protocol/errors.ts';
 import { cp, isWithin, rm, writeFile } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitPathSetting, runGit } from '../shell/git.ts';
 import { lockOneOf, machineFolder } from './locks.ts';
-import { gitAt, gitFolder, gitIn, type Worktree } from './place.ts';
+import { gitFolder, gitIn, settingsAt, type Worktree } from './place.ts';
 
 /** The hooks that `git commit` runs before it creates the commit. */
 export const COMMIT_HOOKS = ['pre-commit', 'prepare-commit-msg', 'commit-msg'] as const;
@@ -34,8 +34,8 @@ export async function hasPreCommitHook(repository: string, signal?: AbortSignal)
 /** Whether the user has a pre-push hook: as a file or, since git 2.54, in the configuration. */
 export async function hasPrePushHook(repository: string): Promise<boolean> {
   if (existsSync(join((await hooksDirectory(repository)).path, 'pre-push'))) return true;
-  const asked = ['config', '--get-regexp', '^hook\\..*\\.event$', '^pre-push$'];
-  return (await gitAt({ repository }, asked, { exitCodes: [1] })).exitCode === 0;
+  const settings = await settingsAt({ repository });
+  return settings.some(({ name, value }) => /^hook\..*\.event$/.test(name) && value === 'pre-push');
 }
 
 /** Whether the user has installed any of `COMMIT_HOOKS`. */

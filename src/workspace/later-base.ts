@@ -3,7 +3,7 @@ import { runGit } from '../shell/git.ts';
 import { currentBranch } from './branches.ts';
 import { hasLanded } from './landed.ts';
 import { operationOn } from './operation.ts';
-import { commitOf, gitAt, isMergedInto, privatePrefix, type RunPlace } from './place.ts';
+import { commitOf, isMergedInto, privatePrefix, type RunPlace } from './place.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
 import { hasObjects, listRemote, pushRefs } from './remote-refs.ts';
 import { fetchCommits } from './result-branch.ts';
@@ -104,9 +104,4 @@ export async function restartResult(
   const pin = `${privatePrefix(place.run)}head`;
   const unpin = (await commitOf(place, pin)) === local ? [{ ref: pin, from: local, to: undefined }] : [];
   return updateRefs(place, [{ ref, from: local, to: base }, ...unpin]);
-}
-
-/** The latest commit that both have; undefined for unrelated histories. */
-export async function commonAncestor(place: RunPlace, commits: readonly [string, string]): Promise<string | undefined> {
-  return (await gitAt(place, ['merge-base', ...commits], { exitCodes: [1, 128] })).stdout.trim() || undefined;
 }

@@ -4,10 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { ifMissing } from '../protocol/errors.ts';
 import { writeFile } from '../shell/files.ts';
-import { commitOf, gitFolder, gitIn } from './place.ts';
+import { commitOf, gitFolder, gitIn, isAncestor } from './place.ts';
 import { hasOnlyCommits, type Reflog } from './reflog.ts';
 import type { Refusal } from './refusal.ts';
-import { isAncestor } from './task-start.ts';
 import { changesBetween, emptyTree, versionsInWorktree } from './versions.ts';
 import type { TaskWorktree } from './worktree.ts';
 

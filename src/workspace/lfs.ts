@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
 import { readBlobHeads } from './blobs.ts';
 import { gitReason, transientError } from './infrastructure.ts';
-import { gitAt, gitFolder, type RunPlace } from './place.ts';
+import { gitAt, gitFolder, type RunPlace, settingsAt } from './place.ts';
 import type { Git } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
 
@@ -65,7 +65,7 @@ export async function uploadLfsObjects(
 
 async function hasLfsStore(place: Repository): Promise<boolean> {
   if (existsSync(join(gitFolder(place.repository), 'lfs', 'objects'))) return true;
-  return (await gitAt(place, ['config', '--get', 'lfs.storage'], { exitCodes: [1] })).exitCode === 0;
+  return (await settingsAt(place)).some(({ name }) => name === 'lfs.storage');
 }
 
 async function usesLfs(place: Repository, commits: readonly string[]): Promise<boolean> {

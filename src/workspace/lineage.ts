@@ -1,11 +1,11 @@
 /** Tells the commits of others that an agent has moved to, or merged, from its own. */
 import { gitFolderOf, runGit } from '../shell/git.ts';
 import { baselineOf } from './baseline.ts';
-import { gitAt, gitIn, resultTip } from './place.ts';
+import { gitAt, gitIn, isAncestor, resultTip } from './place.ts';
 import { readRecord } from './record.ts';
 import { currentBranch, isReset, type Reflog } from './reflog.ts';
 import { branchPrefix } from './refs.ts';
-import { isAncestor, type LogEntry, readLog, taskOf } from './task-start.ts';
+import { type LogEntry, readLog, taskOf } from './task-start.ts';
 import { emptyTree } from './versions.ts';
 import type { TaskWorktree } from './worktree.ts';
 

@@ -3,15 +3,14 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import * as z from 'zod';
 import { inheritedEnvironment } from '../hooks/environment.ts';
-import { checked } from '../protocol/checked.ts';
-import { ifMissing, SwarmError } from '../protocol/errors.ts';
+import { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { parseStored } from '../protocol/stored-format.ts';
-import { makeTemporaryFolder, rename, rm, writeFile } from '../shell/files.ts';
+import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
 import { absolutePath, failureOf, type ProgramResult } from '../shell/program.ts';
 import { runIn, withWritable } from './confinement.ts';
 import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades } from './lock-tools.ts';
 import { gitIn, type Worktree } from './place.ts';
+import { readStored, writeStored } from './record.ts';
 import type { Step } from './step.ts';
 
 export { isLockFile };
@@ -311,17 +310,10 @@ function pendingFile({ record }: Worktree): string {
 }
 
 async function readPending(worktree: Worktree): Promise<readonly Pending[]> {
-  const path = pendingFile(worktree);
-  const text = await readFile(path, 'utf8').catch(ifMissing);
-  if (text === undefined) return [];
-  const schema = z.object({ pending: z.array(pendingSchema) });
-  return checked(schema, parseStored(path, text), `${path} is corrupt; delete it`, 'DATA_DAMAGED').pending;
+  return (await readStored(pendingFile(worktree), z.object({ pending: z.array(pendingSchema) })))?.pending ?? [];
 }
 
 /** Replaces the file atomically. */
 async function writePending(worktree: Worktree, pending: readonly Pending[]): Promise<void> {
-  const path = pendingFile(worktree);
-  if (pending.length === 0) return rm(path, { force: true });
-  await writeFile(`${path}.draft`, JSON.stringify({ format: 1, pending }), { mode: 0o600, flush: true });
-  await rename(`${path}.draft`, path);
+  await writeStored(pendingFile(worktree), pending.length === 0 ? undefined : { pending });
 }

@@ -55,7 +55,7 @@ export function ownCommits(worktree: TaskWorktree, range: readonly string[]): Pr
   return readCommits(worktree, [...range, '--not', ...others]);
 }
 
-interface Rewrite {
+interface RewriteOptions {
   readonly settings: CommitSettings;
   /** The message that a commit must have. */
   messageOf(commit: Commit): string;
@@ -69,7 +69,7 @@ interface Rewrite {
 export async function rewriteCommits(
   worktree: TaskWorktree,
   commits: readonly Commit[],
-  { messageOf, settings, signal }: Rewrite,
+  { messageOf, settings, signal }: RewriteOptions,
 ): Promise<string | undefined> {
   let tip = commits[0]?.parents[0];
   for (const commit of commits) {
@@ -124,7 +124,7 @@ export async function squashCommits(
 async function writeCommit(
   worktree: TaskWorktree,
   commit: Commit,
-  { settings, signal }: Pick<Rewrite, 'settings' | 'signal'>,
+  { settings, signal }: Pick<RewriteOptions, 'settings' | 'signal'>,
 ): Promise<string> {
   const parents = commit.parents.flatMap((id) => ['-p', id]);
   const { stdout } = await gitIn(worktree, ['commit-tree', signingOption(settings), ...parents, commit.tree], {

@@ -1,6 +1,15 @@
 import { dirname, join } from 'node:path';
-import { type GitAnswer, type GitRun, gitFolderOf, runGit, sharedFolder } from '../shell/git.ts';
+import {
+  type GitAnswer,
+  type GitRun,
+  gitFolderOf,
+  gitSettings,
+  ifGitRefuses,
+  runGit,
+  sharedFolder,
+} from '../shell/git.ts';
 import { gitRestrictions } from '../shell/git-environment.ts';
+import type { GitSetting } from '../shell/git-settings.ts';
 import { factAbout, isSameCommit } from './known-facts.ts';
 import { withoutGitWrapper } from './wrapper-path.ts';
 
@@ -81,6 +90,11 @@ export function gitAt({ repository }: Pick<RunPlace, 'repository'>, args: readon
   return runGit([`--git-dir=${gitFolder(repository)}`, ...args], { cwd: repository, ...run });
 }
 
+/** The configuration that applies to `gitAt`. */
+export function settingsAt({ repository }: Pick<RunPlace, 'repository'>): Promise<readonly GitSetting[]> {
+  return gitSettings(gitFolder(repository));
+}
+
 /** Runs git in a worktree, and never in a repository around it. */
 export function gitIn(
   { path, record }: Pick<Worktree, 'path' | 'record'>,
@@ -155,6 +169,18 @@ export async function isMergedInto(
 ): Promise<boolean> {
   if (isSameCommit(commit, other)) return true;
   return (await gitAt(place, ['merge-base', '--is-ancestor', commit, other], { exitCodes: [1] })).exitCode === 0;
+}
+
+/** As `isMergedInto`, but false if git no longer has one of two different commits. */
+export async function isAncestor(place: Pick<RunPlace, 'repository'>, commit: string, other: string): Promise<boolean> {
+  return (await isMergedInto(place, commit, other).catch(ifGitRefuses)) ?? false;
+}
+
+/** The latest commit that both have. @throws SwarmError if one is missing, or if their histories are unrelated. */
+export async function mergeBase(place: RunPlace, commits: readonly [string, string]): Promise<string> {
+  if (isSameCommit(...commits)) return commits[0];
+  const compute = async (): Promise<string> => (await gitAt(place, ['merge-base', ...commits])).stdout.trim();
+  return factAbout({ repository: place.repository, question: 'merge-base', commits }, compute);
 }
 
 /** The id of a commit's tree. */

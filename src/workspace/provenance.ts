@@ -4,19 +4,15 @@
  * Only one writer works in a worktree at a time. Any other than the agent is stored before it starts, so the files that
  * appear until its turn is finished are its own, also after a crash. What git ignores plays no part.
  */
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { checked } from '../protocol/checked.ts';
-import { ifMissing } from '../protocol/errors.ts';
-import { parseJson } from '../protocol/stored-format.ts';
-import { rename, rm, writeFile } from '../shell/files.ts';
+import { rm } from '../shell/files.ts';
 import { Pauses } from './changes.ts';
 import { isDependencyPath } from './dependency-folders.ts';
 import { FileState, listFiles, scanFiles } from './path-scan.ts';
 import { excludeFile, type Worktree } from './place.ts';
+import { readStored, writeStored } from './record.ts';
 import { readStatus, undoChanges } from './setup-changes.ts';
 
 export type Writer = 'checkout' | 'include' | 'setup' | 'verify' | 'sandbox' | 'agent';
@@ -191,17 +187,12 @@ async function entriesOf<T>(
 }
 
 async function load({ path: folder, record }: Folder): Promise<Provenance> {
-  const path = provenanceFile(record);
-  const text = await readFile(path, 'utf8').catch(ifMissing);
-  if (text === undefined) return { files: new Map() };
-  const error = `${path} is corrupt; remove the files that setup created in ${folder}, then delete it`;
-  const { beforeSetup, files } = checked(storedSchema, parseJson(text, path), error, 'DATA_DAMAGED');
-  return { files: new Map(files), beforeSetup };
+  const remedy = `remove the files that setup created in ${folder}, then delete it`;
+  const stored = await readStored(provenanceFile(record), storedSchema, remedy);
+  return { files: new Map(stored?.files), beforeSetup: stored?.beforeSetup };
 }
 
 /** Replaces the file atomically. The holder of the merge queue writes it too, while the task waits. */
 async function save({ record }: Folder, { beforeSetup, files }: Provenance): Promise<void> {
-  const draft = join(record, `draft-${randomUUID()}`);
-  await writeFile(draft, JSON.stringify({ format: 1, beforeSetup, files: [...files] }), { mode: 0o600, flush: true });
-  await rename(draft, provenanceFile(record));
+  await writeStored(provenanceFile(record), { beforeSetup, files: [...files] });
 }

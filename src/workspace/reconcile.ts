@@ -21,7 +21,7 @@ import { leftBehind } from './left-behind.ts';
 import { forkOf, type Lineage, type Position, readLineage } from './lineage.ts';
 import { deferLockConflicts } from './lock-files.ts';
 import { readCommits } from './own-commits.ts';
-import { commitOf, gitAt, gitIn } from './place.ts';
+import { commitOf, gitAt, gitIn, isAncestor } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
 import {
   attach,
@@ -39,7 +39,7 @@ import { checkResolutions, unresolved } from './resolution.ts';
 import { commitSettings } from './signing.ts';
 import { includeAllFiles } from './sparse-checkout.ts';
 import { stageWork } from './stage.ts';
-import { isAncestor, type LogEntry } from './task-start.ts';
+import type { LogEntry } from './task-start.ts';
 import { emptyTree, readRawDiff, unmergedPaths } from './versions.ts';
 import { removeStaleLocks, type TaskWorktree } from './worktree.ts';
 

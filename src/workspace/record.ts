@@ -1,11 +1,12 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { ifMissing, ifSwarmError } from '../protocol/errors.ts';
-import { parseStored } from '../protocol/stored-format.ts';
-import { rename, writeFile } from '../shell/files.ts';
+import { parseJson } from '../protocol/stored-format.ts';
+import { rename, rm, writeFile } from '../shell/files.ts';
 import { machineFolder } from './locks.ts';
 import { gitFolder, type RunPlace, refName } from './place.ts';
 
@@ -108,11 +109,8 @@ export function recordFile(folder: string): string {
 }
 
 /** @throws SwarmError DATA_FOREIGN when a later release wrote it; DATA_DAMAGED. */
-export async function readRecord(folder: string): Promise<WorktreeRecord | undefined> {
-  const path = recordFile(folder);
-  const text = await readFile(path, 'utf8').catch(ifMissing);
-  if (text === undefined) return undefined;
-  return checked(recordSchema, parseStored(path, text), `${path} is corrupt; delete it`, 'DATA_DAMAGED');
+export function readRecord(folder: string): Promise<WorktreeRecord | undefined> {
+  return readStored(recordFile(folder), recordSchema);
 }
 
 /** The paths of the worktrees of all runs. A damaged record is skipped. */
@@ -133,10 +131,8 @@ async function directoriesIn(parent: string): Promise<readonly string[]> {
 }
 
 /** Replaces the file atomically. The caller must hold the directory's lock. */
-export async function writeRecord(folder: string, record: WorktreeRecord): Promise<void> {
-  const draft = join(folder, 'draft');
-  await writeFile(draft, JSON.stringify({ format: 1, ...record }), { mode: 0o600, flush: true });
-  await rename(draft, recordFile(folder));
+export function writeRecord(folder: string, record: WorktreeRecord): Promise<void> {
+  return writeStored(recordFile(folder), record);
 }
 
 export async function changeRecord(folder: string, changes: Partial<WorktreeRecord>): Promise<void> {
@@ -165,4 +161,23 @@ export async function takeSlot(folder: string): Promise<number> {
     await writeFile(slotFile(slot), folder, { mode: 0o600 });
     return slot;
   }
+}
+
+/**
+ * Reads a file that `writeStored` wrote; undefined if it is missing.
+ *
+ * @throws SwarmError DATA_FOREIGN when a later release wrote it; DATA_DAMAGED, with `remedy`.
+ */
+export async function readStored<T>(path: string, schema: z.ZodType<T>, remedy = 'delete it'): Promise<T | undefined> {
+  const text = await readFile(path, 'utf8').catch(ifMissing);
+  if (text === undefined) return undefined;
+  return checked(schema, parseJson(text, path), `${path} is corrupt; ${remedy}`, 'DATA_DAMAGED');
+}
+
+/** Replaces a JSON file of a record's directory atomically, also among several writers. Undefined deletes it. */
+export async function writeStored(path: string, fields: object | undefined): Promise<void> {
+  if (fields === undefined) return rm(path, { force: true });
+  const draft = join(dirname(path), `draft-${randomUUID()}`);
+  await writeFile(draft, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
+  await rename(draft, path);
 }

@@ -3,7 +3,7 @@ import type { GitAnswer } from '../shell/git.ts';
 import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
 import { gitReason, lockError, transientError } from './infrastructure.ts';
 import { uploadLfsObjects } from './lfs.ts';
-import { type AbortOptions, gitAt, type RunPlace } from './place.ts';
+import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import type { RefUpdate } from './refs.ts';
 
 // Every function throws BAD_INPUT if the remote is not configured or rejects a push, and a transient error if it is
@@ -97,8 +97,7 @@ function exchange(place: RunPlace, args: readonly string[], { signal }: AbortOpt
 }
 
 async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: RemoteOptions): Promise<SwarmError> {
-  const { exitCode } = await gitAt(place, ['config', '--get', `remote.${remote}.url`], { exitCodes: [1] });
-  if (exitCode !== 0) {
+  if (!(await settingsAt(place)).some(({ name }) => name === `remote.${remote}.url`)) {
     return new SwarmError(
       'BAD_INPUT',
       `remote "${remote}" is not configured; add it with: git remote add ${remote} URL`,

@@ -1,12 +1,7 @@
 import { MAX_REWRITES } from '../protocol/limits.ts';
+import type { Rewrite } from '../tasks/queue-command.ts';
 import { type RunPlace, refName } from './place.ts';
 import type { Commit, Tip, TreeMerger } from './tree-merger.ts';
-
-/** A commit of the result and the commit that replaces it. */
-export interface Rewrite {
-  readonly from: string;
-  readonly to: string;
-}
 
 /**
  * The commits of `head` that `onto` lacks, oldest first. Undefined if they must not be rewritten: they include a merge, are

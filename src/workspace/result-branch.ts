@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
+import type { MergeDecision } from '../tasks/queue-record.ts';
+import { bareId } from '../tasks/task-id.ts';
 import { moveForward } from './branches.ts';
 import { transientError } from './infrastructure.ts';
 import { operationOn } from './operation.ts';
@@ -252,6 +254,17 @@ async function moveCheckout(
   return relation === 'foreign'
     ? `${intro}: it is checked out in ${checkout} and has commits that are not part of the result. Move them to another branch: ${at} switch -c NEW-BRANCH`
     : `${intro}: it is checked out in ${checkout}, and the result was rebased. Switch to another branch there, or run: ${at} reset --keep ${head}`;
+}
+
+/** Lets the result branch follow the head, and then the branches of the tasks of `decision`. Returns as `followHead` does. */
+export async function followDecision(
+  place: RunPlace,
+  decision: Pick<MergeDecision, 'tasks'> | undefined,
+  options: FollowOptions,
+): Promise<string | undefined> {
+  const notice = await followHead(place, options);
+  await followTasks(place, decision?.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) })) ?? [], options);
+  return notice;
 }
 
 /**

@@ -2,9 +2,8 @@
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { asSubject } from './commit-message.ts';
-import { type AbortOptions, commitOf, gitAt, gitIn, privatePrefix, type RunPlace } from './place.ts';
+import { type AbortOptions, commitOf, gitAt, gitIn, isAncestor, privatePrefix, type RunPlace } from './place.ts';
 import { fetchCommits } from './result-branch.ts';
-import { isAncestor } from './task-start.ts';
 import { taskTrailer } from './trailer.ts';
 import type { TaskWorktree } from './worktree.ts';
 

@@ -1,9 +1,9 @@
 import { inheritedEnvironment } from '../hooks/environment.ts';
 import { hasCode } from '../protocol/errors.ts';
 import { type GitAnswer, type GitRun, gitSettings } from '../shell/git.ts';
-import { type GitSetting, lastValue } from '../shell/git-settings.ts';
+import { type GitSetting, isEnabled, lastValue } from '../shell/git-settings.ts';
 import { runProgram } from '../shell/program.ts';
-import { gitAt, gitFolder, gitIn, type Worktree } from './place.ts';
+import { gitAt, gitIn, settingsAt, type Worktree } from './place.ts';
 
 export interface CommitSettings {
   /** True if `commit.gpgSign` is on and the key signs without a prompt. */
@@ -60,7 +60,7 @@ export async function commitSettings(worktree: Worktree): Promise<CommitSettings
 /** A warning with its remedy if `commit.gpgSign` is on and commits would be unsigned. `commit` is any commit. */
 export async function signingNote(repository: string, commit: string): Promise<string | undefined> {
   const git: Git = (args, run) => gitAt({ repository }, args, run);
-  const signer = signerIn(await gitSettings(gitFolder(repository)));
+  const signer = signerIn(await settingsAt({ repository }));
   if (signer === undefined) return undefined;
   if (await hasRepositoryProgram(signer)) {
     return "The signing program in this repository's configuration was not tested. Commits are signed only if it works without a prompt.";
@@ -84,7 +84,7 @@ async function hasRepositoryProgram({ program, keyCommand }: Signer): Promise<bo
 /** Undefined if `commit.gpgSign` is off. */
 function signerIn(settings: readonly GitSetting[]): Signer | undefined {
   const last = (...names: readonly string[]): string | undefined => lastValue(settings, ...names) || undefined;
-  if (!/^(true|yes|on|-?0*[1-9]\d*)$/i.test(last('commit.gpgsign') ?? '')) return undefined;
+  if (!isEnabled(settings, 'commit.gpgsign')) return undefined;
   const format = last('gpg.format') ?? 'openpgp';
   return {
     format,

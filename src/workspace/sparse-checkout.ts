@@ -5,7 +5,8 @@
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { cp, makeTemporaryFolder, rm } from '../shell/files.ts';
-import { gitFolderOf, runGit } from '../shell/git.ts';
+import { gitFolderOf, gitSettings } from '../shell/git.ts';
+import { isEnabled } from '../shell/git-settings.ts';
 import { gitFolder, gitIn, type Worktree } from './place.ts';
 import { readText, replaceFile } from './shared-state/store.ts';
 
@@ -15,8 +16,7 @@ const ALL_FILES = '/*\n';
 export async function isSparse(checkout: string): Promise<boolean> {
   const gitDir = gitFolderOf(checkout);
   if (gitDir === undefined || !hasPatterns(gitDir)) return false;
-  const { stdout } = await runGit(['config', '--bool', 'core.sparseCheckout'], { cwd: checkout, exitCodes: [1] });
-  return stdout.trim() === 'true';
+  return isEnabled(await gitSettings(checkout), 'core.sparsecheckout');
 }
 
 /**

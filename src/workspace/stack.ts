@@ -1,6 +1,7 @@
+import type { Rewrite } from '../tasks/queue-command.ts';
 import { updateMessage } from './base-commits.ts';
 import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from './place.ts';
-import { type Rewrite, replay, rewritableCommits } from './restack.ts';
+import { replay, rewritableCommits } from './restack.ts';
 import { taskTrailer } from './trailer.ts';
 import { type Commit, type Tip, TreeMerger } from './tree-merger.ts';
 

@@ -1,7 +1,6 @@
 /** Finds the commit that separates a task's own change from the work that it builds on. */
 import { basename } from 'node:path';
-import { factAbout, isSameCommit } from './known-facts.ts';
-import { gitAt, idOf, type RunPlace, resultTip, type Worktree } from './place.ts';
+import { gitAt, idOf, isAncestor, mergeBase, type RunPlace, resultTip, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 
 /** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
@@ -49,12 +48,6 @@ export async function findStart(place: RunPlace, work: TaskCommit): Promise<stri
     if (start !== undefined && (await isStart(start))) return start;
   }
   return fork;
-}
-
-async function mergeBase(place: RunPlace, commits: readonly [string, string]): Promise<string> {
-  if (isSameCommit(...commits)) return commits[0];
-  const compute = async (): Promise<string> => (await gitAt(place, ['merge-base', ...commits])).stdout.trim();
-  return factAbout({ repository: place.repository, question: 'merge-base', commits }, compute);
 }
 
 /** What stands in for a deleted result: a branch of the user that has taken `commit`, or else the user's HEAD. */
@@ -134,9 +127,4 @@ export async function readLog(
     if (subject === undefined) return [];
     return [{ id, parents: words(parents), subject, tasks: words(tasks), starts: words(starts) }];
   });
-}
-
-/** False if git no longer has one of the commits. */
-export async function isAncestor(place: RunPlace, commit: string, other: string): Promise<boolean> {
-  return (await gitAt(place, ['merge-base', '--is-ancestor', commit, other], { exitCodes: [1, 128] })).exitCode === 0;
 }

@@ -1,9 +1,9 @@
 /** Copies the work of a result onto another commit, without the commits that it builds on. */
 import { MAX_REWRITES } from '../protocol/limits.ts';
+import type { Rewrite } from '../tasks/queue-command.ts';
 import { type Division, isTaskMerge } from './base-commits.ts';
 import { openCheckout } from './merge-checkout.ts';
 import type { RunPlace } from './place.ts';
-import type { Rewrite } from './restack.ts';
 import type { ResultUpdate } from './stack.ts';
 import { type Merged, type Tip, TreeMerger } from './tree-merger.ts';
 

@@ -11,6 +11,7 @@ import { commitOf, type RunPlace, resultBranch } from '../../workspace/place.ts'
 import { pushResult } from '../../workspace/remote.ts';
 import { followHead, readResultTip } from '../../workspace/result-branch.ts';
 import type { MergeLock } from '../worker/merge-lock.ts';
+import { conflictIn } from './driver.ts';
 import type { MergeVerdict, Submission } from './merger.ts';
 import type { Candidate, MergeWorkspace } from './port.ts';
 import { TestCheck } from './test-check.ts';
@@ -59,10 +60,7 @@ async function finish(
   const { candidate, hasComments, onOutput, parent: head, signal, submission, task } = merge;
   const { work } = submission;
   const [conflict] = candidate.conflicts;
-  if (conflict !== undefined) {
-    const reason = `merge conflict in ${conflict.files.join(', ')}`;
-    return { kind: 'rejected', work, rejection: { code: 'MERGE_CONFLICT', reason, output: '', head } };
-  }
+  if (conflict !== undefined) return { kind: 'rejected', work, rejection: { ...conflictIn(conflict.files), head } };
   const checked = await candidate.verify({ onOutput, signal });
   candidate.release();
   const outcome = await new TestCheck(merge).conclude(candidate.commit, checked);

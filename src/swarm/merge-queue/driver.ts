@@ -239,6 +239,7 @@ function isCurrent({ parent, stacked }: Build, ahead: Build | undefined, { head,
   return parent === (ahead?.commit ?? head) && stacked.every(({ index }) => mergeable.has(index));
 }
 
-function conflictIn(files: readonly string[]): Failure {
+/** The failure of a commit that conflicts with the head. */
+export function conflictIn(files: readonly string[]): Failure {
   return { code: 'MERGE_CONFLICT', reason: clip(`merge conflict in ${files.join(', ')}`, MAX_LINE_CHARS), output: '' };
 }

@@ -14,7 +14,7 @@ import { markBuildOutput, missingFrom } from '../../workspace/ignored-files.ts';
 import { isTransient } from '../../workspace/infrastructure.ts';
 import { openCheckout } from '../../workspace/merge-checkout.ts';
 import { type RunPlace, treeOf, type Worktree } from '../../workspace/place.ts';
-import { dropStaging, fetchCommits, followHead, followTasks, pinCandidate } from '../../workspace/result-branch.ts';
+import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../../workspace/result-branch.ts';
 import { stackWork, updateResult } from '../../workspace/stack.ts';
 import { worktreeOf } from '../../workspace/task-work.ts';
 import { confinementOf } from '../worker/task-confinement.ts';
@@ -118,13 +118,9 @@ export class GitWorkspace implements MergeWorkspace {
     const place = await this.#open();
     const remote =
       this.#options.remote ?? decision?.remote ?? requests.find(({ worktree }) => worktree.remote)?.worktree.remote;
-    const shared = { remote, signal: options.signal };
     this.#pinned ??= { remote };
-    await fetchCommits(place, [head], shared);
-    const notice = await followHead(place, { ...options, head, previous: replaced, remote });
-    const moves = decision?.tasks.map((move) => ({ ...move, taskId: bareId(move.taskId) })) ?? [];
-    await followTasks(place, moves, shared);
-    return notice;
+    await fetchCommits(place, [head], { remote, signal: options.signal });
+    return followDecision(place, decision, { ...options, head, previous: replaced, remote });
   }
 
   async unpin(fence: number): Promise<void> {

@@ -36,11 +36,9 @@ export async function findTestEdits(
   const hasBase = (await readRecord(worktree.record))?.base !== undefined;
   const baseline = hasBase ? await baselineOf(worktree, commit) : start;
   // Earlier checks have read this list. Finding renames takes another process.
-  const earlierFiles = (await new Objects(worktree.place, undefined).changes(baseline, commit)).flatMap(
-    ({ before }) => before,
-  );
-  if (!earlierFiles.some(({ path }) => isTestFile(path) || path.endsWith('.rs'))) return undefined;
-  const changes = await listChanges(worktree, baseline, commit);
+  const changedPaths = await new Objects(worktree.place, undefined).changes(baseline, commit);
+  if (!changedPaths.some(({ before, path }) => before.length > 0 && testsIn(path) !== 'none')) return undefined;
+  const changes = await changesWithRenames(worktree, baseline, commit);
   const files = changes.filter(isEditedTest).map(({ from }) => from);
   const sources = new Map<string, { readonly mode: string; readonly text: string }>();
   for (const change of changes) {
@@ -85,7 +83,7 @@ export async function commitTree(worktree: Worktree, tree: string, parent: strin
   return (await gitIn(worktree, args, { settings })).stdout.trim();
 }
 
-async function listChanges(worktree: Worktree, baseline: string, commit: string): Promise<readonly Change[]> {
+async function changesWithRenames(worktree: Worktree, baseline: string, commit: string): Promise<readonly Change[]> {
   const args = ['diff-tree', '-r', '-z', '--raw', '--no-abbrev', '-M', '--ignore-submodules=none', baseline, commit];
   const fields = (await gitIn(worktree, args)).stdout.split('\0');
   const changes: Change[] = [];
@@ -99,8 +97,14 @@ async function listChanges(worktree: Worktree, baseline: string, commit: string)
   return changes;
 }
 
+/** Which part of a file may be tests. */
+function testsIn(path: string): 'all' | 'rust-modules' | 'none' {
+  if (isTestFile(path)) return 'all';
+  return path.endsWith('.rs') ? 'rust-modules' : 'none';
+}
+
 function isEditedTest(change: Change): boolean {
-  return change.before !== undefined && isTestFile(change.from) && !isMovedUnchanged(change);
+  return change.before !== undefined && testsIn(change.from) === 'all' && !isMovedUnchanged(change);
 }
 
 function isAddedTest({ before, from, to }: Change): boolean {
@@ -138,7 +142,7 @@ async function namesIn(worktree: Worktree, changes: readonly Change[], commands:
 }
 
 async function restoreRustSource(worktree: Worktree, { after, before, from, to }: Change): Promise<string | undefined> {
-  const isSource = from.endsWith('.rs') && to.endsWith('.rs') && !isTestFile(from);
+  const isSource = testsIn(from) === 'rust-modules' && to.endsWith('.rs');
   if (!isSource || !isFile(before) || !isFile(after) || before === after) return undefined;
   const earlier = await readBlob(worktree, before);
   return earlier.includes('test') ? withEarlierModules(earlier, await readBlob(worktree, after)) : undefined;

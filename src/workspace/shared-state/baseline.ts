@@ -11,7 +11,7 @@ import type { Baseline, Finding } from './store.ts';
 /** An installer that has not touched a file for this long has finished writing it. */
 const SETTLED_MS = 1_000;
 
-export interface Reconciliation extends Pick<Comparison, 'repository' | 'store' | 'worktrees'> {
+export interface RepairOptions extends Pick<Comparison, 'repository' | 'store' | 'worktrees'> {
   /** True while a command runs in another worktree. It may be halfway through a change. */
   readonly isBusy: boolean;
   /** True if a command has run since the last check. It may have outlived a worker that was killed. */
@@ -19,7 +19,7 @@ export interface Reconciliation extends Pick<Comparison, 'repository' | 'store' 
 }
 
 /** The caller must hold the store's lock. `unsettled`: nothing was done, because a file is being changed. */
-export async function reconcile(options: Reconciliation): Promise<Repairs | 'unsettled'> {
+export async function restoreBaseline(options: RepairOptions): Promise<Repairs | 'unsettled'> {
   const { isBusy, repository, store, wasActive } = options;
   const common = gitFolder(repository);
   const stored = store.read('baseline');

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { holderOf } from '../../storage/folder-lock.ts';
 import { lockOneOf } from '../locks.ts';
 import { gitFolder, idOf, type RunPlace, taskBranch, type Worktree } from '../place.ts';
-import { areHooksIntact, reconcile } from './baseline.ts';
+import { areHooksIntact, restoreBaseline } from './baseline.ts';
 import { addFindings, takeFindings } from './findings.ts';
 import { installGitWrapper } from './git-wrapper.ts';
 import { headLog, moveStashEntries, restoreBranches } from './refs.ts';
@@ -139,7 +139,7 @@ async function checkOnce(
   const told = run === undefined ? runs : [...runs, run];
   addFindings(store, told, [...(hasClient ? [] : removePlaceholder(common)), ...staleLocks(common)]);
   const worktrees = [...new Set([...all.values()].flatMap(({ path }) => [path, realPath(path)]))];
-  const found = await reconcile({
+  const found = await restoreBaseline({
     repository,
     store,
     worktrees,

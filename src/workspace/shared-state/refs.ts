@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
 import { gitFolderOf } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { gitAt, gitFolder, gitIn, type Worktree } from '../place.ts';
+import { gitAt, gitFolder, gitIn, isAncestor, type Worktree } from '../place.ts';
 import { ifUnreadable } from './snapshot.ts';
 import { type Finding, hashOf, readText } from './store.ts';
 
@@ -74,16 +74,11 @@ export async function lostRefs(
     if (findings.length === MAX_LISTED_REFS) {
       return [...findings, { key: 'more refs', text: 'More branches, tags or stash entries changed than are listed.' }];
     }
-    if (is === undefined || !(await isFastForward(repository, name, [was, is]))) findings.push(lossOf(name, was, is));
+    const isMovedBranch = is !== undefined && name.startsWith('refs/heads/');
+    const isFastForward = isMovedBranch && (await isAncestor({ repository }, was, is));
+    if (!isFastForward) findings.push(lossOf(name, was, is));
   }
   return findings;
-}
-
-async function isFastForward(repository: string, name: string, commits: readonly string[]): Promise<boolean> {
-  if (!name.startsWith('refs/heads/')) return false;
-  return (
-    (await gitAt({ repository }, ['merge-base', '--is-ancestor', ...commits], { exitCodes: [1, 128] })).exitCode === 0
-  );
 }
 
 function lossOf(name: string, was: string, is: string | undefined): Finding {
