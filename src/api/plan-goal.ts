@@ -1,5 +1,5 @@
 /** Plans a goal. The service is loaded on first use, because clients of a swarm do not need it. */
-import { SwarmError } from '../protocol/errors.ts';
+import { reworded, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { PlanningEvent } from '../runs/planning/goal-plan.ts';
 import type { PlanGoalOptions, PlannedGoal } from './goal-port.ts';
@@ -32,6 +32,6 @@ export async function planGoal(goal: string, options: PlanGoalOptions = {}): Pro
     return { ...plan, ...(await service.savePlan(plan, target)) };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    throw new SwarmError(error.code, error.message, { ...error.details, plan });
+    throw reworded(error, error.message, { ...error.details, plan });
   }
 }

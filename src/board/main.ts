@@ -2,7 +2,7 @@ import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, isIP } from 'node:net';
 import { basename } from 'node:path';
-import { ifCode, isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
+import { ifBadInput, ifCode, isCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { RunContext } from '../runs/context.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
@@ -51,7 +51,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const context = withoutRepeats(options.context);
   const folder = orElse(() => findSwarmOrJoined(context.project), ifCode('NOT_RUNNING'));
   const workspace = folder === undefined ? context.cwd : loadRoster(folder).workspace;
-  const repository = await findRepository(workspace).catch(ifCode('BAD_INPUT'));
+  const repository = await findRepository(workspace).catch(ifBadInput);
   const runs: Project = new Project({
     context,
     onTrouble,

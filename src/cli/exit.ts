@@ -1,5 +1,5 @@
 import type { CommanderError } from 'commander';
-import { type ErrorCode, hasCode, isInputError, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
+import { type ErrorCode, hasCode, hasUsageCode, isSystemError, messageOf, SwarmError } from '../protocol/errors.ts';
 import { SANDBOX_VARIABLE } from '../sandbox/launch.ts';
 
 /** 0 ok · 1 the work failed · 2 the input or usage is wrong · 3 no quorum, or the swarm cannot be reached. */
@@ -19,7 +19,7 @@ export function exitCodeOf(error: unknown): number {
   if (isCommanderError(error)) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   if (!(error instanceof SwarmError)) return EXIT.failed;
   if (UNREACHABLE.has(error.code)) return EXIT.unreachable;
-  return isInputError(error) ? EXIT.usage : EXIT.failed;
+  return hasUsageCode(error) ? EXIT.usage : EXIT.failed;
 }
 
 /** Prints the error to stderr and sets the exit code. A bug keeps its stack. */

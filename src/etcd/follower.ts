@@ -316,5 +316,5 @@ function* counted(pieces: Iterator<Uint8Array>, onPiece: (bytes: number) => void
 }
 
 function fatal(message: string, cause?: SwarmError): SwarmError {
-  return new SwarmError(cause?.code ?? 'DATA_DAMAGED', message, { ...cause?.details, isFatal: true });
+  return new SwarmError(cause?.code ?? 'DATA_DAMAGED', message, { ...cause?.details, isFatal: true }, cause?.kind);
 }

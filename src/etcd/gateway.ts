@@ -1,7 +1,7 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ErrorCode, SwarmError } from '../protocol/errors.ts';
+import { type ErrorCode, externalError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { BUSY_RETRY_AFTER_MS } from '../protocol/limits.ts';
 import type { EtcdAccess } from './engine.ts';
@@ -267,7 +267,8 @@ export class EtcdGateway {
     }
     const grpc = code ?? inner?.grpc_code;
     const isUnsure = grpc === undefined || UNSURE.includes(grpc);
-    return new SwarmError(isUnsure ? 'OUTCOME_UNKNOWN' : 'BAD_INPUT', `${this.place}: ${reason}`, { reason });
+    const text = `${this.place}: ${reason}`;
+    return isUnsure ? new SwarmError('OUTCOME_UNKNOWN', text, { reason }) : externalError('service', text, { reason });
   }
 }
 

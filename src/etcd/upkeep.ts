@@ -1,6 +1,6 @@
 import { pause } from '../node/clock.ts';
 import type { Clock, NodeListener } from '../node/port.ts';
-import { type ErrorCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
+import { type ErrorCode, externalError, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { readSpace } from './client-space.ts';
 import { type EtcdGateway, isRefusal, REASON, unless } from './gateway.ts';
@@ -130,8 +130,9 @@ export class Upkeep {
     const { warnings } = healthOf(this.report);
     for (const { advice, code, message } of warnings) {
       if (this.#warned.includes(code)) continue;
-      const kind = code === 'COMPACTION_FAILED' ? 'BAD_INPUT' : 'DISK_FULL';
-      this.#options.listener.onTrouble?.(new SwarmError(kind, `${message}; ${advice}`));
+      const text = `${message}; ${advice}`;
+      const error = code === 'COMPACTION_FAILED' ? externalError('service', text) : new SwarmError('DISK_FULL', text);
+      this.#options.listener.onTrouble?.(error);
     }
     this.#warned = warnings.map(({ code }) => code);
   }

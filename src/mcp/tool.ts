@@ -1,6 +1,6 @@
 import type { CallToolResult, StandardSchemaWithJSON, ToolAnnotations } from '@modelcontextprotocol/server';
 import * as z from 'zod';
-import { type ErrorCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { type ErrorCode, kindOf, messageOf, SwarmError } from '../protocol/errors.ts';
 import { asData } from '../tasks/text.ts';
 import type { Session } from './session.ts';
 
@@ -147,6 +147,8 @@ const NEXT_STEPS: Partial<Record<ErrorCode, string>> = {
   BAD_INPUT: 'Fix the arguments and retry; nothing was changed.',
 };
 
+const AFTER_EXTERNAL_FAILURE =
+  'Git or a service failed. Read the error message, and check the current state before you retry.';
 const OTHERWISE = 'Read the error message; do not retry the call unchanged.';
 
 export function resultOf({ data, text }: Answer<Readonly<Record<string, unknown>>>): CallToolResult {
@@ -162,8 +164,9 @@ export interface Fault {
 /** An error as the model reads it. One that is not a `SwarmError` is a bug. */
 export function faultOf(error: unknown): Fault {
   if (error instanceof SwarmError) {
-    const { code, message } = error;
-    return { code, message, next: NEXT_STEPS[code] ?? OTHERWISE };
+    const { code, kind, message } = error;
+    // The step for a code assumes its usual cause.
+    return { code, message, next: kind === kindOf(code) ? (NEXT_STEPS[code] ?? OTHERWISE) : AFTER_EXTERNAL_FAILURE };
   }
   return { code: 'INTERNAL', message: messageOf(error), next: OTHERWISE };
 }

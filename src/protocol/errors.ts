@@ -95,6 +95,33 @@ export const RETRY_SAFETY = {
 /** What can go wrong in operation. */
 export type ErrorCode = keyof typeof RETRY_SAFETY;
 
+/** Where the cause of an error lies. Its code cannot say that, because BAD_INPUT also stands for failures of other programs. */
+export const ERROR_KINDS = [
+  // The caller's arguments, files or configuration.
+  'input',
+  // The state of a task, its work, a run or a member.
+  'state',
+  // The log cannot be reached or written for now.
+  'swarm',
+  // Git failed for a cause that has no kind of its own.
+  'git',
+  // A git remote, GitHub, a tracker, etcd or an HTTP endpoint refused a request, or its response is invalid.
+  'service',
+  // Such a service cannot be reached, or reports a fault of its own.
+  'unavailable',
+  'rate-limit',
+  // Another process holds a lock, or changes the same thing.
+  'contention',
+  'disk-full',
+  'timeout',
+  // A signal that we did not send ended a program.
+  'killed',
+] as const;
+
+export type ErrorKind = (typeof ERROR_KINDS)[number];
+
+type Details = Readonly<Record<string, unknown>>;
+
 /**
  * The one error class for operation. The message says what was expected, what was found and what to do; `details`
  * holds the same facts for programs.
@@ -102,13 +129,54 @@ export type ErrorCode = keyof typeof RETRY_SAFETY;
 export class SwarmError extends Error {
   override readonly name = 'SwarmError';
   readonly code: ErrorCode;
-  readonly details: Readonly<Record<string, unknown>>;
+  readonly kind: ErrorKind;
+  readonly details: Details;
 
-  constructor(code: ErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
+  constructor(code: ErrorCode, message: string, details: Details = {}, kind: ErrorKind = kindOf(code)) {
     super(message);
     this.code = code;
+    this.kind = kind;
     this.details = details;
   }
+}
+
+/** The kind of an error that names none. */
+export function kindOf(code: ErrorCode): ErrorKind {
+  if (code === 'DATA_LOCKED') return 'contention';
+  if (code === 'DISK_FULL') return 'disk-full';
+  if (code === 'TIMEOUT') return 'timeout';
+  if (INPUT_ERRORS.has(code)) return 'input';
+  return RETRY_SAFETY[code] === 'useless' ? 'state' : 'swarm';
+}
+
+/** The failure of another program or a service. Its code is BAD_INPUT, on which callers and the exit code rely. */
+export function externalError(kind: ErrorKind, message: string, details: Details = {}): SwarmError {
+  return new SwarmError('BAD_INPUT', message, details, kind);
+}
+
+/** `error` with another message, and the same code and kind. */
+export function reworded(error: SwarmError, message: string, details: Details = error.details): SwarmError {
+  return new SwarmError(error.code, message, details, error.kind);
+}
+
+/** True for an operational error of one of these kinds. */
+export function hasKind(error: unknown, ...kinds: readonly ErrorKind[]): error is SwarmError {
+  return error instanceof SwarmError && kinds.includes(error.kind);
+}
+
+/** True for BAD_INPUT that the caller has caused, and false for an `externalError`. */
+export function isBadInput(error: unknown): error is SwarmError {
+  return hasCode(error, 'BAD_INPUT') && error.kind === 'input';
+}
+
+/** For `catch`: undefined if `isBadInput`. Throws every other error. */
+export function ifBadInput(error: unknown): undefined {
+  if (!isBadInput(error)) throw error;
+}
+
+/** True if an operation on a repository waits and tries again after this error. */
+export function isTransient(error: unknown): boolean {
+  return isCode(error, 'ENOSPC', 'EDQUOT') || hasKind(error, 'contention', 'disk-full', 'timeout', 'unavailable');
 }
 
 /** The message of anything that was thrown. */
@@ -211,7 +279,7 @@ const INPUT_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'NO_AGENT_FILE',
 ]);
 
-/** Whether the caller must change its arguments, files or configuration before it tries again. */
-export function isInputError(error: unknown): boolean {
+/** Whether the code, whatever the kind, is one for which a command exits as it does for wrong usage. */
+export function hasUsageCode(error: unknown): boolean {
   return error instanceof SwarmError && INPUT_ERRORS.has(error.code);
 }

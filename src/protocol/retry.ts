@@ -1,5 +1,6 @@
 /** The retry policy for external services. `shell/retry.ts` executes it. */
 import { durationText } from './duration.ts';
+import type { ErrorKind } from './errors.ts';
 import type { Millis } from './ids.ts';
 
 export interface RetryPolicy {
@@ -96,4 +97,10 @@ export function isConnectionError(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
   const { cause, code, name } = error as { readonly cause?: unknown; readonly code?: unknown; readonly name?: unknown };
   return name === 'TimeoutError' || CONNECTION_ERRORS.has(code) || isConnectionError(cause);
+}
+
+/** The kind of the error for an HTTP status that is not a success. */
+export function kindOfStatus(status: number): ErrorKind {
+  if (status === 429) return 'rate-limit';
+  return isTransientStatus(status) ? 'unavailable' : 'service';
 }

@@ -1,7 +1,7 @@
 /** Hosts a run in a process that outlives its caller. */
 import { closeSync } from 'node:fs';
 import { withoutSession } from '../executors/variables.ts';
-import { type ErrorCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { spawnOwn } from '../shell/own-environment.ts';
 import { sendToParent } from '../shell/parent-channel.ts';
@@ -30,7 +30,7 @@ export interface HostRequest {
 type HostMessage =
   | { readonly type: 'warning'; readonly text: string }
   | { readonly type: 'started' }
-  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string };
+  | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
 
 /** Resolves once the run's tasks are in the log. @throws SwarmError the error with which the host failed until then. */
 export async function detachRun(
@@ -64,7 +64,7 @@ export async function detachRun(
   });
   if (child.connected) child.disconnect();
   child.unref();
-  if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message);
+  if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message, {}, outcome.kind);
 }
 
 /** The detached side of `detachRun`. It reports to its parent until the run has started. */
@@ -84,7 +84,8 @@ export async function hostDetached(
   try {
     return await executeRun(run, detached, { ...host, onEvent }, context);
   } catch (error) {
-    report({ type: 'failed', code: error instanceof SwarmError ? error.code : 'STOPPED', message: messageOf(error) });
+    const { code, kind, message } = asSwarmError(error, 'STOPPED');
+    report({ type: 'failed', code, kind, message });
     throw error;
   }
 }

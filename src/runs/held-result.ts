@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { lackingVariable } from '../hooks/environment.ts';
 import { pause, systemClock } from '../node/clock.ts';
-import { hasCode, ifSwarmError, invariant, SwarmError } from '../protocol/errors.ts';
+import { hasCode, ifSwarmError, invariant, isTransient, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
@@ -13,7 +13,6 @@ import type { QueueRecord } from '../tasks/queue-record.ts';
 import { clip } from '../tasks/text.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { tipOf } from '../workspace/branches.ts';
-import { isTransient } from '../workspace/infrastructure.ts';
 import { headRef, type RunPlace, resultBranch } from '../workspace/place.ts';
 import {
   dropStaging,

@@ -2,7 +2,7 @@
 
 import type { PullRequestWork } from '../integrations/github/pull-request.ts';
 import { type Tool, toolNamed } from '../integrations/import/tool.ts';
-import { hasCode, ifSwarmError, messageOf, SwarmError } from '../protocol/errors.ts';
+import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { plain } from '../shell/plain-text.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
@@ -15,7 +15,6 @@ import { listArchives, type TaskArchive } from '../workspace/archive.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
 import { type Cleaned, cleanWorktrees } from '../workspace/clean-up.ts';
-import { isTransient } from '../workspace/infrastructure.ts';
 import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch, taskBranch } from '../workspace/place.ts';
 import { reportSharedState } from '../workspace/shared-state/guard.ts';

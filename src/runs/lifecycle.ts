@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import type { RunEnd } from '../integrations/notifications/message.ts';
 import { type Notifier, openNotifier } from '../integrations/notifications/notify.ts';
-import { hasCode, ifCode, ifSwarmError, isInputError, messageOf, SwarmError } from '../protocol/errors.ts';
+import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { rmSync } from '../shell/files.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
@@ -198,7 +198,7 @@ class HostedRun {
       onFailed: (error) => follower.fail(error),
     }).catch((error: unknown) => {
       // The next start must not be bound to options that cannot work.
-      if (isCreated && isInputError(error)) rmSync(swarm.root, { recursive: true, force: true });
+      if (isCreated && hasUsageCode(error)) rmSync(swarm.root, { recursive: true, force: true });
       throw error;
     });
     this.#parts = { client, host };
@@ -319,7 +319,7 @@ class HostedRun {
     await client.execute({ kind: 'stop-run', ...held }, LAST_COMMAND).catch(ifSwarmError);
     if (!hasCode(error, 'NO_QUORUM')) return error;
     const remedy = `progress is saved, resume with "raft-manager run --resume" or "raft-manager runs resume ${held.runId}"`;
-    return new SwarmError(error.code, `${error.message}; ${remedy}`);
+    return reworded(error, `${error.message}; ${remedy}`);
   }
 }
 

@@ -1,5 +1,5 @@
 /** What the user must know before merging a result that belongs to no run, which `git merge` takes as it is. */
-import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { ifBadInput, SwarmError } from '../protocol/errors.ts';
 import type { TaskDetail } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
@@ -48,7 +48,7 @@ export async function baseWarnings(place: RunPlace, { base, checkout, tip }: Com
 
 /** Updates the result branch in the repository around `cwd` from its remote, and returns warnings; none outside a repository. */
 export async function checkResult(cwd: string, { base, remote, run }: Result): Promise<readonly string[]> {
-  const clone = await locateWorktrees(cwd, {}).catch(ifCode('BAD_INPUT'));
+  const clone = await locateWorktrees(cwd, {}).catch(ifBadInput);
   const checkout = clone && (await readCheckout(clone));
   if (clone === undefined || checkout === undefined) return [];
   const place = { ...clone, run };

@@ -1,5 +1,5 @@
 /** Finds the tasks that need review, in all runs and in the running swarm, and applies decisions to them. */
-import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { ifBadInput, SwarmError } from '../protocol/errors.ts';
 import { withClient } from '../swarm/client/client.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
@@ -234,7 +234,7 @@ async function withoutRun(context: RunContext, { sources }: Catalog): Promise<re
     running.map(async (source) => ({
       run: undefined,
       isRunning: true,
-      repository: await findRepository(loadRoster(source.folder).workspace).catch(ifCode('BAD_INPUT')),
+      repository: await findRepository(loadRoster(source.folder).workspace).catch(ifBadInput),
       tasks: async () => (await source.log.tasks()).filter(({ runId }) => runId == null),
       detail: (id) => detailIn(source, id),
       decide: (id, decision, by) =>

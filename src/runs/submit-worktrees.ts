@@ -1,7 +1,7 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
 
 import { existsSync } from 'node:fs';
-import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { ifBadInput, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { workingTreesAround } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -143,7 +143,7 @@ async function sharedResultFor(target: Target, { sandbox, tasks }: BranchRequest
 
 /** False outside the repository of the earlier tasks, such as on a machine that only submits. */
 async function hasCommit(cwd: string, commit: string): Promise<boolean> {
-  const repository = await findRepository(cwd).catch(ifCode('BAD_INPUT'));
+  const repository = await findRepository(cwd).catch(ifBadInput);
   return repository !== undefined && (await commitOf({ repository }, commit)) !== undefined;
 }
 

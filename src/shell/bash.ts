@@ -24,7 +24,7 @@ export async function runBash(run: BashRun): Promise<ProgramResult> {
   });
   if (result.end.kind !== 'could-not-start' || program !== 'bash' || !isBashMissing(run)) return result;
   const reason = `cannot run the script: bash was not found in PATH (${run.environment.PATH}); install bash or add its directory to PATH`;
-  return { ...result, end: { kind: 'could-not-start', reason } };
+  return { ...result, end: { ...result.end, reason } };
 }
 
 function isBashMissing({ cwd, environment }: BashRun): boolean {

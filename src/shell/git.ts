@@ -1,9 +1,10 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join, resolve } from 'node:path';
-import { ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
+import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { basicVariables, connectionVariables } from './git-environment.ts';
+import { gitFailureKind } from './git-errors.ts';
 import { isQuery, namesScripts } from './git-scripts.ts';
 import {
   cachedSettings,
@@ -65,7 +66,7 @@ const asArguments = (settings: readonly string[]): string[] => settings.flatMap(
  * Runs git and returns what it prints. All git calls of this package go through this file: what a repository's
  * configuration names as a command does not run, and the `git` of a relative entry in `PATH` is not found.
  *
- * @throws SwarmError BAD_INPUT when git is missing or refuses; `details.exitCode` is its own (128: no repository here).
+ * @throws SwarmError BAD_INPUT, of the kind `input` only if git is missing; `details.exitCode` is git's own.
  */
 export function git(args: readonly string[], options: GitOptions = {}): string {
   const { cwd, hooks, exitCodes = [] } = options;
@@ -83,7 +84,8 @@ export function git(args: readonly string[], options: GitOptions = {}): string {
   if (cause === undefined && status !== null && (status === 0 || exitCodes.includes(status))) return stdout;
   // The name of a real-time signal is empty.
   const ending = status === null ? `killed by ${signal || 'a signal'}` : `exit code ${status}`;
-  throw new SwarmError('BAD_INPUT', `git: ${cause ?? (stderr.trim() || ending)}`, { exitCode: status });
+  const kind = status === null && cause === undefined ? 'killed' : gitFailureKind(cause ?? stderr);
+  throw externalError(kind, `git: ${cause ?? (stderr.trim() || ending)}`, { exitCode: status });
 }
 
 /** Runs git on the person's terminal, with the pager of the person and not of the repository. */
@@ -224,7 +226,7 @@ export async function gitPathSetting(
  * Runs git without blocking this process, as safely as `git` does. It has no terminal, and no standard input but `input`.
  * Only the user's askpass program can ask for a credential.
  *
- * @throws SwarmError BAD_INPUT as `git` does; TIMEOUT; STOPPED after `signal`.
+ * @throws SwarmError BAD_INPUT as `git` does, with its `details.output`; DISK_FULL; TIMEOUT; STOPPED after `signal`.
  */
 export async function runGit(args: readonly string[], run: GitRun): Promise<GitAnswer> {
   const { cwd, exitCodes = [], hooks, settings = [], signal, timeoutMs = DEFAULT_TIMEOUT_MS } = run;
@@ -258,7 +260,7 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
   });
   const command = `git ${subcommand}`;
   if (tooMuch.signal.aborted) {
-    throw new SwarmError('BAD_INPUT', `${command} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
+    throw externalError('git', `${command} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
   }
   if (end.kind === 'exited' && (end.exitCode === 0 || exitCodes.includes(end.exitCode))) {
     return { exitCode: end.exitCode, stdout: printed.join(''), output };
@@ -280,18 +282,19 @@ function failureOf(
     case 'could-not-start':
       return existsSync(cwd) ? notFound() : new SwarmError('BAD_INPUT', `directory ${cwd} does not exist`);
     case 'signalled':
-      return new SwarmError('BAD_INPUT', `${command} in ${cwd} was killed by ${end.signal}`);
+      return externalError('killed', `${command} in ${cwd} was killed by ${end.signal}`);
     case 'exited': {
-      const code = /No space left on device|Disk quota exceeded/.test(said) ? 'DISK_FULL' : 'BAD_INPUT';
+      const kind = gitFailureKind(said);
+      const code = kind === 'disk-full' ? 'DISK_FULL' : 'BAD_INPUT';
       const reason = said === '' ? `exit code ${end.exitCode}` : said;
-      return new SwarmError(code, `${command} in ${cwd}: ${reason}`, { exitCode: end.exitCode });
+      return new SwarmError(code, `${command} in ${cwd}: ${reason}`, { exitCode: end.exitCode, output: said }, kind);
     }
   }
 }
 
-/** For `catch`: undefined if git has run and exited with an error. Throws every other error. */
+/** For `catch`: undefined if git refused the command, for example for an unknown commit. Throws every other error. */
 export function ifGitRefuses(error: unknown): undefined {
-  if (!(error instanceof SwarmError) || typeof error.details.exitCode !== 'number') throw error;
+  if (!hasKind(error, 'git')) throw error;
 }
 
 function notFound(): SwarmError {

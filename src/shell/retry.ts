@@ -1,7 +1,7 @@
 /** Executes the retry policy for external services (`protocol/retry.ts`). */
 import { setTimeout as delay } from 'node:timers/promises';
 import { durationText } from '../protocol/duration.ts';
-import { ifCode, messageOf, SwarmError } from '../protocol/errors.ts';
+import { ifCode, messageOf, reworded, type SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { nextRetry, RETRY_POLICY, type RetryDecision, type RetryPolicy } from '../protocol/retry.ts';
 
@@ -55,8 +55,7 @@ export interface RetryOptions {
 /**
  * Calls `attempt`, with the number of failures so far, until it is done or the policy gives up.
  *
- * @throws what `attempt` throws; or the last transient error, with the reason for giving up in its message and
- *   `details.isTransient` set.
+ * @throws what `attempt` throws; or the last transient error, with the reason for giving up in its message.
  */
 export async function retrying<T>(
   attempt: (failures: number) => Promise<Attempted<T>>,
@@ -110,8 +109,8 @@ async function waitUnlessFutile(
   return decide();
 }
 
-function finalError({ code, details, message }: SwarmError, reason: string): SwarmError {
-  return new SwarmError(code, `${message} (${reason})`, { ...details, isTransient: true });
+function finalError(error: SwarmError, reason: string): SwarmError {
+  return reworded(error, `${error.message} (${reason})`);
 }
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. */

@@ -28,7 +28,9 @@ export function killedBy(number: number): Exit {
   return { kind: 'signalled', signal };
 }
 
-export type NotStarted = { readonly kind: 'cancelled' } | { readonly kind: 'could-not-start'; readonly reason: string };
+export type NotStarted =
+  | { readonly kind: 'cancelled' }
+  | { readonly kind: 'could-not-start'; readonly code: SpawnError['code']; readonly reason: string };
 
 /** A program that leads a process group. */
 export interface Started {
@@ -46,8 +48,8 @@ export interface Started {
   readonly closed: PromiseLike<unknown>;
 }
 
-/** The reason names the command and the error code, by which callers recognize a missing program. */
+/** The reason names the command and the error code. */
 export function couldNotStart({ args, program }: Start, { code, message }: SpawnError): NotStarted {
   const command = [program, ...args].map(shellWord).join(' ');
-  return { kind: 'could-not-start', reason: `Command failed with ${code}: ${command}\n${message}` };
+  return { kind: 'could-not-start', code, reason: `Command failed with ${code}: ${command}\n${message}` };
 }

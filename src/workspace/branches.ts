@@ -1,8 +1,8 @@
-import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { externalError, hasCode, SwarmError } from '../protocol/errors.ts';
 import { runGit } from '../shell/git.ts';
+import { lockError } from '../shell/git-errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import { checkoutsOn } from './checkouts.ts';
-import { lockError, transientError } from './infrastructure.ts';
 import { downloadLfsObjects } from './lfs.ts';
 import { uncommittedFiles } from './marks.ts';
 import { operationOn } from './operation.ts';
@@ -117,7 +117,8 @@ export async function moveForward(
   }
   // A fast-forward takes no expected commit: it would undo a reset, and move whatever is checked out by now.
   const { stdout } = await runGit(['rev-parse', 'HEAD', '--symbolic-full-name', 'HEAD'], { cwd: checkout });
-  if (stdout !== `${from}\nrefs/heads/${branch}\n`) throw transientError(`HEAD of ${checkout} has changed meanwhile`);
+  if (stdout !== `${from}\nrefs/heads/${branch}\n`)
+    throw externalError('contention', `HEAD of ${checkout} has changed meanwhile`);
   // By default git replaces an ignored file of the user with a committed one of the same name.
   const merge = ['merge', '--quiet', '--ff-only', '--no-overwrite-ignore', to];
   const { exitCode, output } = await runGit(merge, {

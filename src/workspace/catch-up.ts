@@ -1,5 +1,6 @@
 /** Brings the worktree of a task up to date with the head of the result. */
 import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { gitError } from '../shell/git-errors.ts';
 import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeConflicts } from './conflict-record.ts';
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
 import { forkOf } from './lineage.ts';
@@ -175,7 +176,7 @@ async function merge(
   });
   if (exitCode === 0) return true;
   if ((await unmergedPaths(worktree, { signal })).size > 0) return false;
-  throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${said.trim()}`, { exitCode });
+  throw gitError(`git merge failed in ${worktree.path}`, { exitCode, output: said });
 }
 
 function signing(isSigned: boolean): string {

@@ -1,8 +1,8 @@
 /** Checks that the filters of a repository work in worktrees. */
 import { SwarmError } from '../protocol/errors.ts';
+import { gitReason } from '../shell/git-errors.ts';
 import { definedFilters, encrypts, filtersOf, isGitCrypt } from './attributes.ts';
 import { readBlobHeads } from './blobs.ts';
-import { gitReason } from './infrastructure.ts';
 import { gitAt } from './place.ts';
 import { type Git, withIndexOf } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';

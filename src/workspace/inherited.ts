@@ -8,8 +8,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../protocol/errors.ts';
 import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
+import { gitError } from '../shell/git-errors.ts';
 import type { MergeSides } from './conflict-record.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { MERGE_FILE_EXIT_CODES } from './temporary-index.ts';
@@ -176,5 +176,5 @@ export async function mergeInto(worktree: Worktree, { base, ours, theirs }: Merg
   });
   if (exitCode === 0) return true;
   if ((await unmergedPaths(worktree)).size > 0) return false;
-  throw new SwarmError('BAD_INPUT', `git merge failed in ${worktree.path}: ${output.trim()}`, { exitCode });
+  throw gitError(`git merge failed in ${worktree.path}`, { exitCode, output });
 }

@@ -1,9 +1,9 @@
 /** Transfers the objects of Git LFS, which its hooks and its filter do for the user's own git commands. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SwarmError } from '../protocol/errors.ts';
+import { externalError, SwarmError } from '../protocol/errors.ts';
+import { gitReason } from '../shell/git-errors.ts';
 import { readBlobHeads } from './blobs.ts';
-import { gitReason, transientError } from './infrastructure.ts';
 import { gitAt, gitFolder, type RunPlace, settingsAt } from './place.ts';
 import type { Git } from './temporary-index.ts';
 import { withTrialCheckout } from './trial-checkout.ts';
@@ -49,18 +49,13 @@ export async function uploadLfsObjects(
   });
   if (exitCode === 0) return;
   const isMissing = output.includes("'lfs' is not a git command");
+  const commits = pushed.map(({ to }) => to);
   // The store may be left over from another branch.
-  if (
-    isMissing &&
-    !(await usesLfs(
-      place,
-      pushed.map(({ to }) => to),
-    ))
-  )
-    return;
+  if (isMissing && !(await usesLfs(place, commits))) return;
   const message = `cannot upload Git LFS objects to remote ${remote}: ${isMissing ? 'git-lfs is not installed' : gitReason(output)}`;
-  const isRefusal = isMissing || /\(missing\)|\(corrupt\)|locked files|Invalid remote name/i.test(output);
-  throw isRefusal ? new SwarmError('BAD_INPUT', message) : transientError(message);
+  if (isMissing) throw new SwarmError('BAD_INPUT', message);
+  const isRefusal = /\(missing\)|\(corrupt\)|locked files|Invalid remote name/i.test(output);
+  throw externalError(isRefusal ? 'git' : 'unavailable', message);
 }
 
 async function hasLfsStore(place: Repository): Promise<boolean> {

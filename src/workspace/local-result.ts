@@ -1,6 +1,7 @@
 /** The local result branch of a clone, while other clones merge into the remote's. */
+
+import { externalError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
-import { transientError } from './infrastructure.ts';
 import { hasLanded } from './landed.ts';
 import { readOrigin } from './later-base.ts';
 import { operationOn } from './operation.ts';
@@ -54,7 +55,7 @@ export async function updateLocalResult(
   if (await updateRefs(place, updates, { signal })) return undefined;
   // The other instances of this clone do the same.
   if (await containsAll(place, result, [to])) return undefined;
-  throw transientError(`cannot update ${result}: another process has moved it`);
+  throw externalError('contention', `cannot update ${result}: another process has moved it`);
 }
 
 async function containsAll(place: RunPlace, tip: string, commits: readonly string[]): Promise<boolean> {

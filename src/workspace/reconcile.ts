@@ -1,8 +1,8 @@
 /** Puts a worktree back on the task's branch and start, whatever the agent has done with git. */
 
 import { existsSync } from 'node:fs';
-import { hasCode } from '../protocol/errors.ts';
 import { rm, writeFile } from '../shell/files.ts';
+import { isGitRefusal } from '../shell/git-errors.ts';
 import { combinedMessage } from './commit-message.ts';
 import type { Confinement } from './confinement.ts';
 import {
@@ -15,7 +15,6 @@ import {
 } from './conflict-record.ts';
 import { quotedPath } from './conflict-text.ts';
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
-import { isTransient } from './infrastructure.ts';
 import { mergeInto, planTransfer, type Transfer } from './inherited.ts';
 import { leftBehind } from './left-behind.ts';
 import { forkOf, type Lineage, type Position, readLineage } from './lineage.ts';
@@ -92,7 +91,7 @@ export async function reconcile(
     const doubt = await new Rebuild(worktree, position, { ...options, isIntact }).run();
     return (await checkResolutions(worktree, options.output)) ?? doubt;
   } catch (error) {
-    if (!hasCode(error, 'BAD_INPUT') || isTransient(error)) throw error;
+    if (!isGitRefusal(error)) throw error;
     return `Your changes cannot be put on top of the task's start.\n${error.message}`;
   }
 }

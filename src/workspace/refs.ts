@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { rm } from '../shell/files.ts';
-import { gitReason, lockError } from './infrastructure.ts';
+import { gitFailureKind, gitReason, lockError } from '../shell/git-errors.ts';
 import { type AbortOptions, gitAt, gitFolder, type RunPlace, refName } from './place.ts';
 
 /** Git holds the lock of a ref for milliseconds, so an older one belongs to a process that was killed. */
@@ -69,8 +69,9 @@ export async function updateRefs(
   const action = `update ${/ref '([^']+)'/.exec(output)?.[1] ?? updates[0]?.ref}`;
   const locked = lockError(action, output);
   if (locked !== undefined && (await removeStaleLocks(place, updates))) return updateRefs(place, updates, { signal });
-  const code = /No space left on device|Disk quota exceeded/.test(output) ? 'DISK_FULL' : 'BAD_INPUT';
-  throw locked ?? new SwarmError(code, `cannot ${action}: ${gitReason(output)}`);
+  const kind = gitFailureKind(output);
+  const code = kind === 'disk-full' ? 'DISK_FULL' : 'BAD_INPUT';
+  throw locked ?? new SwarmError(code, `cannot ${action}: ${gitReason(output)}`, {}, kind);
 }
 
 function asCommand({ from, ref, to }: RefUpdate): string {

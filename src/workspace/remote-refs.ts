@@ -1,7 +1,7 @@
-import { SwarmError } from '../protocol/errors.ts';
+import { externalError, SwarmError } from '../protocol/errors.ts';
 import type { GitAnswer } from '../shell/git.ts';
 import { FURTHER_VARIABLES } from '../shell/git-environment.ts';
-import { gitReason, lockError, transientError } from './infrastructure.ts';
+import { gitReason, lockError } from '../shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import type { RefUpdate } from './refs.ts';
@@ -109,10 +109,13 @@ async function failureOf(place: RunPlace, { output }: GitAnswer, { remote }: Rem
   const isFault = /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
   if (!output.includes('[remote rejected]')) {
     const cause = /^(?:fatal|error|ssh): .*/m.exec(output)?.[0] ?? output;
-    return transientError(`remote ${remote} is unreachable: ${gitReason(cause)}${credentialHint(output)}`);
+    return externalError(
+      'unavailable',
+      `remote ${remote} is unreachable: ${gitReason(cause)}${credentialHint(output)}`,
+    );
   }
   const message = `remote ${remote} rejected a push: ${gitReason(output)}`;
-  return isFault ? transientError(message) : new SwarmError('BAD_INPUT', message);
+  return externalError(isFault ? 'unavailable' : 'service', message);
 }
 
 function credentialHint(output: string): string {

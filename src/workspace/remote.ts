@@ -1,5 +1,5 @@
-import { SwarmError } from '../protocol/errors.ts';
-import { transientError } from './infrastructure.ts';
+import { externalError } from '../protocol/errors.ts';
+import { gitError } from '../shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, commitOf, gitAt, gitIn, isMergedInto, type RunPlace, resultBranch } from './place.ts';
 import { branchPrefix, readRefs, updateRefs } from './refs.ts';
@@ -44,7 +44,7 @@ export async function fetchRun(place: RunPlace, remote: string, { signal }: Abor
       ));
     if (isFetched && (await updateRefs(place, updates, { signal }))) return;
     if (attempt === MAX_ATTEMPTS)
-      throw transientError(`cannot fetch from remote ${remote}: its branches keep changing`);
+      throw externalError('contention', `cannot fetch from remote ${remote}: its branches keep changing`);
   }
 }
 
@@ -96,5 +96,5 @@ async function push(
   const { exitCode, output } = await gitAt(place, ['push', '--quiet', '--no-verify', remote, refspec], run);
   if (exitCode === 0) return true;
   if (/non-fast-forward|fetch first|stale info|cannot lock ref/.test(output)) return false;
-  throw new SwarmError('BAD_INPUT', `git push to ${remote} failed: ${output.trim()}`);
+  throw gitError(`git push to ${remote} failed`, { exitCode, output });
 }

@@ -1,10 +1,9 @@
 import { existsSync } from 'node:fs';
-import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
+import { externalError, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
 import type { MergeDecision } from '../tasks/queue-record.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { moveForward } from './branches.ts';
-import { transientError } from './infrastructure.ts';
 import { operationOn } from './operation.ts';
 import { type AbortOptions, isMergedInto, privatePrefix, type RunPlace, resultBranch, taskBranch } from './place.ts';
 import { branchPrefix, type Ref, type RefUpdate, readRefs, updateRefs } from './refs.ts';
@@ -70,7 +69,7 @@ export async function fetchResult(place: RunPlace, options: RemoteOptions): Prom
   if (tip === undefined || (await hasObjects(place, [tip], options))) return tip;
   await fetchObjects(place, [result], options);
   if (await hasObjects(place, [tip], options)) return tip;
-  throw transientError(`${result} in remote ${options.remote} was replaced during the fetch`);
+  throw externalError('contention', `${result} in remote ${options.remote} was replaced during the fetch`);
 }
 
 /**
@@ -294,5 +293,5 @@ async function untilSettled<T>(ref: string, swap: () => Promise<T | false>): Pro
     const outcome = await swap();
     if (outcome !== false) return outcome;
   }
-  throw transientError(`cannot update ${ref}: another process keeps moving it`);
+  throw externalError('contention', `cannot update ${ref}: another process keeps moving it`);
 }

@@ -1,5 +1,6 @@
 /** Finds the commit that added a task to a result, and reverts it in a worktree. */
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
+import { gitError } from '../shell/git-errors.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { asSubject } from './commit-message.ts';
 import { type AbortOptions, commitOf, gitAt, gitIn, isAncestor, privatePrefix, type RunPlace } from './place.ts';
@@ -101,7 +102,7 @@ export async function revertCommit(
   // With conflicts REVERT_HEAD stays, so that `commitTask` rejects remaining markers.
   if (conflicts.length === 0) await gitIn(worktree, ['revert', '--quit'], { signal });
   if (exitCode !== 0 && conflicts.length === 0) {
-    throw new SwarmError('BAD_INPUT', `git revert failed in ${worktree.path}: ${output.trim()}`);
+    throw gitError(`git revert failed in ${worktree.path}`, { exitCode, output });
   }
   const [own = reverted] = mainline.length === 0 ? [] : await readLog(worktree.place, ['-1', `${reverted.id}^2`]);
   const tree = conflicts.length > 0 ? undefined : (await gitIn(worktree, ['write-tree'], { signal })).stdout.trim();

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { messageOf, SwarmError } from '../protocol/errors.ts';
+import { hasKind, SwarmError } from '../protocol/errors.ts';
 import { mkdir, rm } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../shell/git.ts';
 import { lastValue } from '../shell/git-settings.ts';
@@ -117,7 +117,7 @@ export class TreeMerger {
       return await this.#mergeWith(pick, sides);
     } catch (error) {
       // The strategy of git before 2.34 cannot write a file whose line endings contradict its attributes.
-      if (!messageOf(error).includes('add_cacheinfo')) throw error;
+      if (!hasKind(error, 'git') || !String(error.details.output).includes('add_cacheinfo')) throw error;
       return this.#mergeWith([...pick, '--strategy-option=renormalize'], sides);
     }
   }

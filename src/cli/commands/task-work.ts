@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command } from 'commander';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClaimContext } from '../../runs/claim-worktree.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
@@ -87,7 +87,7 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
     const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOTHING_READY')) throw error;
       const hint = await worktreeHint(client, claimant.capabilities);
-      throw hint === undefined ? error : new SwarmError(error.code, `${error.message}. ${hint}`);
+      throw hint === undefined ? error : reworded(error, `${error.message}. ${hint}`);
     });
     const record = await recordOf(client, taskId);
     const { followUp, worktree } = await withClaimContext(client, options, (context) =>

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
-import { ifCode, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import {
   alreadyRunning,
   isTemporary,
@@ -132,7 +132,7 @@ async function confirmOwner(doubt: SwarmError, { adopt }: UpOptions): Promise<vo
   if (adopt) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     const message = `${doubt.message}. To confirm without a terminal, run "raft-manager up --adopt"`;
-    throw new SwarmError(doubt.code, message, doubt.details);
+    throw reworded(doubt, message);
   }
   warn(printable(doubt.message));
   if (!(await confirm('Trust this state directory and run its pending tasks?'))) throw doubt;

@@ -3,11 +3,11 @@
  * and those of old releases fail because GitHub has removed Projects (classic).
  */
 import * as z from 'zod';
-import { SwarmError } from '../../protocol/errors.ts';
+import { externalError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shortened } from '../../tasks/text.ts';
-import { type GhRequest, runGh } from '../import/gh.ts';
+import { type GhRequest, isGhRefusal, runGh } from '../import/gh.ts';
 import type { Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
 
@@ -110,8 +110,7 @@ export class PullRequests {
       return earlier?.url ?? dataIn(output, schema).createPullRequest.pullRequest.url;
     } catch (error) {
       // An earlier attempt took effect after it was looked for, and GitHub has rejected the duplicate.
-      const isDuplicate = error instanceof SwarmError && /pull request already exists/i.test(error.message);
-      const url = isDuplicate ? await findEarlier() : undefined;
+      const url = isGhRefusal(error, 'duplicatePullRequest') ? await findEarlier() : undefined;
       if (url === undefined) throw error;
       return url;
     }
@@ -132,8 +131,5 @@ export class PullRequests {
 function dataIn<T>(output: string, schema: z.ZodType<T>): T {
   const response = z.object({ data: schema }).safeParse(parseJson(output)).data;
   if (response !== undefined) return response.data;
-  throw new SwarmError(
-    'BAD_INPUT',
-    `unexpected response from GitHub: ${shortened(plain(output), 200) || 'no content'}`,
-  );
+  throw externalError('service', `unexpected response from GitHub: ${shortened(plain(output), 200) || 'no content'}`);
 }

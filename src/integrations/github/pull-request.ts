@@ -1,8 +1,8 @@
-import { SwarmError } from '../../protocol/errors.ts';
+import { reworded, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
-import { runGh } from '../import/gh.ts';
+import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
@@ -39,10 +39,8 @@ async function findGithubRepository(gh: Tool): Promise<Repository> {
     return await findRepository(gh);
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    const message = /no remote on GitHub/.test(error.message)
-      ? 'no remote of this repository is on GitHub'
-      : error.message;
-    throw new SwarmError(error.code, `--pr: ${message}`);
+    const message = isGhRefusal(error, 'noRemote') ? 'no remote of this repository is on GitHub' : error.message;
+    throw reworded(error, `--pr: ${message}`, {});
   }
 }
 
@@ -93,7 +91,7 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     return { url: open.url, change: 'updated' };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    throw new SwarmError(error.code, `failed to ${step}: ${error.message}`, error.details);
+    throw reworded(error, `failed to ${step}: ${error.message}`);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Publishes the commits of a pull request. */
-import { SwarmError } from '../../protocol/errors.ts';
+import { externalError } from '../../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { userVariables } from '../../shell/git-environment.ts';
 import { plainLines } from '../../shell/plain-text.ts';
@@ -48,5 +48,5 @@ async function runPrePush(place: RunPlace, target: readonly string[], signal: Ab
   const cause = /^!\t/m.test(stdout)
     ? 'git push was rejected'
     : 'your pre-push hook refused the push (--no-pre-push skips it)';
-  throw new SwarmError('BAD_INPUT', [`${cause}:`, ...plainLines(output.trim()).slice(-MAX_HOOK_LINES)].join('\n'));
+  throw externalError('git', [`${cause}:`, ...plainLines(output.trim()).slice(-MAX_HOOK_LINES)].join('\n'));
 }

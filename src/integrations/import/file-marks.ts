@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, readFileSync, statSync, writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
+import { externalError, ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
 import { openSync, rmSync } from '../../shell/files.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { checkSize, decode, type Marker, type SourceFile, type TextEdit } from './source.ts';
@@ -22,7 +22,7 @@ export function fileWriter(source: SourceFile, marker: Marker, action: string): 
         return writes === 0 ? undefined : `${id} completed; ${action} in ${source.file}`;
       }
       if (writes === MAX_WRITES) {
-        throw new SwarmError('BAD_INPUT', `cannot update ${source.file}: another program keeps overwriting it`);
+        throw externalError('contention', `cannot update ${source.file}: another program keeps overwriting it`);
       }
     }
   };
@@ -43,7 +43,7 @@ export function withLockFile({ cwd, file }: SourceFile, writeBack: WriteBack, ti
     let held = tryLock();
     for (; held === undefined; held = tryLock()) {
       if (performance.now() >= deadline) {
-        throw new SwarmError('BAD_INPUT', `${file}.lock exists; remove it if no program is writing ${file}`);
+        throw externalError('contention', `${file}.lock exists; remove it if no program is writing ${file}`);
       }
       await delay(LOCK_POLL_MS);
     }

@@ -1,5 +1,5 @@
 /** Runs `gh` under the retry policy, and turns its failures into errors that name the cause. */
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { type ErrorKind, externalError, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { isTransientStatus } from '../../protocol/retry.ts';
 import { plainLines } from '../../shell/plain-text.ts';
@@ -86,17 +86,13 @@ function classify({ headers, result }: Response, failures: number): Attempted<Gh
   const now = Date.parse(headers.get('date') ?? '') || Date.now();
   const requestedMs = retryAfterMs(headers.get('retry-after'), now);
   const error = ghErrorOf(result);
-  if (error.code === 'LIMIT_EXCEEDED') {
+  if (error.kind === 'rate-limit') {
     // https://docs.github.com/rest/using-the-rest-api/rate-limits-for-the-rest-api#exceeding-the-rate-limit
     const waitMs = requestedMs ?? untilResetMs(headers, now);
     if (waitMs === undefined && PRIMARY_LIMIT.test(stderr)) throw error;
     return { kind: 'transient', error, requestedMs: waitMs ?? SECONDARY_LIMIT_WAIT_MS * 2 ** failures };
   }
-  const isTransient =
-    status !== undefined && status >= 400
-      ? isTransientStatus(status)
-      : CONNECTION_ERROR.test(stderr) || GRAPHQL_FAILURE.test(stderr) || GRAPHQL_UNAVAILABLE.test(result.stdout);
-  return isTransient ? { kind: 'transient', error, requestedMs } : done;
+  return error.kind === 'unavailable' ? { kind: 'transient', error, requestedMs } : done;
 }
 
 function untilResetMs(headers: Response['headers'], now: Millis): Millis | undefined {
@@ -104,19 +100,32 @@ function untilResetMs(headers: Response['headers'], now: Millis): Millis | undef
   return headers.get('x-ratelimit-remaining') === '0' && resetAt > 0 ? Math.max(0, resetAt - now) : undefined;
 }
 
-type Failure = Pick<GhResult, 'exitCode' | 'status' | 'stderr'>;
+function isUnavailable(result: GhResult): boolean {
+  const { stderr, stdout } = result;
+  const status = statusOf(result);
+  if (status !== undefined && status >= 400) return isTransientStatus(status);
+  return CONNECTION_ERROR.test(stderr) || GRAPHQL_FAILURE.test(stderr) || GRAPHQL_UNAVAILABLE.test(stdout);
+}
 
-function statusOf({ status, stderr }: Failure): number | undefined {
+function statusOf({ status, stderr }: GhResult): number | undefined {
   const [, digits] = /(?:\bHTTP|non-200 OK status code:) (\d{3})\b/.exec(stderr) ?? [];
   return status ?? (digits === undefined ? undefined : Number(digits));
 }
 
+/** The refusals that callers tell apart. */
+const REFUSALS = {
+  noRemote: /no git remotes|not a git repository|none of the git remotes/i,
+  duplicatePullRequest: /pull request already exists/i,
+};
+
+/** True for an error of `runGh` with this cause. */
+export function isGhRefusal(error: unknown, refusal: keyof typeof REFUSALS): boolean {
+  return error instanceof SwarmError && error.details.refusal === refusal;
+}
+
 /** Error messages of gh 2 (`internal/ghcmd`, `pkg/cmd/factory`) and GitHub's API, and the message to report. */
 const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
-  [
-    /no git remotes|not a git repository|none of the git remotes/i,
-    'the current directory has no remote on GitHub; specify the repository with --repo OWNER/NAME',
-  ],
+  [REFUSALS.noRemote, 'the current directory has no remote on GitHub; specify the repository with --repo OWNER/NAME'],
   [/gh auth login|HTTP 401|bad credentials/i, 'gh is not logged in; run "gh auth login"'],
   [
     /resolve to a repository/i,
@@ -127,23 +136,25 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, string])[] = [
 const MAX_CAUSE_CHARS = 500;
 
 /** The error for a failed call, in one line. `details.status` is the HTTP status, if known. */
-export function ghErrorOf(failure: Failure): SwarmError {
+export function ghErrorOf(failure: GhResult): SwarmError {
   const { exitCode, stderr } = failure;
   const status = statusOf(failure);
-  const error = (message: string): SwarmError => new SwarmError('BAD_INPUT', message, { status });
+  const refusal = Object.entries(REFUSALS).find(([, pattern]) => pattern.test(stderr))?.[0];
+  const error = (message: string, kind: ErrorKind = 'service'): SwarmError =>
+    externalError(isUnavailable(failure) ? 'unavailable' : kind, message, { refusal, status });
   if (exitCode === undefined) {
-    return error('gh was not found; install the GitHub CLI (https://cli.github.com), and run "gh auth login"');
+    return error('gh was not found; install the GitHub CLI (https://cli.github.com), and run "gh auth login"', 'input');
   }
   if (PRIMARY_LIMIT.test(stderr)) {
     const message = 'GitHub rate limit exceeded; retry after the reset time that "gh api rate_limit" shows';
-    return new SwarmError('LIMIT_EXCEEDED', message, { status });
+    return new SwarmError('LIMIT_EXCEEDED', message, { status }, 'rate-limit');
   }
   if (status === 429 || SECONDARY_LIMIT.test(stderr)) {
-    return new SwarmError('LIMIT_EXCEEDED', 'GitHub secondary rate limit exceeded', { status });
+    return new SwarmError('LIMIT_EXCEEDED', 'GitHub secondary rate limit exceeded', { status }, 'rate-limit');
   }
   // gh exits with 4 when authentication is required.
   const known = KNOWN_ERRORS.find(([pattern]) => pattern.test(exitCode === 4 ? 'gh auth login' : stderr))?.[1];
-  if (known !== undefined) return error(known);
+  if (known !== undefined) return error(known, 'input');
   const cause = causeIn(stderr) || `exit code ${exitCode}`;
   if (status === undefined || status < 400) {
     return error(CONNECTION_ERROR.test(stderr) ? `cannot connect to GitHub: ${cause}` : `gh: ${cause}`);

@@ -1,6 +1,6 @@
 /** Reads issues from GitHub with `gh`. */
 import * as z from 'zod';
-import { SwarmError } from '../../protocol/errors.ts';
+import { externalError, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { ghErrorOf, runGh, tryGh } from './gh.ts';
@@ -219,7 +219,7 @@ function issueIn(
   const unexpected = own.find(({ type }) => type !== 'NOT_FOUND' && type !== 'FORBIDDEN');
   if (data !== undefined && unexpected === undefined) return data;
   const cause = (unexpected ?? failure)?.message ?? 'the response has an unexpected format';
-  throw new SwarmError('BAD_INPUT', `cannot read issue ${number} from GitHub: ${cause}`);
+  throw externalError('service', `cannot read issue ${number} from GitHub: ${cause}`);
 }
 
 function issueQuery(numbers: readonly number[], optional: typeof OPTIONAL_FIELDS): string {
@@ -258,5 +258,5 @@ export async function queryRepository(
 function parseOutput<T>(output: string, schema: z.ZodType<T>): T {
   const { data } = schema.safeParse(parseJson(output));
   if (data !== undefined) return data;
-  throw new SwarmError('BAD_INPUT', 'cannot parse the output of gh; update gh (https://cli.github.com)');
+  throw externalError('service', 'cannot parse the output of gh; update gh (https://cli.github.com)');
 }

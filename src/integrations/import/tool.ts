@@ -42,9 +42,10 @@ export function toolNamed(program: 'bd' | 'gh', cwd: string, retry: RetryOptions
       },
     });
     if (end.kind === 'exited') return { exitCode: end.exitCode, stdout, stderr };
-    if (end.kind === 'could-not-start' && end.reason.includes('ENOENT')) return { exitCode: undefined, stdout, stderr };
-    const reason = 'reason' in end ? end.reason : `${program} ${args[0]} did not finish (${end.kind})`;
-    throw new SwarmError(end.kind === 'could-not-start' ? 'BAD_INPUT' : 'TIMEOUT', reason);
+    if (end.kind === 'could-not-start' && end.code === 'ENOENT') return { exitCode: undefined, stdout, stderr };
+    if (end.kind === 'could-not-start') throw new SwarmError('BAD_INPUT', end.reason);
+    const kind = end.kind === 'signalled' ? 'killed' : 'timeout';
+    throw new SwarmError('TIMEOUT', `${program} ${args[0]} did not finish (${end.kind})`, {}, kind);
   };
   return Object.assign(run, { retry });
 }

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { orElse, SwarmError } from '../../protocol/errors.ts';
+import { externalError, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { runGh } from './gh.ts';
 import { findRepository, queryRepository, type Repository } from './github.ts';
@@ -74,7 +74,7 @@ export function beadCloser(bd: Tool): WriteBack {
     const { data = value } = (value ?? {}) as { readonly data?: unknown };
     const bead = beadSchema.safeParse(Array.isArray(data) ? data[0] : data).data;
     if (shown.exitCode !== 0 || bead === undefined) {
-      throw new SwarmError('BAD_INPUT', `failed to read ${key} with bd: ${firstLine(shown.stderr)}; ${hint}`);
+      throw externalError('service', `failed to read ${key} with bd: ${firstLine(shown.stderr)}; ${hint}`);
     }
     if (bead.status === 'closed') return undefined;
     if (Date.parse(bead.updated_at) > (endedAt ?? 0)) {
@@ -84,7 +84,7 @@ export function beadCloser(bd: Tool): WriteBack {
       );
     }
     const closed = await bd(['close', key, `--reason=completed by raft-manager task ${id}`]);
-    if (closed.exitCode !== 0) throw new SwarmError('BAD_INPUT', `bd: ${firstLine(closed.stderr)}`);
+    if (closed.exitCode !== 0) throw externalError('service', `bd: ${firstLine(closed.stderr)}`);
     return `${id} completed; closed ${key} in beads`;
   };
 }

@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SwarmError } from '../../protocol/errors.ts';
+import { externalError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { isConnectionError, isTransientStatus } from '../../protocol/retry.ts';
+import { isConnectionError, isTransientStatus, kindOfStatus } from '../../protocol/retry.ts';
 import { absolutePath, failureOf, runProgram } from '../../shell/program.ts';
 import { type Attempted, type RetryOptions, requestFailureOf, retryAfterMs, retrying } from '../../shell/retry.ts';
 import { forWebhook, type Message } from './message.ts';
@@ -55,12 +55,12 @@ function post(url: string, message: Message, retry?: RetryOptions): Promise<void
       response = await fetch(url, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) });
       await response.body?.cancel();
     } catch (cause) {
-      const error = new SwarmError('NOT_RUNNING', `${host}: ${requestFailureOf(cause)}`);
+      const error = new SwarmError('NOT_RUNNING', `${host}: ${requestFailureOf(cause)}`, {}, 'unavailable');
       if (!isConnectionError(cause)) throw error;
       return { kind: 'transient', error };
     }
     if (response.ok) return { kind: 'done', value: undefined };
-    const error = new SwarmError('BAD_INPUT', `${host} returned HTTP ${response.status}`);
+    const error = externalError(kindOfStatus(response.status), `${host} returned HTTP ${response.status}`);
     if (!isTransientStatus(response.status)) throw error;
     return { kind: 'transient', error, requestedMs: retryAfterMs(response.headers.get('retry-after'), Date.now()) };
   }, retry);

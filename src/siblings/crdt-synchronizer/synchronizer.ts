@@ -1,6 +1,6 @@
 import { wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
-import { ifCode, orElse, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, orElse, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, haveMajority, members } from '../../protocol/state.ts';
 import { settled } from '../../swarm/client/retry.ts';
@@ -294,7 +294,7 @@ export class Synchronizer {
 function withPosition(error: unknown, at: number, all: number): unknown {
   if (!(error instanceof SwarmError)) return error;
   const before = at === 0 ? '' : '; the preceding operations were applied';
-  return new SwarmError(error.code, `operation ${at + 1} of ${all}: ${error.message}${before}`, error.details);
+  return reworded(error, `operation ${at + 1} of ${all}: ${error.message}${before}`);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { isId, type Millis, type NodeId } from '../../protocol/ids.ts';
 import { isRefusedForNow, isRetriable, retry } from '../../swarm/client/retry.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
@@ -72,7 +72,7 @@ export function quorumManager(
       if (op !== 'apply' || !hasCode(error, 'OUTCOME_UNKNOWN')) throw error;
       // The leader that applied the plan is lost, or was cut off. The next leader continues no plan.
       const message = `${error.message}. Check the voters with "raft-manager quorum status" and create a new plan`;
-      throw new SwarmError(error.code, message, error.details);
+      throw reworded(error, message);
     }
   };
   const plan = (wish: PlanOptions = {}): Promise<Plan> => ask({ op: 'plan', wish });

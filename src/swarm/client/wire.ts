@@ -1,5 +1,5 @@
 import { Packr } from 'msgpackr/pack';
-import { type ErrorCode, messageOf, type Outcome, SwarmError } from '../../protocol/errors.ts';
+import { ERROR_KINDS, type ErrorCode, messageOf, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import type { MembershipChange } from '../../raft/membership.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import type { Notice, Query } from '../port.ts';
@@ -121,10 +121,10 @@ function isRecord(said: unknown): said is Readonly<Record<string, unknown>> {
 }
 
 export function packError(error: SwarmError): Uint8Array {
-  const { code, message, details } = error;
+  const { code, kind, message, details } = error;
   // Clients act on this detail only. The others are for the logs of the node.
   const { retryAfterMs } = details;
-  return pack({ code, message, ...(typeof retryAfterMs === 'number' ? { retryAfterMs } : {}) });
+  return pack({ code, kind, message, ...(typeof retryAfterMs === 'number' ? { retryAfterMs } : {}) });
 }
 
 /**
@@ -132,17 +132,20 @@ export function packError(error: SwarmError): Uint8Array {
  * answer. Never throws, as it is called while a frame is read.
  */
 export function unpackError(bytes: Uint8Array): SwarmError {
-  let told: { readonly code?: ErrorCode; readonly message?: string; readonly retryAfterMs?: number } | null | undefined;
+  let told: { code?: ErrorCode; kind?: string; message?: string; retryAfterMs?: number } | null | undefined;
   try {
     told = unpack(bytes) as typeof told;
   } catch (error) {
     if (error instanceof SwarmError) return error;
     throw error;
   }
-  const { code, message, retryAfterMs } = told ?? {};
+  const { code, kind, message, retryAfterMs } = told ?? {};
   if (typeof code !== 'string' || typeof message !== 'string') {
     return new SwarmError('MALFORMED', 'the node returned a malformed error response');
   }
   const details = typeof retryAfterMs === 'number' ? { retryAfterMs } : {};
-  return new SwarmError(code === 'STOPPED' ? 'NOT_RUNNING' : code, message, details);
+  if (code === 'STOPPED') return new SwarmError('NOT_RUNNING', message, details);
+  // Other releases send no kind, or one that this release does not know.
+  const knownKind = ERROR_KINDS.find((known) => known === kind);
+  return new SwarmError(code, message, details, knownKind);
 }

@@ -1,7 +1,7 @@
 /** Creates or changes the project's swarm as `up` or a session asks, and starts it. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { hasCode, isInputError, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, hasUsageCode, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
@@ -121,7 +121,7 @@ async function startWith(request: StartRequest, roster: Roster, discard: () => v
   } catch (error) {
     // A failed command must not enable compaction, which deletes the history of other programs.
     restoreRetention();
-    if (!hasCode(error, 'ALREADY_RUNNING') && (isInputError(error) || hasNoLog(folder))) {
+    if (!hasCode(error, 'ALREADY_RUNNING') && (hasUsageCode(error) || hasNoLog(folder))) {
       giveBackSecurity(project.state, folder);
       discard();
     }

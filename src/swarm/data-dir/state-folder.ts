@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ifCode, isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, isBadInput, isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
 import { mkdirSync, rmSync, writeFileSync } from '../../shell/files.ts';
 import { git, gitFolderOf } from '../../shell/git.ts';
 import { locateProject, type ProjectPlace, type SwarmFolder, swarmFolder } from './layout.ts';
@@ -370,8 +370,8 @@ function listing(args: readonly string[], cwd: string): string {
   try {
     return git(args, { cwd });
   } catch (error) {
-    // Without an exit code it was not found: what is not there has written nothing here.
-    if (error instanceof SwarmError && error.details.exitCode === undefined) return '';
+    // Git is not installed, so it has written nothing here.
+    if (isBadInput(error)) return '';
     throw error;
   }
 }

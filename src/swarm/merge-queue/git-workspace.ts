@@ -1,7 +1,7 @@
 /** The repository of a merge queue on this machine. */
 
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
-import { ifSwarmError } from '../../protocol/errors.ts';
+import { ifSwarmError, isTransient } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { Batch } from '../../tasks/merge-policy.ts';
@@ -11,7 +11,6 @@ import { clip } from '../../tasks/text.ts';
 import { makeClean } from '../../workspace/clean-checkout.ts';
 import { requireConfinement } from '../../workspace/confinement.ts';
 import { markBuildOutput, missingFrom } from '../../workspace/ignored-files.ts';
-import { isTransient } from '../../workspace/infrastructure.ts';
 import { openCheckout } from '../../workspace/merge-checkout.ts';
 import { type RunPlace, treeOf, type Worktree } from '../../workspace/place.ts';
 import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../../workspace/result-branch.ts';

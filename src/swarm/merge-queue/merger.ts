@@ -1,6 +1,6 @@
 /** An attempt's side of the merge queue: it learns the head, submits its commit and waits for the verdict. */
 import { pause, systemClock } from '../../node/clock.ts';
-import { ifCode, ifSwarmError, SwarmError } from '../../protocol/errors.ts';
+import { ifCode, ifSwarmError, isTransient, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { CommandFields, TaskFence } from '../../tasks/command.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
@@ -8,7 +8,6 @@ import { isDecided, isInQueue, QUEUE_LEVEL } from '../../tasks/queue-record.ts';
 import type { QueueView, RequestView } from '../../tasks/queue-view.ts';
 import { bareId } from '../../tasks/task-id.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
-import { isTransient } from '../../workspace/infrastructure.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { fetchCommits, followTasks, readResultTip } from '../../workspace/result-branch.ts';
 import { retry } from '../client/retry.ts';

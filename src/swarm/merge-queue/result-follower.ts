@@ -1,7 +1,6 @@
-import { ifCode, SwarmError } from '../../protocol/errors.ts';
+import { ifBadInput, isTransient, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
-import { isTransient } from '../../workspace/infrastructure.ts';
 import { updateLocalResult } from '../../workspace/local-result.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { retry } from '../client/retry.ts';
@@ -69,7 +68,7 @@ export class ResultFollower implements InstancePlugin {
     const mergedCommits = this.#pending.get(run) ?? [];
     this.#pending.delete(run);
     try {
-      const place = await placeOf(run).catch(ifCode('BAD_INPUT'));
+      const place = await placeOf(run).catch(ifBadInput);
       if (place === undefined || signal.aborted) return;
       const policy = { clock, maxPauseMs: MAX_PAUSE_MS, onRetry: onTrouble, signal, when: isTransient };
       const warning = await retry(() => updateLocalResult(place, { mergedCommits, remote, signal }), policy);

@@ -2,7 +2,7 @@
 import { type Executor, isExecutorName } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import type { Environment } from '../../hooks/environment.ts';
-import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { loadReviewer, readOnly } from './agent.ts';
@@ -62,7 +62,7 @@ export async function checkReviewers(tasks: readonly TaskSpec[], workers: readon
     for (const worker of run === undefined && others.length > 0 ? others : workers) {
       await chooseReviewer(worktree, worker).catch((error: unknown) => {
         if (!hasCode(error, 'BAD_INPUT')) throw error;
-        throw new SwarmError('BAD_INPUT', `cannot review task ${id}: ${error.message}`);
+        throw reworded(error, `cannot review task ${id}: ${error.message}`);
       });
     }
   }

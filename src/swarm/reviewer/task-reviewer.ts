@@ -1,8 +1,9 @@
 /** Reviews the work of one attempt: reuses or obtains a verdict, logs it, and limits the rounds. */
 import type { ExecutionResult } from '../../executors/port.ts';
-import { hasCode, messageOf } from '../../protocol/errors.ts';
+import { hasCode } from '../../protocol/errors.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { isGitRefusal } from '../../shell/git-errors.ts';
 import type { AccountHold, CommandFields, TaskFence } from '../../tasks/command.ts';
 import type { Review } from '../../tasks/evidence.ts';
 import { review as reviewSchema } from '../../tasks/evidence-schema.ts';
@@ -131,7 +132,7 @@ export class TaskReviewer implements Reviewer {
       if (exhausted !== undefined) return { error: `the task's budget is exhausted: ${exhausted}` };
       missing = await this.#call({ order, task, spent, error: missing?.error }, diff).catch((error: unknown) => {
         if (signal.aborted || !hasCode(error, 'BAD_INPUT')) throw error;
-        return { error: messageOf(error), isFinal: true };
+        return { error: error.message, isFinal: isGitRefusal(error) };
       });
       if (missing === undefined) return undefined;
       report(`review: no verdict: ${missing.error}\n`);

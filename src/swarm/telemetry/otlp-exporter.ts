@@ -4,9 +4,9 @@ import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import * as z from 'zod/mini';
 import { durationText } from '../../protocol/duration.ts';
-import { messageOf, SwarmError } from '../../protocol/errors.ts';
+import { externalError, messageOf, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { isConnectionError, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
+import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '../../shell/retry.ts';
@@ -127,7 +127,7 @@ export class OtlpExporter {
     try {
       response = await this.#post(body);
     } catch (cause) {
-      const error = new SwarmError('NOT_RUNNING', requestFailureOf(cause));
+      const error = new SwarmError('NOT_RUNNING', requestFailureOf(cause), {}, 'unavailable');
       if (isClosing() || !isConnectionError(cause)) throw error;
       return { kind: 'transient', error };
     }
@@ -136,7 +136,7 @@ export class OtlpExporter {
     if (status >= 200 && status < 300) return { kind: 'done', value: response.body };
     const reason = reasonIn(responseSchema.safeParse(parseJson(response.body)).data?.message);
     const hint = status === 415 ? '; the collector must accept JSON' : '';
-    const error = new SwarmError('BAD_INPUT', `HTTP ${status}${reason}${hint}`);
+    const error = externalError(kindOfStatus(status), `HTTP ${status}${reason}${hint}`);
     if (!RETRYABLE_STATUSES.includes(status)) throw error;
     const requestedMs = retryAfterMs(retryAfter, Date.now());
     if (isClosing()) throw withRequestedWait(error, requestedMs);
@@ -200,7 +200,7 @@ export class OtlpExporter {
 function withRequestedWait(error: SwarmError, requestedMs: Millis = 0): SwarmError {
   if (requestedMs === 0) return error;
   const reason = `a wait of ${durationText(requestedMs)} is required, and nothing is retried at shutdown`;
-  return new SwarmError(error.code, `${error.message} (${reason})`);
+  return reworded(error, `${error.message} (${reason})`);
 }
 
 /** The collector's message as a printable suffix. */

@@ -1,7 +1,8 @@
 import type { ExecutionResult } from '../../executors/port.ts';
-import { ifCode, SwarmError } from '../../protocol/errors.ts';
+import { ifCode } from '../../protocol/errors.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { isGitRefusal } from '../../shell/git-errors.ts';
 import type { AgentResult } from '../../tasks/evidence.ts';
 import { isStop } from '../../tasks/final-message.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
@@ -13,7 +14,6 @@ import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../..
 import { changedPaths, commitTask } from '../../workspace/commit.ts';
 import { endDaemons } from '../../workspace/daemons.ts';
 import { readDiffstat } from '../../workspace/diffstat.ts';
-import { isTransient } from '../../workspace/infrastructure.ts';
 import { regenerateLockFiles } from '../../workspace/lock-files.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { uncommittedWork } from '../../workspace/provenance.ts';
@@ -394,7 +394,7 @@ export class Delivery {
       const update = { head, base: spec.base, confinement, environment, signal };
       return (await merger.patiently(() => catchUpWithHead(worktree, update))).conflicts;
     } catch (error) {
-      if (!(error instanceof SwarmError) || error.code !== 'BAD_INPUT' || isTransient(error)) throw error;
+      if (!isGitRefusal(error)) throw error;
       report(`${error.message}\n`);
       return undefined;
     }

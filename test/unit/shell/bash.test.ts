@@ -70,19 +70,19 @@ describe('a script that cannot run', () => {
     const folder = ownFolder();
     writeFileSync(join(folder, 'file'), '');
     const { end } = await bash('echo on', { cwd: join(folder, cwd) });
-    expect(end).toEqual({ kind: 'could-not-start', reason: expect.stringContaining(join(folder, cwd)) });
+    expect(end).toMatchObject({ kind: 'could-not-start', reason: expect.stringContaining(join(folder, cwd)) });
   });
 
   test('is reported with its reason: an environment larger than the system allows', async () => {
     const environment = { PATH, MUCH: 'x'.repeat(200 * 1024) };
     const { end } = await bash('echo on', { environment });
-    expect(end).toEqual({ kind: 'could-not-start', reason: expect.stringContaining('E2BIG') });
+    expect(end).toMatchObject({ kind: 'could-not-start', reason: expect.stringContaining('E2BIG') });
   });
 
   test('is reported with its reason: no bash in the PATH', async () => {
     const empty = ownFolder();
     const { end } = await bash('echo on', { environment: { PATH: empty } });
-    expect(end).toEqual({
+    expect(end).toMatchObject({
       kind: 'could-not-start',
       reason: `cannot run the script: bash was not found in PATH (${empty}); install bash or add its directory to PATH`,
     });

@@ -72,7 +72,7 @@ test.each([
   const cwd = ownFolder();
   writeFileSync(join(cwd, 'text'), 'true');
   const reason = `Command failed with ${code}: ${program} now\nspawn ${program} ${code}`;
-  expect((await start(program, ['now'], { cwd })).end).toEqual({ kind: 'could-not-start', reason });
+  expect((await start(program, ['now'], { cwd })).end).toEqual({ kind: 'could-not-start', code, reason });
 });
 
 describe.runIf(process.platform === 'linux')('the parent shell', () => {

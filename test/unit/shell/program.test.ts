@@ -83,6 +83,6 @@ describe('a program', () => {
 
   test('that does not exist is named in the error', async () => {
     const { end } = await sh('', { program: '/nowhere/claude' });
-    expect(end).toEqual({ kind: 'could-not-start', reason: expect.stringContaining('/nowhere/claude') });
+    expect(end).toMatchObject({ kind: 'could-not-start', reason: expect.stringContaining('/nowhere/claude') });
   });
 });

@@ -1,8 +1,7 @@
 import { chmodSync, existsSync, renameSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { SwarmError } from '../../../src/protocol/errors.ts';
-import { isTransient } from '../../../src/workspace/infrastructure.ts';
+import { isTransient, SwarmError } from '../../../src/protocol/errors.ts';
 import { gitAt } from '../../../src/workspace/place.ts';
 import { fetchRun, pushTask } from '../../../src/workspace/remote.ts';
 import {
