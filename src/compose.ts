@@ -453,7 +453,7 @@ function hasPeers({ nodes, seeds }: Roster): boolean {
 function repairReports(name: NodeId, report: (error: unknown) => void): Pick<WalOptions, 'onSalvaged' | 'onRepaired'> {
   return {
     onSalvaged: ({ damage, floor, kept }) => {
-      const message = `${damage.message.split('. ')[0]}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
+      const message = `${damage.details.finding ?? damage.message}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
       report(new SwarmError('DATA_DAMAGED', message));
     },
     onRepaired: () => report(new Error(`${name} has recovered its log and is voting again`)),

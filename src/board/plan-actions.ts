@@ -73,7 +73,9 @@ export async function streamPlan({ context, signal }: Actor, request: GoalReques
     send({ type: 'plan', plan: drafted(plan, warnings) });
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    send({ type: 'failed', error: error.message, code: error.code });
+    const { missingClient } = error.details;
+    const failure = { type: 'failed', error: error.message, code: error.code } as const;
+    send(typeof missingClient === 'string' ? { ...failure, missingClient } : failure);
   }
   stream.end();
 }

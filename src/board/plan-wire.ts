@@ -27,7 +27,8 @@ export type PlanRequest =
 export type PlanMessage =
   | { readonly type: 'progress'; readonly text: string }
   | { readonly type: 'plan'; readonly plan: DraftedPlan }
-  | { readonly type: 'failed'; readonly error: string; readonly code: string };
+  /** `missingClient`: the error without its advice for the CLI, if the user must name a client. */
+  | { readonly type: 'failed'; readonly error: string; readonly code: string; readonly missingClient?: string };
 
 interface EditedPlan {
   /** The task file. */

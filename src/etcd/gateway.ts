@@ -257,7 +257,8 @@ export class EtcdGateway {
 
   #refused({ code, error, message }: Refusal): SwarmError {
     const inner = typeof error === 'string' ? { message: error } : error;
-    const reason = (message ?? inner?.message ?? 'no reason given').replace(/^etcdserver: /, '');
+    const response = message ?? inner?.message ?? 'no reason given';
+    const reason = response.replace(/^etcdserver: /, '');
     const who = this.#access.user?.name ?? 'an anonymous client';
     for (const [pattern, refusal, advice] of REFUSALS) {
       if (!pattern.test(reason)) continue;

@@ -1,5 +1,6 @@
 import type { NodeStatus } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
+import { AND_RESTART } from '../protocol/reasons.ts';
 import { absolutePath } from '../shell/program.ts';
 
 /** Variables that a hook gets about its task and the swarm. */
@@ -96,7 +97,7 @@ export function lackingVariable(from: Environment, names: readonly string[]): st
       return `${name} ${why}, so it is not passed to tasks; to allow it, start the swarm with ${MAY_TAKE}=${[...(listed ?? []), name].join(',')}`;
     }
     if (from[name] === undefined) {
-      return `${name} is not set in the environment that started the swarm on this machine; set it and restart the swarm`;
+      return `${name} is not set in the environment that started the swarm on this machine; set it ${AND_RESTART}`;
     }
   }
   return undefined;

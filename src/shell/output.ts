@@ -82,3 +82,8 @@ export class PendingOutput {
 function lastChars(text: string, maxChars: number): string {
   return text.slice(-maxChars).replace(/^[\udc00-\udfff]/, '');
 }
+
+/** True for output whose beginning was discarded. */
+export function isTruncated(output: string): boolean {
+  return /^\[\d+ earlier characters discarded\]\n/.test(output);
+}

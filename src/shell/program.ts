@@ -2,6 +2,7 @@ import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { exitReason } from '../protocol/reasons.ts';
 import { afterAwake } from './awake-timer.ts';
 import { startCheaply, startDirectly } from './direct-start.ts';
 import { OutputTail } from './output.ts';
@@ -227,7 +228,7 @@ export function failureOf(end: ProgramEnd, timeoutMs: Millis): Failure | undefin
   switch (end.kind) {
     case 'exited':
       if (end.exitCode === 0) return undefined;
-      return { outcome: 'failed', exitCode: end.exitCode, reason: `exit code ${end.exitCode}` };
+      return { outcome: 'failed', exitCode: end.exitCode, reason: exitReason(end.exitCode) };
     case 'signalled':
       return { outcome: 'failed', exitCode: undefined, reason: `killed by ${end.signal}` };
     case 'timed-out':

@@ -8,6 +8,7 @@ import { rm, withFile } from '../shell/files.ts';
 import type { SnapshotSource } from './port.ts';
 import { type ReplayedLog, termAt } from './reconcile.ts';
 import { GrowingFile, SnapshotDecoder, type SnapshotReading } from './snapshot-file.ts';
+import { damageError } from './wal-damage.ts';
 import type { OpenWalFile } from './wal-file.ts';
 
 /** A complete snapshot file. */
@@ -49,11 +50,8 @@ export async function findSnapshot(search: SnapshotSearch, log: ReplayedLog): Pr
     throw lost.error;
   }
   if (log.base.index > covered) {
-    throw new SwarmError(
-      'DATA_DAMAGED',
-      `the log in ${folder} starts after entry ${log.base.index}, but no snapshot covers the earlier entries. Restore this directory from a backup, or do not use it in the swarm`,
-      { path: folder },
-    );
+    const finding = `the log in ${folder} starts after entry ${log.base.index}, but no snapshot covers the earlier entries`;
+    throw damageError(finding, { path: folder });
   }
   return whole;
 }

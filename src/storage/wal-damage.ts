@@ -47,13 +47,15 @@ export function isCleanEnd(bytes: Buffer, offset: number): boolean {
   return isZero(bytes, offset, bytes.length);
 }
 
-/** A `DATA_DAMAGED` error for this file and byte offset. `what` must be a single sentence. */
+/** A `DATA_DAMAGED` error for this file and byte offset. */
 export function damaged(path: string, offset: number, what: string): SwarmError {
-  return new SwarmError(
-    'DATA_DAMAGED',
-    `${path} at byte ${offset}: ${what}. Restore this directory from a backup, or do not use it in the swarm`,
-    { path, offset },
-  );
+  return damageError(`${path} at byte ${offset}: ${what}`, { path, offset });
+}
+
+/** `details.finding` is the message without its remedy, which does not apply if peers repair the data. */
+export function damageError(finding: string, place: { readonly path: string; readonly offset?: number }): SwarmError {
+  const remedy = 'Restore this directory from a backup, or do not use it in the swarm';
+  return new SwarmError('DATA_DAMAGED', `${finding}. ${remedy}`, { ...place, finding });
 }
 
 /** The first valid record from `from` on with at least this group number. */

@@ -26,6 +26,8 @@ export interface CheckOptions {
   readonly count?: number;
   /** The task file, relative to `cwd`. Worktrees do not need it, so it does not count as an uncommitted change. */
   readonly taskFile?: string | undefined;
+  /** The subject of the note about uncommitted changes. Default: `Worktrees`. */
+  readonly subject?: string;
 }
 
 export interface CheckedRepository extends Pick<RunPlace, 'repository' | 'root'> {
@@ -48,7 +50,9 @@ export async function checkRepository(cwd: string, options: CheckOptions = {}): 
   // First, because a broken filter also fails `git status`.
   const onFilters = await checkFilters(repository, base);
   const hasCheckout = options.base === undefined && !isGitFolder(repository);
-  const onCheckout = hasCheckout ? await notesOnCheckout(repository, excluding(repository, cwd, options.taskFile)) : [];
+  const onCheckout = hasCheckout
+    ? await notesOnCheckout(repository, excluding(repository, cwd, options.taskFile), options.subject)
+    : [];
   return { ...place, base, notes: [...onCheckout, ...(await notesOn(repository, base)), ...onFilters] };
 }
 
@@ -215,14 +219,18 @@ function excluding(repository: string, cwd: string, file: string | undefined): r
   return isWithin(repository, real) ? ['.', `:(exclude,literal)${relative(repository, real)}`] : [];
 }
 
-async function notesOnCheckout(repository: string, pathspecs: readonly string[]): Promise<readonly string[]> {
+async function notesOnCheckout(
+  repository: string,
+  pathspecs: readonly string[],
+  subject = 'Worktrees',
+): Promise<readonly string[]> {
   const ask = (...args: readonly string[]): Promise<GitAnswer> => runGit(args, { cwd: repository, exitCodes: [128] });
   const changes =
     (await ask('status', '--porcelain', '-z', '--no-renames', '--', ...pathspecs)).stdout.split('\0').length - 1;
   const behind = Number((await ask('rev-list', '--count', 'HEAD..@{upstream}')).stdout);
   return [
     ...(changes > 0
-      ? [`Worktrees do not include uncommitted changes. Files with uncommitted changes in ${repository}: ${changes}`]
+      ? [`${subject} do not include uncommitted changes. Files with uncommitted changes in ${repository}: ${changes}`]
       : []),
     ...(behind > 0
       ? [`This branch is ${behind} commit${behind === 1 ? '' : 's'} behind its upstream. To update it, run: git pull`]

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { withoutExitCode } from '../protocol/reasons.ts';
 import { MERGE_DIRECTORY_PATTERN } from './directory-names.ts';
 
 /** A failed verification. */
@@ -15,17 +16,13 @@ interface Failure {
  * the whole output. Takes linear time.
  */
 export function failsAlike(base: Failure, candidate: Failure): boolean {
-  if (causeOf(base.reason) !== causeOf(candidate.reason)) return false;
+  // Some runners exit with the number of failures.
+  if (withoutExitCode(base.reason) !== withoutExitCode(candidate.reason)) return false;
   const [before, after] = [relevantLines(base.output), relevantLines(candidate.output)];
   const failures = after.filter(reportsFailure);
   if (failures.length > 0) return isSubset(failures, before.filter(reportsFailure));
   if (base.reason !== candidate.reason || before.some(reportsFailure)) return false;
   return (after.length > 0 || before.length === 0) && isSubset(after, before);
-}
-
-/** Some runners exit with the number of failures. */
-function causeOf(reason: string): string {
-  return reason.replace(/exit code \d+/, 'exit code');
 }
 
 /** Repetitions count: a second identical error in a file differs from the first only by its line number. */

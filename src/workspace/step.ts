@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { timeoutReason } from '../protocol/reasons.ts';
 import { withSandboxCause } from '../sandbox/blocked.ts';
 import { runBash } from '../shell/bash.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
@@ -162,8 +163,7 @@ function resultOf({ durationMs, end, output }: ProgramResult, { confinement, tim
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
   const { exitCode, outcome, reason } = failure;
   if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
-  if (outcome === 'timed-out')
-    return { kind: outcome, reason: `timed out after ${durationText(timeoutMs)}`, ...common };
+  if (outcome === 'timed-out') return { kind: outcome, reason: timeoutReason(durationText(timeoutMs)), ...common };
   // As bash defines them.
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };

@@ -5,7 +5,16 @@ import type { DraftedPlan } from '../plan-wire.ts';
 import { visible } from './format.ts';
 import { closeDialog, DialogError, Modal } from './modal.tsx';
 import { PlanEditor, problemsIn } from './plan-editor.tsx';
-import { changeDraft, discardPlan, draftPlan, planActivity, planDraft, planError, startPlan } from './plan-state.ts';
+import {
+  changeDraft,
+  discardPlan,
+  draftPlan,
+  lacksClient,
+  planActivity,
+  planDraft,
+  planError,
+  startPlan,
+} from './plan-state.ts';
 import { PlanSummary } from './plan-summary.tsx';
 import { dialog } from './state.ts';
 
@@ -24,9 +33,6 @@ const OPTIONS = [
   ['model', 'Model'],
 ] as const;
 
-/** The end of the error for a missing client, which names a flag of the CLI. */
-const CLIENT_ADVICE = /specify --executor$/;
-
 function Goal(): JSX.Element {
   const draft = planDraft.value;
   const isBusy = planActivity.value !== undefined;
@@ -34,7 +40,7 @@ function Goal(): JSX.Element {
   const error = planError.value;
   const options = useRef<HTMLDetailsElement>(null);
   useLayoutEffect(() => {
-    if (options.current === null || !CLIENT_ADVICE.test(error ?? '')) return;
+    if (options.current === null || error === undefined || !lacksClient.value) return;
     options.current.open = true;
     document.getElementById('plan-executor')?.focus();
   }, [error]);
@@ -67,7 +73,7 @@ function Goal(): JSX.Element {
           </div>
         ))}
       </details>
-      <Actions error={error?.replace(CLIENT_ADVICE, 'enter one in "Client" under "Options"')}>
+      <Actions error={error}>
         <button type="submit" class="primary" data-key="Ctrl ⏎" aria-disabled={isBusy}>
           Plan
         </button>

@@ -38,6 +38,8 @@ effect(() => {
 /** The request in flight. Only the planner can be cancelled. */
 export const planActivity = signal<{ readonly text: string; cancel?(): void } | undefined>(undefined);
 export const planError = signal<string | undefined>(undefined);
+/** Whether the latest request failed because no client was found. */
+export const lacksClient = signal(false);
 
 export function changeDraft(changed: Partial<Draft>): void {
   planDraft.value = { ...planDraft.value, ...changed };
@@ -58,13 +60,21 @@ export function draftPlan(): Promise<void> {
     const messages = stream<PlanMessage>('/api/plans', aborter.signal, requestOf(planDraft.value));
     for await (const batch of messages) {
       for (const message of batch) {
-        if (message.type === 'failed') throw new RequestError(message.code, message.error);
+        if (message.type === 'failed') throw planningError(message);
         if (message.type === 'plan') return receive(message.plan);
         planActivity.value = { text: message.text, cancel };
       }
     }
     throw new RequestError('UNREACHABLE', 'the board server stopped before the plan was ready');
   });
+}
+
+function planningError({ code, error, missingClient }: Extract<PlanMessage, { type: 'failed' }>): RequestError {
+  lacksClient.value = missingClient !== undefined;
+  return new RequestError(
+    code,
+    lacksClient.value ? `${missingClient}, or enter one in "Client" under "Options"` : error,
+  );
 }
 
 function requestOf({ goal, plan, revision, text, ...draft }: Draft): PlanRequest {
@@ -113,6 +123,7 @@ function budgetOf({ budget }: Draft): { readonly budgetUsd?: number } {
 async function perform(activity: NonNullable<typeof planActivity.value>, send: () => Promise<void>): Promise<void> {
   if (planActivity.value !== undefined) return;
   planActivity.value = activity;
+  lacksClient.value = false;
   planError.value = undefined;
   try {
     await send();

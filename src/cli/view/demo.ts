@@ -1,4 +1,6 @@
 /** The output of `demo`: one line for each step that the log or the supervisor has reported. */
+
+import { isConflictReason } from '../../protocol/reasons.ts';
 import type { DemoEvent, DemoResult } from '../../runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
@@ -164,7 +166,7 @@ export class DemoView {
     const tasks = [...new Map(records.map((task) => [task.id, task])).values()];
     const rejections = this.#phases.take(tasks, this.#tasks).flatMap((event) => {
       if (event.type !== 'rejected') return [];
-      const label = event.reason.startsWith('merge conflict') ? 'conflict' : 'rejected';
+      const label = isConflictReason(event.reason) ? 'conflict' : 'rejected';
       return (event.batch ?? [event.taskId]).map((id) => {
         this.#returned.set(id, label);
         const [, tap, test = tap] = (label === 'rejected' && FAILED_TEST.exec(this.#output.get(id) ?? '')) || [];

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '../../protocol/errors.ts';
+import { AND_RETRY } from '../../protocol/reasons.ts';
 import { checkoutOf, readSettingsText } from './settings-files.ts';
 
 /**
@@ -35,6 +36,6 @@ export async function requireInWorktree(cwd: string, name: string, restriction: 
 export function notInWorktree(cwd: string, name: string): SwarmError {
   return new SwarmError(
     'BAD_INPUT',
-    `${name} in your checkout has restrictions that are missing from the task's worktree; copy it to ${join(cwd, name)} and retry the task. For new runs, either commit it, or add it to both .gitignore and .worktreeinclude`,
+    `${name} in your checkout has restrictions that are missing from the task's worktree; copy it to ${join(cwd, name)} ${AND_RETRY}. For new runs, either commit it, or add it to both .gitignore and .worktreeinclude`,
   );
 }

@@ -6,6 +6,7 @@ import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
 import * as z from 'zod';
 import { ifCode, isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
+import { AND_RETRY } from '../../protocol/reasons.ts';
 import type { Environment } from './client.ts';
 
 /** A list in a settings file; empty when it is missing. */
@@ -65,7 +66,7 @@ export async function filesIn(directory: string, suffix = ''): Promise<readonly 
 /** Reports only the first line of the cause: the rest of a parse error quotes the file, which may contain secrets. */
 function unreadable(path: string, error: unknown): SwarmError {
   const [cause] = messageOf(error).split('\n');
-  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it and retry the task`);
+  return new SwarmError('BAD_INPUT', `cannot read the restrictions in ${path}: ${cause}; fix it ${AND_RETRY}`);
 }
 
 /** `path` without symbolic links, if it exists. */

@@ -1,3 +1,4 @@
+import { AND_RESTART } from '../../protocol/reasons.ts';
 import { RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { afterAwake } from '../../shell/awake-timer.ts';
 import { OutputTail } from '../../shell/output.ts';
@@ -39,7 +40,7 @@ const DEFAULT_MAX_TURNS = 100;
 
 /** Runs tasks with the Messages API: one conversation with tools for each task, saved after each turn. */
 export function createClaudeExecutor(options: ClaudeOptions): Executor {
-  const pauses = new AccountPauses({ login: 'set ANTHROPIC_API_KEY to a valid key and restart the swarm' });
+  const pauses = new AccountPauses({ login: `set ANTHROPIC_API_KEY to a valid key ${AND_RESTART}` });
   return {
     name: 'claude',
     account: 'claude',

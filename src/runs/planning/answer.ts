@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { isTruncated } from '../../shell/output.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
 import { PRIORITIES } from '../../tasks/command.ts';
 
@@ -92,7 +93,7 @@ const TOO_LONG = `the answer has more than ${MAX_ANSWER_CHARS} characters; use f
 /** The tasks in the structured output, or else in the last JSON object of the message that has the key `tasks`. */
 export function readAnswer({ output, structured }: Pick<ExecutionResult, 'output' | 'structured'>): Answer {
   const found = structured === undefined ? findPlan(output) : { value: structured };
-  if (!('value' in found) && /^\[\d+ earlier characters discarded\]\n/.test(output)) return { errors: [TOO_LONG] };
+  if (!('value' in found) && isTruncated(output)) return { errors: [TOO_LONG] };
   if ('error' in found) return { errors: [found.error], said: output };
   if (JSON.stringify(found.value).length > MAX_ANSWER_CHARS) return { errors: [TOO_LONG] };
   const { data, error } = planSchema.safeParse(found.value);

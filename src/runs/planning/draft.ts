@@ -69,7 +69,8 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
   const objective = current ?? (await readObjective(planning, cwd));
-  const { base, notes, repository, root } = await checkRepository(cwd, { taskFile: out, worktrees });
+  const subject = 'The planner and the worktrees';
+  const { base, notes, repository, root } = await checkRepository(cwd, { subject, taskFile: out, worktrees });
   if (into !== undefined) await checkBranchName({ repository }, into);
   const named = current && parseTaskFile(out, current.text).defaults.directory;
   const started = named ?? (repository === realPathOf(cwd) ? undefined : directoryOf(cwd));
@@ -78,8 +79,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
   const client = await chooseClient(planning, current);
   const agent = await choosePlanner(planning, { client, current, directory, repository });
-  if (current === undefined)
-    for (const note of notes) warn(note.replace(/^Worktrees (?=do not)/, 'The planner and the worktrees '));
+  if (current === undefined) for (const note of notes) warn(note);
   const start = current ?? (await newDraft(planning, { ...objective, client, directory }));
   const draft = await withPlanningCheckout({ commit: base, repository, root, signal, warn }, (checkout) =>
     consult(planning, { agent, checkout, directory, start }),

@@ -35,9 +35,8 @@ export function executorOf({ value }: Choice): ExecutorName | undefined {
   return value !== null && isExecutorName(value) ? value : undefined;
 }
 
+/** `details.missingClient` is the message without the option, for a surface that has another name for it. */
 export function noClient({ reason }: Choice): SwarmError {
-  return new SwarmError(
-    'BAD_INPUT',
-    `no coding agent is available: ${reason}; install a client and log in, or specify --executor`,
-  );
+  const missingClient = `no coding agent is available: ${reason}; install a client and log in`;
+  return new SwarmError('BAD_INPUT', `${missingClient}, or specify --executor`, { missingClient });
 }

@@ -4,6 +4,7 @@ import type { Environment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { withoutWorkerSteps } from '../../protocol/reasons.ts';
 import { momentOf } from '../../shell/local-time.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { type ConsultedAgent, consultationOf } from '../../swarm/reviewer/consultation.ts';
@@ -128,7 +129,7 @@ function failureOf(result: ExecutionResult, { agent, timeoutMs }: Conversation<u
     return `the planner did not finish within ${Math.ceil(timeoutMs / 1000)} s; narrow the goal, or plan one part at a time`;
   }
   // The executors' remedies are written for workers.
-  const cause = plain((hold?.reason ?? reason).replace(/ and (?:restart the swarm|retry the task)\b/, ''));
+  const cause = plain(withoutWorkerSteps(hold?.reason ?? reason));
   const until = hold === undefined || code !== 'USAGE_LIMIT' ? 'later' : `after ${momentOf(hold.until)}`;
   const remedy = hold?.code === 'USAGE_LIMIT' ? `; try again ${until}, or use another executor` : '';
   // The output of a client is only its progress.

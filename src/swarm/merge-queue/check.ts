@@ -1,6 +1,7 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
 
 import { present } from '../../protocol/present.ts';
+import { stepReason } from '../../protocol/reasons.ts';
 import type { Failure } from '../../tasks/merge-policy.ts';
 import { hasDirectory } from '../../workspace/directory.ts';
 import type { Worktree } from '../../workspace/place.ts';
@@ -74,7 +75,7 @@ function failureOf(
   if (kind === 'passed') return undefined;
   return {
     code,
-    reason: `"${firstLine(command)}" failed: ${firstLine(reason)}`,
+    reason: stepReason({ command: firstLine(command), cause: firstLine(reason) }),
     output: output.slice(-MAX_FEEDBACK_CHARS),
   };
 }

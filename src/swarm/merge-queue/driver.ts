@@ -4,6 +4,7 @@ import type { Clock } from '../../node/port.ts';
 import { hasCode, ifCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { conflictReason } from '../../protocol/reasons.ts';
 import { type Batch, type Failure, isWaiting, MergePolicy } from '../../tasks/merge-policy.ts';
 import type { Rejection } from '../../tasks/queue-command.ts';
 import { isMergeable } from '../../tasks/queue-record.ts';
@@ -241,5 +242,5 @@ function isCurrent({ parent, stacked }: Build, ahead: Build | undefined, { head,
 
 /** The failure of a commit that conflicts with the head. */
 export function conflictIn(files: readonly string[]): Failure {
-  return { code: 'MERGE_CONFLICT', reason: clip(`merge conflict in ${files.join(', ')}`, MAX_LINE_CHARS), output: '' };
+  return { code: 'MERGE_CONFLICT', reason: clip(conflictReason(files), MAX_LINE_CHARS), output: '' };
 }

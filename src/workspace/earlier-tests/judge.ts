@@ -1,5 +1,6 @@
 /** Decides whether a failure of the earlier tests is caused by the task's changes to them. */
 import { stripVTControlCharacters } from 'node:util';
+import { isStepTimeout } from '../../protocol/reasons.ts';
 import { failsAlike } from '../failure-signature.ts';
 import type { TestResults } from '../test-results/results.ts';
 
@@ -47,13 +48,15 @@ export async function judgeEarlierTests<F extends Failure>(
   if (isWithin(first, own))
     return hasRunTests(first) ? { kind: 'passed' } : { kind: 'unknown', failure: first.failure };
   if (failsOnlyStyle(first) && isComplete(first, { base: await base(), own })) return { kind: 'passed' };
-  return confirm(hasTimedOut(first.failure) ? first : await run('earlier'), own);
+  return confirm(isStepTimeout(first.failure.reason) ? first : await run('earlier'), own);
 }
 
 /** Repeats a run that has a failure which the base lacks. */
 async function runOwn<T extends Trial>(run: (subject: Subject) => Promise<T>, base: () => Promise<Trial>): Promise<T> {
   const own = await run('own');
-  return own.failure === undefined || isWithin(own, await base()) || hasTimedOut(own.failure) ? own : run('own');
+  return own.failure === undefined || isWithin(own, await base()) || isStepTimeout(own.failure.reason)
+    ? own
+    : run('own');
 }
 
 function confirm<F extends Failure>(earlier: Trial<F>, own: Trial): Judgement<F> {
@@ -86,10 +89,6 @@ function passedIn({ tests }: Trial): number {
 
 function hasRunTests(trial: Trial): boolean {
   return passedIn(trial) + (trial.tests?.counts.failed ?? 0) > 0;
-}
-
-function hasTimedOut({ reason }: Failure): boolean {
-  return /failed: timed out after /.test(reason);
 }
 
 /** Printed by the runners that fail if they find no test. Their counts are also zero if a test file does not load. */

@@ -96,8 +96,8 @@ test('without a client, the plan dialog points to its field', async () => {
   const server = await startScriptedServer([card('a')]);
   onTestFinished(server.stop);
   const page = await open(server.url);
-  const { code, message } = noClient({ what: 'client', value: null, reason: 'none is installed' });
-  const body = `${JSON.stringify({ type: 'failed', code, error: message })}\n`;
+  const { code, details, message } = noClient({ what: 'client', value: null, reason: 'none is installed' });
+  const body = `${JSON.stringify({ type: 'failed', code, error: message, ...details })}\n`;
   await page.route('**/api/plans', (route) => route.fulfill({ body }));
   await page.getByRole('button', { name: 'Plan a goal' }).click();
   await page.getByLabel('Goal', { exact: true }).fill('Handle dates');

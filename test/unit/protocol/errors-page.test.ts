@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT } from '../../../src/cli/exit.ts';
-import { RETRY_SAFETY } from '../../../src/protocol/errors.ts';
+import { ERROR_KINDS, RETRY_SAFETY } from '../../../src/protocol/errors.ts';
 import { INSTANCE_EXIT } from '../../../src/swarm/server/exit-codes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -39,4 +39,8 @@ test('marks exactly the codes that are safe to retry as transient', () => {
   const marked = [...read('docs/reference/errors.md').matchAll(/^\| `([A-Z_]+)` \|.*\*Transient/gm)];
   const safe = Object.entries(RETRY_SAFETY).filter(([, safety]) => safety === 'safe');
   expect(sorted(marked.map(([, code]) => code ?? ''))).toEqual(sorted(safe.map(([code]) => code)));
+});
+
+test('every kind of error has a row, and no other', () => {
+  expect(rowsUnder('## Kinds')).toEqual(['kind', ...ERROR_KINDS]);
 });

@@ -1,3 +1,4 @@
+import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { usdOf } from '../../../tasks/usage.ts';
 import { Denials } from '../../denials.ts';
 import { systemPrompt } from '../../prompt.ts';
@@ -33,7 +34,7 @@ export const claudeCode: AgentClient = {
   variable: 'RAFT_MANAGER_CLAUDE',
   variables: CLIENT_VARIABLES,
   configDirVariable: 'CLAUDE_CONFIG_DIR',
-  login: 'run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN and restart the swarm',
+  login: `run "claude" and log in, or set ANTHROPIC_API_KEY or CLAUDE_CODE_OAUTH_TOKEN ${AND_RESTART}`,
   reports: 'cost',
   forks: 'anywhere',
   takesSchema: ({ agent }) => !covers(agent.tools.denied, STRUCTURED_TOOL),

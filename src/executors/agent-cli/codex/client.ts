@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
 import { reportText } from '../../agent-result.ts';
@@ -41,7 +42,7 @@ export const codex: AgentClient = {
   variables:
     /^(CODEX_(HOME|API_KEY|ACCESS_TOKEN|CA_CERTIFICATE)|OPENAI_(API_KEY|BASE_URL|ORGANIZATION|PROJECT)|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   configDirVariable: 'CODEX_HOME',
-  login: 'run "codex login", or set CODEX_API_KEY and restart the swarm',
+  login: `run "codex login", or set CODEX_API_KEY ${AND_RESTART}`,
   reports: 'tokens',
   forks: 'anywhere',
   takesSchema: () => true,

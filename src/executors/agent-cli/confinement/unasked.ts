@@ -1,4 +1,6 @@
 /** Lets a client that has no sandbox run any command in ours. */
+
+import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { hasShell } from '../../denials.ts';
 import type { ClientCall, ClientCommand, ShellRules } from '../client.ts';
 import { grantsOf } from '../grants.ts';
@@ -41,7 +43,7 @@ export async function unaskedShell(
     prefixes: [...prefixes, ...(rules.prefixes ?? [])],
   });
   if (script === undefined) {
-    return allowListBecause('programs in the temporary directory cannot be started; set TMPDIR and restart the swarm');
+    return allowListBecause(`programs in the temporary directory cannot be started; set TMPDIR ${AND_RESTART}`);
   }
   const environment = await select(script);
   return typeof environment === 'string'

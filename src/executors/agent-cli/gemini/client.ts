@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { present } from '../../../protocol/present.ts';
+import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
@@ -40,7 +41,7 @@ export const gemini: AgentClient = {
   variables:
     /^(GEMINI_(API_KEY|MODEL|SANDBOX(_[A-Z_]+)?|CLI_(HOME|SYSTEM_(SETTINGS|DEFAULTS)_PATH|TRUSTED_FOLDERS_PATH))|SANDBOX_FLAGS|SEATBELT_PROFILE|GOOGLE_.*|GCLOUD_PROJECT|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   configDirVariable: 'GEMINI_CLI_HOME',
-  login: 'run "gemini" and log in, or set GEMINI_API_KEY and restart the swarm',
+  login: `run "gemini" and log in, or set GEMINI_API_KEY ${AND_RESTART}`,
   reports: 'tokens',
   validate: (execution) => unsupportedRuleError(execution, 'Gemini CLI'),
   command: async (call) => {

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
 import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
 import { callLine } from '../../call-line.ts';
@@ -35,7 +36,7 @@ export const openCode: AgentClient = {
   variables:
     /^(OPENCODE_(API_KEY|CONFIG|CONFIG_DIR|CONFIG_CONTENT|PERMISSION|PURE|DISABLE_[A-Z_]+|MODELS_[A-Z_]+)|(ANTHROPIC|AZURE|CEREBRAS|COHERE|DEEPSEEK|FIREWORKS|GEMINI|GOOGLE_GENERATIVE_AI|GROQ|MISTRAL|MOONSHOT|OPENAI|OPENROUTER|TOGETHER|XAI|ZHIPU)_API_KEY|AZURE_RESOURCE_NAME|AWS_.*|GOOGLE_(APPLICATION_CREDENTIALS|CLOUD_PROJECT)|VERTEX_LOCATION|https?_proxy|no_proxy|HTTPS?_PROXY|NO_PROXY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|XDG_[A-Z_]+)$/,
   configDirVariable: 'XDG_DATA_HOME',
-  login: 'run "opencode auth login", or set the API key of your provider and restart the swarm',
+  login: `run "opencode auth login", or set the API key of your provider ${AND_RESTART}`,
   reports: 'cost',
   forks: 'in-same-directory',
   validate: (execution) => unsupportedRuleError(execution, 'OpenCode'),

@@ -3,6 +3,7 @@ import { isAbsolute } from 'node:path';
 import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
 import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
+import { AND_RETRY } from '../../../protocol/reasons.ts';
 import { allowsServer, matchesWildcard, restrictsServers } from '../../restrictions.ts';
 import type { ClientCall } from '../client.ts';
 import { ALLOW_LIST, runsUnasked, type ShellSetup, unaskedShell } from '../confinement/unasked.ts';
@@ -189,6 +190,6 @@ function objectIn(source: string, text: string): Readonly<Record<string, unknown
   if (data !== undefined && errors.length === 0) return data;
   throw new SwarmError(
     'BAD_INPUT',
-    `cannot read your OpenCode permissions: ${source} is not a JSON object; fix it and retry the task`,
+    `cannot read your OpenCode permissions: ${source} is not a JSON object; fix it ${AND_RETRY}`,
   );
 }

@@ -80,3 +80,14 @@ test('repeats a write only while it has not taken effect', async () => {
   const findEarlier = async (): Promise<string | undefined> => found.shift();
   expect(await runGh(ghFailing(...failures).gh, ['pr', 'create'], { findEarlier })).toBe('earlier');
 });
+
+test.each([
+  { stderr: 'HTTP 502: Bad Gateway', code: 'BAD_INPUT', kind: 'unavailable' },
+  { stderr: 'error connecting to api.github.com', code: 'BAD_INPUT', kind: 'unavailable' },
+  { stderr: 'HTTP 422: Validation Failed', code: 'BAD_INPUT', kind: 'service' },
+  { stderr: 'HTTP 401: Bad credentials', code: 'BAD_INPUT', kind: 'input' },
+  { stderr: SECONDARY, code: 'LIMIT_EXCEEDED', kind: 'rate-limit' },
+])('a lasting "$stderr" has the kind $kind', async ({ stderr, ...error }) => {
+  const gh = withoutDelays(async () => failed(stderr), []);
+  await expect(runGh(gh, ['repo', 'view'])).rejects.toMatchObject(error);
+});

@@ -1,0 +1,40 @@
+/** The log stores the reason of a failure only as text. Those that must be read again are written and read here alone. */
+
+export function exitReason(exitCode: number): string {
+  return `exit code ${exitCode}`;
+}
+
+/** Makes reasons equal that differ only in the number of their `exitReason`. */
+export function withoutExitCode(reason: string): string {
+  return reason.replace(/exit code \d+/, 'exit code');
+}
+
+export function timeoutReason(duration: string): string {
+  return `timed out after ${duration}`;
+}
+
+/** Why a `setup` or `verify` command failed. */
+export function stepReason({ cause, command }: Record<'cause' | 'command', string>): string {
+  return `"${command}" failed: ${cause}`;
+}
+
+/** True for a `stepReason` whose cause is a `timeoutReason`. */
+export function isStepTimeout(reason: string): boolean {
+  return reason.includes(`failed: ${timeoutReason('')}`);
+}
+
+export function conflictReason(files: readonly string[]): string {
+  return `merge conflict in ${files.join(', ')}`;
+}
+
+export function isConflictReason(reason: string): boolean {
+  return reason.startsWith(conflictReason([]));
+}
+
+/** The last steps of remedies, which apply only to a worker. */
+export const AND_RESTART = 'and restart the swarm';
+export const AND_RETRY = 'and retry the task';
+
+export function withoutWorkerSteps(reason: string): string {
+  return reason.replace(` ${AND_RESTART}`, '').replace(` ${AND_RETRY}`, '');
+}

@@ -1,0 +1,47 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { git, runGit } from '../../../src/shell/git.ts';
+import { ownFolder } from '../../support/shell/playground.ts';
+
+function repository(): string {
+  const cwd = ownFolder();
+  git(['init', '--quiet'], { cwd });
+  return cwd;
+}
+
+/** The arguments with which git runs a script as its own child. */
+const aliasFor = (script: string): string[] => ['-c', `alias.fail=!${script}`, 'fail'];
+
+test.each([
+  { why: 'an unknown commit', args: ['cat-file', '-p', 'missing'], kind: 'git' },
+  { why: "a package manager's lock file", args: ['cat-file', '-p', 'web/yarn.lock'], kind: 'git' },
+  { why: 'a locked index', args: ['read-tree', '--empty'], kind: 'contention' },
+  { why: 'a signal', args: aliasFor('kill -KILL $PPID'), kind: 'killed' },
+  {
+    why: 'a full disk',
+    args: aliasFor('echo No space left on device >&2; exit 1'),
+    kind: 'disk-full',
+    code: 'DISK_FULL',
+  },
+])('$why has the kind $kind', async ({ args, code = 'BAD_INPUT', kind }) => {
+  const cwd = repository();
+  writeFileSync(join(cwd, '.git/index.lock'), '');
+  await expect(runGit(args, { cwd })).rejects.toMatchObject({ code, kind });
+  expect(() => git(args, { cwd })).toThrow(expect.objectContaining({ code: 'BAD_INPUT', kind }));
+});
+
+test.each([
+  { status: 503, kind: 'unavailable' },
+  { status: 403, kind: 'git' },
+])('HTTP $status from a remote has the kind $kind', async ({ kind, status }) => {
+  const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.git`;
+  const run = { cwd: repository(), settings: ['http.proxy='], environment: { LC_ALL: 'C' } };
+  await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code: 'BAD_INPUT', kind });
+});
