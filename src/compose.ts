@@ -1,10 +1,11 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { AgentDefinition } from './agents/definition.ts';
+import type { ExecutorName } from './agents/executor-name.ts';
 import { loadAgentFile } from './agents/load.ts';
 import { accessTo } from './etcd/engine.ts';
 import type { EtcdNode } from './etcd/node.ts';
-import type { Executor, ExecutorName } from './executors/port.ts';
+import type { Executor } from './executors/port.ts';
 import { checkExecutor, createExecutor } from './executors/registry.ts';
 import { stateAround } from './hooks/user-folder.ts';
 import { systemClock } from './node/clock.ts';

@@ -1,4 +1,5 @@
-import type { Execution, Executor, ExecutorName } from '../executors/port.ts';
+import type { ExecutorName } from '../agents/executor-name.ts';
+import type { Execution, Executor } from '../executors/port.ts';
 import { checkExecutor, createExecutor } from '../executors/registry.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';

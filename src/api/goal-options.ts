@@ -1,7 +1,7 @@
 /** Validates the arguments of `planGoal`, and translates them for the service. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { EXECUTOR_NAMES, isExecutorName } from '../executors/port.ts';
+import { EXECUTOR_NAMES, isExecutorName } from '../agents/executor-name.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { GoalRequest } from '../runs/planning/goal-plan.ts';

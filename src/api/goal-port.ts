@@ -1,5 +1,5 @@
 /** The public types of planning. */
-import type { ExecutorName } from '../executors/port.ts';
+import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { GoalPlan, PlanningEvent } from '../runs/planning/goal-plan.ts';
 import type { SandboxSpec } from '../tasks/sandbox.ts';

@@ -1,7 +1,7 @@
 /** Validates the options of runs, and translates them for the service. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../executors/port.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
 import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import * as limits from '../protocol/limits.ts';

@@ -1,5 +1,5 @@
 /** The public types of runs. */
-import type { ExecutorName } from '../executors/port.ts';
+import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { Told } from '../runs/tell.ts';
 import type { RunJson } from '../tasks/run.ts';

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { EXECUTOR_NAMES } from '../executors/port.ts';
+import { EXECUTOR_NAMES } from '../agents/executor-name.ts';
 import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';

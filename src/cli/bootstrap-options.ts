@@ -1,6 +1,6 @@
 /** The flags of `BootstrapOptions`, which `run` and `up` share. */
 import { InvalidArgumentError, Option } from 'commander';
-import type { ExecutorName } from '../executors/port.ts';
+import type { ExecutorName } from '../agents/executor-name.ts';
 import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
 import { compactOption } from './compact-etcd.ts';

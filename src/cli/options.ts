@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/executor-name.ts';
 import { parseEngine } from '../etcd/engine.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../executors/port.ts';
 import { parseDuration } from '../protocol/duration.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { DEFAULT_ATTEMPTS, MAX_ATTEMPTS, MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';

@@ -1,7 +1,8 @@
+import type { EXECUTOR_NAMES, ExecutorName } from '../agents/executor-name.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { AgentClient } from './agent-cli/client.ts';
 import { commandExecutor } from './command.ts';
-import type { EXECUTOR_NAMES, Executor, ExecutorName } from './port.ts';
+import type { Executor } from './port.ts';
 
 /** Imported on demand, because loading an SDK would slow down every command. */
 const FACTORIES: Readonly<Record<(typeof EXECUTOR_NAMES)[number], () => Promise<Executor>>> = {

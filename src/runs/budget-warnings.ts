@@ -1,5 +1,5 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
-import type { ExecutorName } from '../executors/port.ts';
+import type { ExecutorName } from '../agents/executor-name.ts';
 import { createExecutor } from '../executors/registry.ts';
 import type { RunJson } from '../tasks/run.ts';
 

@@ -1,8 +1,8 @@
 /** Turns a model's request for a run into a plan. The model chooses the work; the user chooses who does it. */
 import { existsSync, statSync } from 'node:fs';
 import { extname, resolve, sep } from 'node:path';
+import type { ExecutorName } from '../agents/executor-name.ts';
 import { DEFAULT_AGENT } from '../agents/places.ts';
-import type { ExecutorName } from '../executors/port.ts';
 import { configuresAgent } from '../executors/variables.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';

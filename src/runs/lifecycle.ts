@@ -14,7 +14,7 @@ import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import { saveRunCosts } from '../swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, removeRun, runFolderOf, saveRunOrder } from '../swarm/data-dir/run-folder.ts';
-import { refreshSchemaCopy } from '../swarm/task-file/schema-comment.ts';
+import { refreshSchemaCopy } from '../swarm/data-dir/schema-comment.ts';
 import type { RunFence } from '../tasks/command.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { spendingOf } from '../tasks/spending.ts';

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { EXECUTOR_NAMES } from '../../executors/port.ts';
+import { EXECUTOR_NAMES } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { parseExecutor, parseTime, retriesOption, withPlace } from '../options.ts';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ExecutorName } from '../../executors/port.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import { hasCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';

@@ -1,9 +1,10 @@
 import type { Writable } from 'node:stream';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import type { Usage } from '../../tasks/usage.ts';
 import type { Denials } from '../denials.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';
-import type { Execution, ExecutorName, JsonSchema } from '../port.ts';
+import type { Execution, JsonSchema } from '../port.ts';
 
 /** Environment variables of this process or of a client. */
 export type Environment = Readonly<Record<string, string | undefined>>;

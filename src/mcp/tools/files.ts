@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { newId } from '../../swarm/client/task-requests.ts';
+import { newId } from '../../shell/random-id.ts';
 import { asData } from '../../tasks/text.ts';
 import { LEASE_MS } from '../session.ts';
 import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';

@@ -1,6 +1,7 @@
 /** Turns a goal into the text of a task file, or revises one. Nothing stays on disk, and no swarm is started. */
+
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { PLAN_AGENT } from '../../agents/places.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';

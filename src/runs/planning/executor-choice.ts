@@ -1,5 +1,5 @@
 /** Chooses the executor of a plan when the user names none. */
-import { type ExecutorName, isExecutorName } from '../../executors/port.ts';
+import { type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { type BootstrapOptions, workforceFrom } from '../../swarm/cluster/bootstrap.ts';
 import type { TaskFile } from '../../swarm/task-file/task-file.ts';

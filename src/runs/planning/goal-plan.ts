@@ -1,6 +1,6 @@
 /** The request for a plan, and the task file that results from it. */
 import type { Readable } from 'node:stream';
-import type { ExecutorName } from '../../executors/port.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { SandboxMode } from '../../tasks/sandbox.ts';
 import type { Usage } from '../../tasks/usage.ts';

@@ -1,15 +1,10 @@
 /** Requests about tasks that all surfaces share. */
-import { randomBytes } from 'node:crypto';
 import { SwarmError } from '../../protocol/errors.ts';
+import { newId } from '../../shell/random-id.ts';
 import type { ResultValues, TaskCommand, TaskSpec } from '../../tasks/command.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import type { Swarm } from '../port.ts';
-
-/** A random id for a task or a reservation: `task-3f9a01c2`. */
-export function newId(prefix: 'task' | 'r'): string {
-  return `${prefix}-${randomBytes(4).toString('hex')}`;
-}
 
 /**
  * Builds a task for a `submit` command, with a random id unless it has one. `parseCommand` validates it and fills in the

@@ -1,5 +1,5 @@
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../executors/port.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import type { TaskDefaults } from '../task-file/fields.ts';

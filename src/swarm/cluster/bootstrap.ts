@@ -1,9 +1,9 @@
 /** Plans a new swarm from the user's options and agent files. */
 import { resolve } from 'node:path';
 import type { AgentDefinition } from '../../agents/definition.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import { DEFAULT_AGENT } from '../../agents/places.ts';
 import { engineIn } from '../../etcd/engine.ts';
-import type { ExecutorName } from '../../executors/port.ts';
 import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';

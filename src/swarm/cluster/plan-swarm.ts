@@ -1,6 +1,6 @@
 import { type AgentDefinition, electionTraits } from '../../agents/definition.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import { DEFAULT_AGENT } from '../../agents/places.ts';
-import type { ExecutorName } from '../../executors/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LEASE_MS, MAX_LOCAL_INSTANCES, MIN_LEASE_MS } from '../../protocol/limits.ts';
 import type { Standing } from '../../protocol/state.ts';

@@ -1,5 +1,7 @@
 /** Chooses the agent, executor and model of a review, and checks before a run starts that they are available. */
-import { type Executor, isExecutorName } from '../../executors/port.ts';
+
+import { isExecutorName } from '../../agents/executor-name.ts';
+import type { Executor } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';

@@ -1,6 +1,7 @@
 /** The keys that choose how work is judged besides `verify`: waivers, the test report, and the reviewer. */
+
+import { EXECUTOR_NAMES, isExecutorName } from '../../agents/executor-name.ts';
 import type { YamlEntries, YamlValue } from '../../agents/yaml.ts';
-import { EXECUTOR_NAMES, isExecutorName } from '../../executors/port.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { ReviewSpec } from '../../tasks/evidence.ts';

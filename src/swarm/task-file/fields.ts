@@ -1,5 +1,5 @@
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import type { YamlEntries, YamlEntry, YamlValue } from '../../agents/yaml.ts';
-import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../executors/port.ts';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { parseDuration } from '../../protocol/duration.ts';
 import { SwarmError } from '../../protocol/errors.ts';

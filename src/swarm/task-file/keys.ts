@@ -3,7 +3,7 @@
  *
  * The parser does not import this file, so instances and the MCP server do not load the descriptions.
  */
-import { EXECUTOR_NAMES } from '../../executors/port.ts';
+import { EXECUTOR_NAMES } from '../../agents/executor-name.ts';
 import * as limits from '../../protocol/limits.ts';
 import { PRIORITIES } from '../../tasks/command.ts';
 import { SANDBOX_MODES } from '../../tasks/sandbox.ts';

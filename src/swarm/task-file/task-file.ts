@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
 import { type Place, placesIn } from '../../agents/diagnostic.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
 import { withoutCrLineEnds } from '../../agents/line-ends.ts';
 import { readYaml } from '../../agents/yaml.ts';
 import { explain } from '../../agents/yaml-causes.ts';
-import type { Executor, ExecutorName } from '../../executors/port.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
@@ -135,7 +135,10 @@ export function checkCapabilities(
  *
  * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
  */
-export function checkWork({ origin }: TaskFile, executor: Pick<Executor, 'name' | 'refuse'>): void {
+export function checkWork(
+  { origin }: TaskFile,
+  executor: { readonly name: string; refuse(task: TaskSpec): string | undefined },
+): void {
   const problems = origin.tasks.flatMap(({ spec, at }) => {
     const message = executor.refuse(spec);
     if (message === undefined) return [];

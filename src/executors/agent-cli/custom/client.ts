@@ -1,7 +1,7 @@
+import type { ExecutorName } from '../../../agents/executor-name.ts';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { OutputTail } from '../../../shell/output.ts';
 import { isStop, readFinalMessage } from '../../../tasks/final-message.ts';
-import type { ExecutorName } from '../../port.ts';
 import {
   type AgentClient,
   type ClientCall,

@@ -4,8 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { importToFile } from '../../../../src/integrations/import/import-work.ts';
 import { markdownSource } from '../../../../src/integrations/import/sources.ts';
+import { refreshSchemaCopy, withSchemaComment } from '../../../../src/swarm/data-dir/schema-comment.ts';
 import { schemaText } from '../../../../src/swarm/task-file/json-schema.ts';
-import { refreshSchemaCopy, withSchemaComment } from '../../../../src/swarm/task-file/schema-comment.ts';
 import { TestRepository, write } from '../../../support/workspace/repository.ts';
 
 const PLAN = 'tasks: [{ id: a, run: b }]\n';

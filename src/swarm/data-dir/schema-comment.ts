@@ -3,11 +3,11 @@ import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
-import { realPathOf } from '../data-dir/discovery.ts';
-import { writeWhole } from '../data-dir/files.ts';
-import { foldersAround } from '../data-dir/layout.ts';
-import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
-import { SCHEMA_NAME, schemaText } from './json-schema.ts';
+import { SCHEMA_NAME, schemaText } from '../task-file/json-schema.ts';
+import { realPathOf } from './discovery.ts';
+import { writeWhole } from './files.ts';
+import { foldersAround } from './layout.ts';
+import { type ProjectFolder, prepareStateFolder } from './state-folder.ts';
 
 /** Both forms that yaml-language-server reads. */
 const COMMENT = /^#[ \t]+(?:yaml-language-server[ \t]*:.*?\$schema=|\$schema:[ \t]*)(\S+).*$/m;
