@@ -20,7 +20,7 @@ import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
-import { named } from '../../swarm/server/exit-codes.ts';
+import { asDiskFull } from '../../swarm/server/exit-codes.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { type PlaceOptions, parseTime } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
@@ -76,7 +76,7 @@ function hasSupervisor(folder: SwarmFolder): boolean {
 }
 
 function reportFailure(cause: unknown): void {
-  const error = named(cause);
+  const error = asDiskFull(cause);
   if (error instanceof SwarmError) notifyParent({ type: 'failed', code: error.code, message: error.message });
 }
 
