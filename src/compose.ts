@@ -1,5 +1,4 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { hostname } from 'node:os';
 import type { AgentDefinition } from './agents/definition.ts';
 import type { ExecutorName } from './agents/executor-name.ts';
 import { loadAgentFile } from './agents/load.ts';
@@ -46,6 +45,8 @@ import {
 } from './swarm/data-dir/roster.ts';
 import { loadState } from './swarm/data-dir/stored-state.ts';
 import { TranscriptFolder } from './swarm/data-dir/transcript-folder.ts';
+import { QueueKeeper } from './swarm/merge-queue/keeper.ts';
+import { ResultFollower } from './swarm/merge-queue/result-follower.ts';
 import { Callers, isNeeded } from './swarm/server/demand.ts';
 import { Instance } from './swarm/server/instance.ts';
 import type { PluginFactory } from './swarm/server/instance-plugin.ts';
@@ -53,12 +54,13 @@ import { reportStatus, Service } from './swarm/server/service.ts';
 import { NodeMetrics } from './swarm/telemetry/node-metrics.ts';
 import type { TaskTracer, TracerOptions } from './swarm/telemetry/task-tracer.ts';
 import { createAttemptRunner } from './swarm/worker/attempt.ts';
-import type { AttemptOptions } from './swarm/worker/attempt-options.ts';
-import { agentsOf } from './swarm/worker/instance-agents.ts';
-import { mergeSettingsOf, resultFollowerOf } from './swarm/worker/queue-workspace.ts';
+import { AttemptHistory } from './swarm/worker/attempt-history.ts';
+import type { AttemptOptions, InstanceServices } from './swarm/worker/attempt-options.ts';
+import { agentsOf, attemptSettings, workerSettings } from './swarm/worker/instance-agents.ts';
+import { mergeSettingsOf, resultPlaceOf } from './swarm/worker/queue-workspace.ts';
+import { Worker, type WorkerOptions } from './swarm/worker/worker.ts';
 import { LATEST_LEVEL } from './tasks/level.ts';
 import { type ApplyResult, TaskMachine } from './tasks/machine.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from './tasks/task.ts';
 import type { ClientConnection, ClientHandlers } from './transport/client-connection.ts';
 import type { Transport } from './transport/port.ts';
 import { openTransportServer } from './transport/server.ts';
@@ -126,10 +128,11 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   // The worker with its hooks and executor, the coordinator, and the plugins.
   const blobs = new BlobStore(folder.blobs(name));
   const tracer = await openTracer({ clusterId, instance: memberId, agent: definition.name, version }, options);
+  const history = { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble };
   const attempts: AttemptOptions = {
     ...attemptSettings(roster, folder),
     tracer,
-    history: { folder: new TranscriptFolder(stateAround(folder.root)), onTrouble },
+    openTranscript: (attempt) => new AttemptHistory(history, attempt),
     instanceId: memberId,
     life,
     executor,
@@ -138,24 +141,20 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
     status: () => instance.status(),
   };
   const metrics = new NodeMetrics();
+  const worker = { capacity: 1, ...options, ...state.worker, ...workerSettings(definition, executor) };
   const instance = new Instance({
-    capacity: 1,
     ...options,
-    ...state.worker,
     ...instanceSettings(roster),
     id: memberId,
     name,
-    life,
     machine,
     addresses,
     blobStore: blobs,
-    runAttempt: createAttemptRunner(attempts),
-    merging: mergeSettingsOf(attempts),
+    createWorker: (services) => createWorker({ ...worker, ...attempts, ...services }),
     registry: registryIn(folder, name, life),
-    ...workerSettings(definition, executor),
     plugins: [
       ...siblingPlugins(roster),
-      resultFollowerOf(attempts),
+      (host) => new ResultFollower({ ...host, placeOf: (run) => resultPlaceOf(attempts, run) }),
       metrics.plugin,
       ...(tracer === undefined ? [] : [tracer.plugin]),
       security.plugin,
@@ -202,6 +201,15 @@ export async function startInstance(options: ComposeOptions): Promise<RunningIns
   });
   const isStillNeeded = (): boolean => isNeeded(demandOn({ callers, instance, machine }), isOwn);
   return { url: server.url, instance, entered: entry.entered, isNeeded: isStillNeeded, stop };
+}
+
+/** The worker of an instance, with the runner of its attempts and the holder of its merge queues. */
+function createWorker(options: AttemptOptions & InstanceServices & Omit<WorkerOptions, 'runAttempt'>): Worker {
+  return new Worker({
+    ...options,
+    runAttempt: createAttemptRunner(options),
+    createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker }),
+  });
 }
 
 interface ServerParts extends Awaited<ReturnType<typeof openState>> {
@@ -435,17 +443,6 @@ async function openExecutor(name: ExecutorName, given: Executor | undefined): Pr
   return executor;
 }
 
-function workerSettings({ capabilities, name }: AgentDefinition, executor: Executor) {
-  const acceptsPrompts = executor.refuse({ id: name, prompt: 'anything' }) === undefined;
-  return {
-    agent: name,
-    capabilities: [...capabilities, ...(acceptsPrompts ? [PROMPT_WORK] : []), WORKTREE_WORK],
-    // Each machine has a login of its own.
-    account: executor.account === undefined ? undefined : `${executor.account}@${hostname()}`,
-    steering: executor.steering,
-  };
-}
-
 /** A single voter has no other member that could send it a damaged part of the log again. */
 function hasPeers({ nodes, seeds }: Roster): boolean {
   return seeds !== undefined || nodes.filter(({ voter }) => voter).length > 1;
@@ -459,13 +456,6 @@ function repairReports(name: NodeId, report: (error: unknown) => void): Pick<Wal
     },
     onRepaired: () => report(new Error(`${name} has recovered its log and is voting again`)),
   };
-}
-
-/** Settings that all attempts of the swarm share. */
-function attemptSettings(roster: Roster, { root }: SwarmFolder) {
-  const { maxTurns, model, name, verifyJobs, workspace, worktrees } = roster;
-  const place = { swarmRoot: root, workspace, worktrees };
-  return { ...place, swarmName: name, model, maxTurns, verifyJobs, environment: process.env };
 }
 
 function raftSettings(roster: Roster, { rank, standing }: RosterNode) {

@@ -7,6 +7,7 @@ import { type AssignedWorktree, workOnClaim } from '../runs/claim.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { afterAwake } from '../shell/awake-timer.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
+import type { AttemptOutcome } from '../swarm/worker/outcome.ts';
 import type { FailCommand, ResultValues, TaskFence } from '../tasks/command.ts';
 import type { PlanContext } from '../tasks/planned.ts';
 import type { TaskJson } from '../tasks/task.ts';
@@ -73,17 +74,8 @@ export type WorkResult =
 /** Executes one attempt at a task. If it throws, the attempt fails and the task is retried if attempts remain. */
 export type Work = (assignment: Assignment) => WorkResult | Promise<WorkResult>;
 
-/** How the work of an attempt ended. `abandoned`: there is nothing to record. */
-export type WorkEnd =
-  | { readonly kind: 'completed'; readonly output: string; readonly usage: Usage | undefined }
-  | {
-      readonly kind: 'failed';
-      readonly reason: string;
-      readonly next: FailCommand['next'];
-      readonly output: string;
-      readonly usage: Usage | undefined;
-    }
-  | { readonly kind: 'abandoned' };
+/** A function cannot hand its task back. */
+type WorkEnd = Exclude<AttemptOutcome, { readonly kind: 'handed-back' }>;
 
 export interface Bounds {
   /** Aborted with a `SwarmError` as its reason. */
@@ -110,7 +102,7 @@ export async function runWork(
     const end = settle(work, { ...assignment, signal: stop });
     const result = await Promise.race([end, abandonAfterGrace(stop, ended.signal)]);
     if (!stop.aborted) return result;
-    return signal.aborted ? { kind: 'abandoned' } : endOf({ failed: messageOf(stop.reason) });
+    return signal.aborted ? { kind: 'lost' } : endOf({ failed: messageOf(stop.reason) });
   } finally {
     cancelTimeout?.();
     ended.abort();
@@ -129,17 +121,17 @@ function endOf(result: WorkResult): WorkEnd {
   if (typeof result === 'string') return endOf({ output: result });
   const { usage } = result;
   const output = clip(result.output ?? '', MAX_OUTPUT_CHARS);
-  if (!('failed' in result)) return { kind: 'completed', output, usage };
+  if (!('failed' in result)) return { kind: 'completed', output, ...present({ usage }) };
   const { failed, next = 'retry' } = result;
-  return { kind: 'failed', reason: clip(failed, MAX_LINE_CHARS), next, output, usage };
+  return { kind: 'failed', reason: clip(failed, MAX_LINE_CHARS), next, output, ...present({ usage }) };
 }
 
 /** The end of a work function in the terms of an executor. */
 export function resultOf(end: WorkEnd): Omit<ExecutionResult, 'durationMs'> {
   const defaults = { exitCode: undefined, reason: undefined, output: '' };
-  if (end.kind === 'abandoned') return { ...defaults, outcome: 'cancelled' };
-  const { kind: outcome, usage, ...rest } = end;
-  return { ...defaults, outcome, ...rest, ...present({ usage }) };
+  if (end.kind === 'lost') return { ...defaults, outcome: 'cancelled' };
+  const { kind: outcome, ...rest } = end;
+  return { ...defaults, outcome, ...rest };
 }
 
 /** Resolves `ABORT_GRACE_MS` after `stop`, unless the work ends before. */
@@ -152,7 +144,7 @@ async function abandonAfterGrace(stop: AbortSignal, ended: AbortSignal): Promise
     if (stop.aborted) wait();
     else stop.addEventListener('abort', wait, { signal: ended });
   });
-  return { kind: 'abandoned' };
+  return { kind: 'lost' };
 }
 
 function timeoutError(timeoutMs: Millis): SwarmError {
@@ -183,7 +175,9 @@ export async function workOn(worker: Worker, claimed: ClaimedWork): Promise<Work
   try {
     if (task?.worktree != null) {
       const inWorktree = { claim: { taskId: task.id, fence: claim.fence }, spec: task.worktree, task };
-      return await workOnClaim({ ...context, signal: lost }, inWorktree, roundsOf(worker, claimed));
+      const end = await workOnClaim({ ...context, signal: lost }, inWorktree, roundsOf(worker, claimed));
+      if (end.kind === 'completed') return { outcome: 'completed', output: end.output ?? '' };
+      return { outcome: 'failed', reason: end.reason, state: end.state };
     }
     const end = await runWork(work, assignmentOf(claim, worker), { signal: lost, timeoutMs: claim.task.timeoutMs });
     return await record(worker, claim, end, lost);
@@ -206,18 +200,14 @@ function roundsOf(worker: Worker, { claim, work }: ClaimedWork): Parameters<type
 }
 
 async function record(worker: Worker, claim: ClaimedTask, end: WorkEnd, lost: AbortSignal): Promise<WorkOutcome> {
-  switch (end.kind) {
-    case 'completed':
-      await worker.complete(claim, { output: end.output, ...present({ usage: end.usage }) });
-      return { outcome: 'completed', output: end.output };
-    case 'failed': {
-      const { next, output, reason, usage } = end;
-      const state = await worker.fail(claim, reason, { next, output, ...present({ usage }) });
-      return { outcome: 'failed', reason, state };
-    }
-    case 'abandoned':
-      throw lost.reason;
+  if (end.kind === 'lost') throw lost.reason;
+  const ending = { output: end.output ?? '', ...present({ usage: end.usage }) };
+  if (end.kind === 'failed') {
+    const { next, reason } = end;
+    return { outcome: 'failed', reason, state: await worker.fail(claim, reason, { next, ...ending }) };
   }
+  await worker.complete(claim, ending);
+  return { outcome: 'completed', output: ending.output };
 }
 
 function assignmentOf(claim: ClaimedTask, worker: Worker): Omit<Assignment, 'signal'> {

@@ -1,8 +1,8 @@
 /** Confines the planner of a strict plan. */
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { TaskFile } from '../../swarm/task-file/task-file.ts';
-import { taskPolicy } from '../../swarm/worker/attempt-sandbox.ts';
 import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
+import { taskPolicy } from '../../swarm/worker/task-confinement.ts';
 import { type Confinement, requireConfinement } from '../../workspace/confinement.ts';
 import type { RunContext } from '../context.ts';
 

@@ -8,7 +8,7 @@ import type { Worktree } from '../../workspace/place.ts';
 import { guardSharedState } from '../../workspace/shared-state/guard.ts';
 import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
 import { runVerify } from '../../workspace/verify.ts';
-import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from '../worker/worktree-feedback.ts';
+import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
 import type { CheckOutcome } from './port.ts';
 
 export interface CheckOptions extends Pick<Step, 'confinement'> {

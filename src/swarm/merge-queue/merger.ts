@@ -11,10 +11,10 @@ import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { fetchCommits, followTasks, readResultTip } from '../../workspace/result-branch.ts';
 import { retry } from '../client/retry.ts';
-import type { Measure } from '../telemetry/task-tracer.ts';
 import { backOffMs, delayOf } from './back-off.ts';
 import { driveQueue } from './driver.ts';
 import { withQueue } from './hold.ts';
+import type { Measure } from './measure.ts';
 import type { MergeWorkspace, QueueLog } from './port.ts';
 
 export type Submission = Omit<CommandFields['enqueue'], keyof TaskFence>;

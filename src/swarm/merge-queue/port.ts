@@ -1,11 +1,11 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
+import type { Millis } from '../../protocol/ids.ts';
 import type { ResultValues, TaskCommand } from '../../tasks/command.ts';
 import type { Batch, Failure } from '../../tasks/merge-policy.ts';
 import type { Rewrite } from '../../tasks/queue-command.ts';
 import type { CheckedTask, QueueView } from '../../tasks/queue-view.ts';
 import type { TestResults } from '../../workspace/test-results/results.ts';
-import type { ExecuteOptions } from '../port.ts';
 
 export interface QueueReading {
   /** Undefined if the queue does not exist. */
@@ -14,12 +14,19 @@ export interface QueueReading {
   changed(signal: AbortSignal): Promise<void>;
 }
 
+/** Executes a command exactly once. `timeoutMs` is for all tries together. @throws SwarmError */
+export interface CommandLog {
+  execute<C extends TaskCommand>(
+    command: C,
+    options?: { readonly timeoutMs?: Millis },
+  ): Promise<ResultValues[C['kind']]>;
+}
+
 /** One queue in the log. */
-export interface QueueLog {
+export interface QueueLog extends CommandLog {
   readonly name: string;
   /** May lag behind the log, but includes the effect of every command that `execute` has returned. */
   read(): Promise<QueueReading>;
-  execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]>;
 }
 
 /** `output`: the end of the output of `verify`. `tests`: absent if it is not a known test runner. */

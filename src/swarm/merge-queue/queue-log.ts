@@ -3,13 +3,17 @@ import { pause, systemClock } from '../../node/clock.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
-import type { Swarm } from '../port.ts';
-import type { QueueLog, QueueReading } from './port.ts';
+import type { QueueView } from '../../tasks/queue-view.ts';
+import type { CommandLog, QueueLog, QueueReading } from './port.ts';
 
 const POLL_INTERVAL_MS: Millis = 100;
 
+interface QueueClient extends CommandLog {
+  query(query: { readonly kind: 'queue'; readonly name: string }): Promise<QueueView | null>;
+}
+
 /** Polls the queue. */
-export function remoteQueueLog(swarm: Pick<Swarm, 'execute' | 'query'>, name: string): QueueLog {
+export function remoteQueueLog(swarm: QueueClient, name: string): QueueLog {
   return {
     name,
     execute: (command, options) => swarm.execute(command, options),
@@ -30,11 +34,11 @@ export function concernsQueues(events: readonly TaskEvent[]): boolean {
 /** The queues in the state machine of an instance. All readers share one view until the next change. */
 export class LocalQueues {
   readonly #machine: Pick<TaskMachine, 'viewOfQueue'>;
-  readonly #session: Pick<QueueLog, 'execute'>;
+  readonly #session: CommandLog;
   #readings = new Map<string, QueueReading>();
   readonly #waiting = new Set<() => void>();
 
-  constructor(machine: Pick<TaskMachine, 'viewOfQueue'>, session: Pick<QueueLog, 'execute'>) {
+  constructor(machine: Pick<TaskMachine, 'viewOfQueue'>, session: CommandLog) {
     this.#machine = machine;
     this.#session = session;
   }

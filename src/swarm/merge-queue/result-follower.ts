@@ -1,12 +1,16 @@
+import type { Clock } from '../../node/port.ts';
 import { ifBadInput, isTransient, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
+import type { TaskMachine } from '../../tasks/machine.ts';
 import { updateLocalResult } from '../../workspace/local-result.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { retry } from '../client/retry.ts';
-import type { InstancePlugin, PluginHost } from '../server/instance-plugin.ts';
 
-interface FollowerOptions extends Pick<PluginHost, 'clock' | 'machine' | 'onTrouble'> {
+interface FollowerOptions {
+  readonly clock: Clock;
+  readonly machine: Pick<TaskMachine, 'tasks'>;
+  onTrouble(error: unknown): void;
   /** @throws SwarmError BAD_INPUT if the instance does not work in a repository. */
   placeOf(run: string): Promise<RunPlace>;
 }
@@ -18,7 +22,7 @@ const MAX_PAUSE_MS: Millis = 30_000;
  * Keeps this clone's result branches up to date with the tasks that other clones merge, including those from before the
  * instance started. The result of a run is left to its host, which lands the user's edits of that branch.
  */
-export class ResultFollower implements InstancePlugin {
+export class ResultFollower {
   readonly #options: FollowerOptions;
   readonly #stopping = new AbortController();
   /** By result: the merged commits that the next update checks. */

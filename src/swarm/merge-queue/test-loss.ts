@@ -7,7 +7,7 @@ import type { Failure } from '../../tasks/merge-policy.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip, listText } from '../../tasks/text.ts';
 import type { TestResults } from '../../workspace/test-results/results.ts';
-import { MAX_FEEDBACK_CHARS } from '../worker/worktree-feedback.ts';
+import { MAX_FEEDBACK_CHARS } from './output.ts';
 import type { VerifyRun } from './port.ts';
 import { asGoPackages, failingTests, pair, shapeOf, titleOf } from './test-names.ts';
 

@@ -12,8 +12,8 @@ import { clip } from '../../tasks/text.ts';
 import { exhaustion, type Usage } from '../../tasks/usage.ts';
 import { diffId, isRestackOf } from '../../workspace/review-diff.ts';
 import { retry, tolerate } from '../client/retry.ts';
-import type { QueueLog } from '../merge-queue/port.ts';
-import type { Measure } from '../telemetry/task-tracer.ts';
+import type { Measure } from '../merge-queue/measure.ts';
+import type { CommandLog } from '../merge-queue/port.ts';
 import { budgetOf, type CallSetting, callReviewer, newCallId, type ReviewCall } from './call.ts';
 import type { ConsultedAgent } from './consultation.ts';
 import { changesMessage, verdictLine, verdictText } from './messages.ts';
@@ -39,7 +39,7 @@ export class ReviewerOnHold extends Error {
 
 export interface TaskReviewerOptions extends Omit<CallSetting, 'fence'> {
   readonly claim: TaskFence;
-  readonly log: Pick<QueueLog, 'execute'>;
+  readonly log: CommandLog;
   readonly measure: Measure;
   /** What a usage limit or a missing login does. `release` throws `ReviewerOnHold`. */
   readonly onHold: 'escalate' | 'release';

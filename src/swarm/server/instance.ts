@@ -18,10 +18,9 @@ import { CommandSession } from '../client/session.ts';
 import type { Blobs } from '../data-dir/blob-store.ts';
 import type { AddressBook, InstanceRegistry } from '../data-dir/endpoints.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
-import type { MergeSettings } from '../merge-queue/keeper.ts';
-import type { AttemptRunner } from '../worker/attempt.ts';
-import { openAttempt } from '../worker/attempt-context.ts';
-import { Worker } from '../worker/worker.ts';
+import type { InstanceServices } from '../worker/attempt-options.ts';
+import { createSwarmTools } from '../worker/swarm-tools.ts';
+import type { Worker } from '../worker/worker.ts';
 import { Auditor, type AuditorOptions, collectHashes, orderQuarantine } from './auditor.ts';
 import { BlobExchange, type BlobPeer } from './blob-exchange.ts';
 import { Coordinator } from './coordinator.ts';
@@ -30,21 +29,6 @@ import { explained, Watchers } from './service.ts';
 
 export interface InstanceOptions extends ClientSurroundings {
   readonly id: NodeId;
-  readonly agent: string;
-  readonly capabilities: readonly string[];
-  /**
-   * Tasks that may be assigned to it at the same time; 0: none, it claims tasks by itself and holds them while it runs.
-   */
-  readonly capacity: number;
-  readonly life: string;
-  /** Names the account that its executor works with. */
-  readonly account?: string | undefined;
-  /** Its executor passes users' messages to the model during a turn. */
-  readonly steering?: true | undefined;
-  /** The key of the run whose tasks it takes. Default: it takes the tasks without a run. */
-  readonly runKey?: string | undefined;
-  /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
-  readonly staleFence?: number | undefined;
   readonly leaseMs: Millis;
   /** Time between two comparisons of the members while this one leads; 0: never. */
   readonly verifyEveryMs: Millis;
@@ -52,9 +36,7 @@ export interface InstanceOptions extends ClientSurroundings {
   readonly version: string;
   readonly folder: SwarmFolder;
   readonly machine: TaskMachine;
-  readonly runAttempt: AttemptRunner;
-  /** Absent: it never holds a merge queue. */
-  readonly merging?: MergeSettings;
+  createWorker(services: InstanceServices): Worker;
   /** Name of the instance in its folder; the member id may differ. */
   readonly name: NodeId;
   readonly addresses: Pick<AddressBook, keyof AddressBook>;
@@ -133,8 +115,9 @@ export class Instance {
     this.#auditor = new Auditor(this.#auditing(configuration));
     this.#blobs = new BlobExchange({ id, store, connect, configuration });
     const node = (): ReplicatedLog<ApplyResult> => this.#required();
-    const context = { ...options, instanceId: id, session: this.#session, blobs: this.#blobs, node };
-    this.#worker = new Worker({ ...context, openAttempt: (task) => openAttempt(context, task) });
+    const services = { session: this.#session, blobs: this.#blobs, clock: this.#clock, onTrouble: options.onTrouble };
+    const tools = { ...options, ...services, instanceId: id, node };
+    this.#worker = options.createWorker({ ...services, toolsFor: (task) => createSwarmTools(tools, task) });
     this.#plugins = (options.plugins ?? []).map((create) => create(this.#host()));
   }
 

@@ -3,27 +3,11 @@ import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { TaskEvent } from '../../tasks/change.ts';
 import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord, toJson } from '../../tasks/task.ts';
 import { tokensOf, type Usage, usdOf } from '../../tasks/usage.ts';
+import type { Measure, PartEnd } from '../merge-queue/measure.ts';
 import type { PluginFactory } from '../server/instance-plugin.ts';
+import type { AttemptTrace } from '../worker/port.ts';
 import { type Attributes, isSampled, otlpSettings, type Span } from './otlp.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
-
-/** What is known of a part when it has ended. */
-interface PartEnd {
-  /** Why it has failed; undefined: it has not. */
-  readonly error?: string | undefined;
-  /** Of a model. */
-  readonly usage?: Usage | undefined;
-}
-
-/** Does `work`, which is one part of an attempt such as `verify`, and reports how long it took. */
-export type Measure = <T>(part: string, work: () => Promise<T>, describe: (result: T) => PartEnd) => Promise<T>;
-
-export interface AttemptTrace {
-  /** For the environment of what is started: W3C Trace Context. */
-  readonly traceparent: string;
-  /** Undefined if sampling leaves the task out. */
-  readonly measure: Measure | undefined;
-}
 
 export interface TracerOptions {
   readonly clusterId: string;

@@ -1,19 +1,19 @@
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
 import { lastParagraph, unclosedStop } from '../../tasks/final-message.ts';
 import { asData, withoutMiddle } from '../../tasks/text.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
-import type { AttemptInbox } from './comments.ts';
+import type { LocalLease } from './local-lease.ts';
+import { joinedMessage } from './worktree-feedback.ts';
 
 /** Room for the line that reports omitted output. */
 const MAX_NOTICE_CHARS = 64;
 
 interface RoundInputs {
-  readonly inbox: AttemptInbox;
+  readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
   /** Whether the executor may take messages from the inbox during a call. */
   isSteerable(): boolean;
-  /** Another reason to call the agent again. */
-  otherFollowUp(): string | undefined;
 }
 
 /**
@@ -36,11 +36,6 @@ export class AgentRounds {
     this.#inputs = inputs;
   }
 
-  /** User comments that the agent has not received yet. The caller must deliver them. */
-  takeComments(): string | undefined {
-    return this.#inputs.inbox.take() ?? this.#inputs.otherFollowUp();
-  }
-
   /**
    * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
    * the total usage of all calls.
@@ -48,7 +43,7 @@ export class AgentRounds {
   async run(message?: string): Promise<ExecutionResult> {
     let result = await this.#round(message);
     while (result.outcome === 'completed') {
-      const comments = this.takeComments();
+      const comments = await this.#inputs.lease.takeComments();
       if (comments === undefined) break;
       result = await this.#round(comments);
     }
@@ -60,7 +55,7 @@ export class AgentRounds {
     const first = await this.#call(message);
     if (first.outcome !== 'completed' || first.doubt === undefined) return first;
     // A comment may be the answer.
-    const comments = this.takeComments();
+    const comments = await this.#inputs.lease.takeComments();
     if (comments !== undefined) return this.#round(comments);
     const second = await this.#call(resultRequest(first.output));
     return second.outcome === 'completed' ? combined(first, second) : second;
@@ -70,15 +65,14 @@ export class AgentRounds {
     const { budget, followUp: answer } = this.#execution;
     const isFirst = !this.#hasRun;
     this.#hasRun = true;
-    const { inbox, isSteerable } = this.#inputs;
+    const { inbox } = this.#inputs.lease;
     const waiting = inbox.take();
     const parts = isFirst ? [answer, waiting, message] : [message ?? answer, waiting];
-    const followUp = parts.filter((part) => part !== undefined).join('\n\n');
     const before = this.#usage;
     const end = await this.#executor.execute({
       ...this.#execution,
-      ...(followUp === '' ? {} : { followUp }),
-      ...(isSteerable() && { inbox }),
+      ...present({ followUp: joinedMessage(...parts) }),
+      ...(this.#inputs.isSteerable() && { inbox }),
       notes: inbox.notes(),
       budget: { ...budget, spent: addUsage(budget.spent, before ?? NO_USAGE) },
       checkpoint: this.#checkpoint(before ?? NO_USAGE),
@@ -105,7 +99,7 @@ export class AgentRounds {
         offset ??= saved.turn > this.#turn ? 0 : this.#turn;
         this.#turn = saved.turn + offset;
         await checkpoint.save({ ...saved, turn: this.#turn, usage: addUsage(saved.usage, before) });
-        this.#inputs.inbox.confirm();
+        this.#inputs.lease.inbox.confirm();
       },
     };
   }

@@ -8,24 +8,17 @@ import type { TaskRecord } from '../../tasks/task.ts';
 import type { UntimedEntry } from '../data-dir/transcript-file.ts';
 import { historyName, type TranscriptFolder } from '../data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../data-dir/transcript-writer.ts';
+import type { RecordedAttempt } from './attempt-options.ts';
+import type { Transcript } from './port.ts';
 
-export interface HistoryOptions {
+interface HistoryOptions {
   readonly folder: TranscriptFolder;
   /** Receives failures to read or write the history. They do not affect the attempt. */
   onTrouble(error: unknown): void;
 }
 
-interface RecordedAttempt {
-  readonly record: TaskRecord;
-  readonly fence: number;
-  /** The value of `SWARM_ID`, which for a task of a run is the run's key. */
-  readonly key: string;
-  readonly agent: string;
-  readonly executor: string;
-}
-
 /** Records one attempt on this machine: its transcript, and its conversation for follow-up tasks. */
-export class AttemptHistory implements TaskHistory {
+export class AttemptHistory implements TaskHistory, Transcript {
   readonly #options: HistoryOptions;
   readonly #record: TaskRecord;
   readonly #name: string;

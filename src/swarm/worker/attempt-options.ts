@@ -1,42 +1,46 @@
 /** The settings that all attempts of an instance share. */
 import type { AgentDefinition } from '../../agents/definition.ts';
-import type { Executor } from '../../executors/port.ts';
-import type { NodeStatus } from '../../node/port.ts';
+import type { Executor, SwarmTools } from '../../executors/port.ts';
+import type { Clock, NodeStatus } from '../../node/port.ts';
+import type { TaskFence } from '../../tasks/command.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
-import type { TaskTracer } from '../telemetry/task-tracer.ts';
-import type { HistoryOptions } from './attempt-history.ts';
+import type { TaskRecord } from '../../tasks/task.ts';
+import type { HookPolicy } from './hook-policy.ts';
+import type { AttemptHost, AttemptTrace, Transcript } from './port.ts';
+import type { TaskCheckpointOptions } from './task-checkpoint.ts';
 
-/** Whether the agent's hooks may run on this machine, decided once per process. */
-export type HookPolicy =
-  | { readonly kind: 'allowed' }
-  | { readonly kind: 'denied'; readonly reason: string; readonly required: boolean };
-
-export interface AttemptOptions {
+export interface AttemptOptions
+  extends Pick<AttemptHost, 'environment' | 'model' | 'swarmRoot' | 'verifyJobs' | 'workspace' | 'worktrees'> {
   readonly instanceId: string;
   readonly swarmName: string;
-  readonly swarmRoot: string;
   readonly life: string;
   readonly definition: AgentDefinition;
   readonly executor: Executor;
-  /** Model of tasks that name none. */
-  readonly model?: string | undefined;
   readonly maxTurns?: number | undefined;
   readonly hooks: HookPolicy;
   /** Replaces the agent for tasks in worktrees. */
   readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
-  /** Working folder of tasks and hooks, except of tasks in worktrees. */
-  readonly workspace: string;
-  /** Folder for worktrees. Default: beside the repository. */
-  readonly worktrees?: string | undefined;
-  /** Runs of `verify` at a time on this machine. Default: 1. */
-  readonly verifyJobs?: number | undefined;
-  /** Environment of this process. Tasks and hooks get a few variables of it. */
-  readonly environment: Readonly<Record<string, string | undefined>>;
   status(): NodeStatus;
   /** Absent: no transcripts are written. */
-  readonly history?: HistoryOptions;
+  openTranscript?(attempt: RecordedAttempt): Transcript;
   /** Absent: no traces are sent. */
-  readonly tracer?: Pick<TaskTracer, 'attemptOf'> | undefined;
-  /** Holds the budget of all tasks together, and what people tell the agent while it works. */
-  readonly machine: Pick<TaskMachine, 'level' | 'runs' | 'settings' | 'tasks'>;
+  readonly tracer?: { attemptOf(record: TaskRecord, fence: number): AttemptTrace } | undefined;
+  readonly machine: TaskMachine;
+}
+
+/** What an instance provides to its worker. */
+export interface InstanceServices extends Omit<TaskCheckpointOptions, 'machine'> {
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+  /** The swarm operations that the executor of a task may use. */
+  toolsFor(task: TaskFence): SwarmTools;
+}
+
+export interface RecordedAttempt {
+  readonly record: TaskRecord;
+  readonly fence: number;
+  /** The value of `SWARM_ID`, which for a task of a run is the run's key. */
+  readonly key: string;
+  readonly agent: string;
+  readonly executor: string;
 }

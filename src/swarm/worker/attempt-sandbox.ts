@@ -1,35 +1,15 @@
-/** The sandbox policy of a task. */
-import { join } from 'node:path';
+/** The sandbox of a worker's executor. */
 import { confinesUnderAuto } from '../../executors/port.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { policyProblem } from '../../sandbox/confine.ts';
-import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
+import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { removeTemporary } from '../../sandbox/temporary.ts';
 import { makeTemporaryFolder, socketRoot } from '../../shell/files.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { isPrompt } from '../../tasks/task.ts';
-import { locateProject } from '../data-dir/layout.ts';
 import type { AttemptOptions } from './attempt-options.ts';
-import { decideUnasked, type HostSpec, sandboxModeOf, taskHosts } from './sandbox-trust.ts';
-
-interface TaskPolicyRequest extends Omit<PolicyRequest, 'hosts' | 'stateDirs'> {
-  readonly spec: HostSpec;
-  /** A directory in the user's checkout. */
-  readonly workspace: string;
-  /** The directory of the swarm, or the state directory. */
-  readonly swarmRoot: string;
-}
-
-/**
- * The policy for a task's commands in `root`.
- *
- * @throws SwarmError DATA_DAMAGED if the trust store cannot be read.
- */
-export function taskPolicy({ spec, swarmRoot, workspace, ...request }: TaskPolicyRequest): SandboxPolicy {
-  // The project may have a state directory besides the one that `--dir` names.
-  const stateDirs = [swarmRoot, locateProject(undefined, {}, workspace).state, join(request.root, '.raft-manager')];
-  return sandboxPolicy({ ...request, stateDirs, hosts: taskHosts(spec, workspace, request.environment).hosts });
-}
+import { decideUnasked, sandboxModeOf } from './sandbox-trust.ts';
+import { taskPolicy } from './task-confinement.ts';
 
 export interface AttemptSandbox {
   readonly policy: SandboxPolicy;

@@ -20,8 +20,8 @@ import { gitIn, type Worktree } from '../../workspace/place.ts';
 import { changeRecord, readRecord, type WorktreeRecord } from '../../workspace/record.ts';
 import { withGitWrapper, withoutGitWrapper } from '../../workspace/wrapper-path.ts';
 import { checkClean } from '../merge-queue/clean-check.ts';
-import type { DeliveryOptions } from './delivery-options.ts';
-import { outputTail } from './worktree-feedback.ts';
+import { outputTail } from '../merge-queue/output.ts';
+import type { Attempt } from './open-attempt.ts';
 
 export type EarlierTestsCheck =
   /** `finding`: one line, if the work must be held. `output`: the end of the output of the failing run. */
@@ -29,11 +29,9 @@ export type EarlierTestsCheck =
   /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
   | { readonly failure: Failure };
 
-type Options = Pick<
-  DeliveryOptions,
-  'confinement' | 'environment' | 'report' | 'signal' | 'spec' | 'verifyJobs' | 'worktree'
-> & {
-  readonly merger: Pick<DeliveryOptions['merger'], 'patiently'>;
+type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'signal' | 'spec' | 'worktree'> & {
+  readonly host: Pick<Attempt['host'], 'verifyJobs'>;
+  readonly merger: Pick<Attempt['merger'], 'patiently'>;
 };
 
 type Stored = NonNullable<WorktreeRecord['earlierTests']>;
@@ -114,12 +112,12 @@ async function runChecks(
   checkout: Worktree,
   check: Record<'commit' | 'verify', string>,
 ): Promise<Trial<Failure>> {
-  const { confinement, report: onOutput, signal, spec, verifyJobs: jobs } = options;
+  const { confinement, host, report: onOutput, signal, spec } = options;
   const { directory, setup, testReport: report } = spec;
   // The wrapper of the task's worktree would apply what its agent has configured.
   const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
   const step = { confinement, environment, onOutput, signal, ...present({ directory, report }) };
-  const outcome = await checkClean(checkout, { ...step, ...check, jobs, setup });
+  const outcome = await checkClean(checkout, { ...step, ...check, jobs: host.verifyJobs, setup });
   return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
 }
 

@@ -6,15 +6,21 @@ import type { Failure } from '../../tasks/merge-policy.ts';
 import type { RequestedWork } from '../../tasks/queue-command.ts';
 import { clip } from '../../tasks/text.ts';
 import type { Usage } from '../../tasks/usage.ts';
+import type { WorktreeResult } from '../../tasks/worktree.ts';
 import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
-import type { DeliveryOptions } from './delivery-options.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';
 import { forgetLostTests, lostTestsOf } from './lost-tests.ts';
+import type { Attempt } from './open-attempt.ts';
+import { parked } from './outcome.ts';
+import type { Verdict } from './policy.ts';
+import { rejectionText } from './worktree-feedback.ts';
 
 export interface GateOrder {
   readonly start: string;
   readonly commit: string;
+  /** Describes the commit in a verdict. */
+  readonly work: WorktreeResult;
   /** The commit that a user has approved, if `commit` is that one or its squashed form. */
   readonly approved: string | undefined;
   /** Why content of the commit is held back. */
@@ -32,20 +38,12 @@ export interface Pass {
   readonly request: Pick<RequestedWork, 'obsoleteTests' | 'reviewed' | 'tests'>;
 }
 
-export type GateVerdict =
-  | Pass
-  /** A user must decide. */
-  | { readonly kind: 'hold'; readonly checks: Checks; readonly reason: string }
-  /** The reviewer has requested changes. */
-  | { readonly kind: 'changes'; readonly reason: string; readonly message: string }
-  /** The commit fails `setup` or `verify`, so its earlier tests cannot judge it. */
-  | { readonly kind: 'failed'; readonly failure: Failure };
-
 interface Findings {
   readonly holds: readonly Hold[];
   readonly earlierTests?: NonNullable<Checks['earlierTests']>;
   /** Output of the commands behind the holds. */
   readonly details: string;
+  /** The commit fails `setup` or `verify`, so its earlier tests cannot judge it. */
   readonly failure?: Failure;
 }
 
@@ -55,19 +53,25 @@ interface Findings {
  *
  * @throws the reason of the signal; the errors of `Reviewer.review`.
  */
-export async function passGate(options: DeliveryOptions, order: GateOrder): Promise<GateVerdict> {
-  const { reviewer, spec, task, worktree } = options;
+export async function passGate(attempt: Attempt, order: GateOrder): Promise<Pass | Verdict> {
+  const { reviewer, spec, task, worktree } = attempt;
   const { approved, commit, held, output, result, start, usage } = order;
-  const isRequested = (await options.isRequested?.(commit)) === true;
-  const accepted = acceptedKinds(task.approvals, approved);
-  const { details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(options, order);
-  if (failure !== undefined && held === undefined) return { kind: 'failed', failure };
+  const isRequested = (await attempt.isRequested?.(commit)) === true;
+  const accepted = acceptedKinds(task.evidence?.approvals ?? [], approved);
+  const { details, earlierTests, failure, holds } = isRequested ? NO_FINDINGS : await find(attempt, order);
+  // With `checks`, approving this commit accepts only the holds in it.
+  const work = { ...order.work, checks: {} };
+  if (failure !== undefined && held === undefined) {
+    const message = rejectionText({ ...failure, hasOtherWork: false, ignored: [] });
+    return { kind: 'retry', about: 'check', code: failure.code, reason: failure.reason, message, work };
+  }
   const checksWith = (all: readonly Hold[]): Checks =>
     present({ holds: all.length === 0 ? undefined : all.slice(0, MAX_EVIDENCE_ITEMS), earlierTests });
-  const hold = async (...added: readonly Hold[]): Promise<GateVerdict> => {
+  const hold = async (...added: readonly Hold[]): Promise<Verdict> => {
     await forgetLostTests(worktree);
     const pending = [...added, ...holds.filter(({ kind }) => !accepted.has(kind))];
-    return { kind: 'hold', checks: checksWith([...added, ...holds]), reason: holdReason(pending, order) };
+    const checks = checksWith([...added, ...holds]);
+    return parked({ code: 'NEEDS_APPROVAL', reason: holdReason(pending, order), work: { ...work, checks } });
   };
   const pass = (reviewed: string | undefined): Pass => {
     const kinds = new Set([...accepted, ...holds.map(({ kind }) => kind)]);
@@ -81,19 +85,20 @@ export async function passGate(options: DeliveryOptions, order: GateOrder): Prom
   }
   const outcome = await reviewer.review({ start, commit, holds, details: details || undefined, output, result, usage });
   if (outcome.kind === 'approved') return pass(outcome.review.diff);
-  return outcome.kind === 'changes' ? outcome : hold(holdOf('review', outcome.reason));
+  if (outcome.kind === 'escalated') return hold(holdOf('review', outcome.reason));
+  return { ...outcome, kind: 'retry', about: 'held', code: 'NEEDS_APPROVAL', work };
 }
 
 const NO_FINDINGS: Findings = { holds: [], details: '' };
 
 /** Kinds with a single finding come first, so that truncating the list drops no kind. */
-async function find(options: DeliveryOptions, { commit, start }: GateOrder): Promise<Findings> {
-  const { spec, worktree } = options;
+async function find(attempt: Attempt, { commit, start }: GateOrder): Promise<Findings> {
+  const { spec, worktree } = attempt;
   const lost = await lostTestsOf(worktree, commit);
   const weakened = (await findWeakenedChecks(worktree, { commit, spec })).filter(
     ({ about }) => (about === 'tests' ? spec.testChanges : spec.checkChanges) !== 'allow',
   );
-  const checked = await checkEarlierTests(options, { start, commit });
+  const checked = await checkEarlierTests(attempt, { start, commit });
   const earlier = checked !== undefined && 'evidence' in checked ? checked : undefined;
   return {
     holds: [

@@ -4,24 +4,11 @@ import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { HELD_BACK } from '../../tasks/decision.ts';
 import { protectedListOf } from '../../tasks/task-list.ts';
 import { clip, firstItems } from '../../tasks/text.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
-import type { TaskWorktree } from '../../workspace/worktree.ts';
-import type { DeliveryOptions } from './delivery-options.ts';
-
-/** See `DeliveryOptions`. */
-interface Options {
-  readonly task: Pick<DeliveryOptions['task'], 'approvedCommit' | 'prompt' | 'source'>;
-  readonly spec: WorktreeSpec;
-  readonly worktree: TaskWorktree;
-  readonly signal: AbortSignal;
-  isRequested?(commit: string): Promise<boolean>;
-  report(text: string): void;
-  note(text: string): Promise<void>;
-}
+import type { Attempt } from './open-attempt.ts';
 
 interface Screening {
   /** The commit to deliver. Its history may have been squashed. */
@@ -46,24 +33,24 @@ const REMEDIES: Readonly<Partial<Record<Finding['rule'], string>>> = {
 };
 
 /** Decides whether `commit`, the tip of the task's branch, may be pushed and submitted. */
-export async function holdBack(options: Options, work: Record<'commit' | 'start', string>): Promise<Screening> {
-  const { note, report, signal, spec, task, worktree } = options;
+export async function holdBack(attempt: Attempt, work: Record<'commit' | 'start', string>): Promise<Screening> {
+  const { lease, report, signal, spec, task, worktree } = attempt;
   const { base, maxFileBytes, remote } = spec;
   const { approvedCommit } = task;
   const taskList = protectedListOf(task);
   const screened = await screenCommit(worktree, { ...work, approvedCommit, base, maxFileBytes, signal, taskList });
   const { commit, findings, removed } = screened;
   if (removed.length > 0) report(`squashed earlier commits of the task, which contained ${summary(removed)}\n`);
-  if (findings.length === 0 || (await options.isRequested?.(commit))) return { commit };
+  if (findings.length === 0 || (await attempt.isRequested?.(commit))) return { commit };
   const reason = `${HELD_BACK}${summary(findings)}`;
   const subjects = findings.map(({ path = '', rule }) => `${rule} ${path}`);
-  if (task.prompt !== undefined && (await isFirstWarning(options, subjects))) {
-    const onTold = () => recordWarning(options, subjects);
+  if (task.prompt !== undefined && (await isFirstWarning(attempt, subjects))) {
+    const onTold = () => recordWarning(attempt, subjects);
     return { commit, warning: { reason, message: agentText(findings), onTold } };
   }
   const where = remote === undefined ? [] : [`It was not pushed, and exists only on ${hostname()}.`];
   const text = [`Approving commit ${commit.slice(0, 12)} lands this content.`, ...where, ...findingLines(findings)];
-  await note(clip(text.join('\n'), MAX_NOTE_CHARS));
+  await lease.note(clip(text.join('\n'), MAX_NOTE_CHARS));
   return { commit, reason };
 }
 
@@ -71,25 +58,25 @@ export async function holdBack(options: Options, work: Record<'commit' | 'start'
  * Why the approved commit cannot be delivered: it was held back on another machine. Returned once on each machine, so
  * that a retry can start again if that machine is gone.
  */
-export async function missingApproval(options: Options): Promise<string | undefined> {
-  const { spec, task, worktree } = options;
+export async function missingApproval(attempt: Attempt): Promise<string | undefined> {
+  const { spec, task, worktree } = attempt;
   const { approvedCommit: commit } = task;
   if (commit === undefined || spec.remote === undefined || (await commitOf(worktree.place, commit))) return undefined;
   const subjects = [`missing ${commit}`];
-  if (!(await isFirstWarning(options, subjects))) return undefined;
-  await recordWarning(options, subjects);
+  if (!(await isFirstWarning(attempt, subjects))) return undefined;
+  await recordWarning(attempt, subjects);
   const push = `git push --force ${spec.remote} ${worktree.branch}`;
   return `the approved commit ${commit.slice(0, 12)} was not pushed and is not on ${hostname()}. Run "${push}" on the machine that has it, then retry; otherwise a retry starts the task again`;
 }
 
 /** False if one of `subjects` was the subject of an earlier warning. */
-async function isFirstWarning({ worktree }: Options, subjects: readonly string[]): Promise<boolean> {
+async function isFirstWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<boolean> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   const earlier = new Set(warnings.flat());
   return warnings.length < MAX_WARNINGS && !subjects.some((subject) => earlier.has(subject));
 }
 
-async function recordWarning({ worktree }: Options, subjects: readonly string[]): Promise<void> {
+async function recordWarning({ worktree }: Attempt, subjects: readonly string[]): Promise<void> {
   const warnings = (await readRecord(worktree.record))?.warnings ?? [];
   await changeRecord(worktree.record, { warnings: [...warnings, [...new Set(subjects)]] });
 }

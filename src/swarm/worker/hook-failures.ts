@@ -1,6 +1,6 @@
 /** Decides when a rejection by a git hook is one that the agent cannot fix. */
 import { missingProgramIn } from '../../workspace/hook-programs.ts';
-import { firstLine } from './worktree-feedback.ts';
+import { firstLine } from '../merge-queue/output.ts';
 
 /** The rejections of one attempt. */
 export class HookFailures {

@@ -7,7 +7,11 @@ import { trustFolder } from '../../hooks/user-folder.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { locateProject } from '../data-dir/layout.ts';
-import type { HookPolicy } from './attempt-options.ts';
+
+/** Whether the agent's hooks may run on this machine, decided once per process. */
+export type HookPolicy =
+  | { readonly kind: 'allowed' }
+  | { readonly kind: 'denied'; readonly reason: string; readonly required: boolean };
 
 /** The trust store of this machine, which knows the agent files of this package and of earlier releases. */
 export function openTrustStore(): TrustStore {

@@ -1,6 +1,10 @@
+import { hostname } from 'node:os';
 import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
+import type { Executor } from '../../executors/port.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task.ts';
+import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { decideHooks } from './hook-policy.ts';
@@ -25,4 +29,23 @@ export async function agentsOf(
   const own = await withHooks(definition);
   if (member.agentFile !== DEFAULT_AGENT || member.isAgentChosen || isAgentChosen) return own;
   return { ...own, worktreeAgent: await withHooks(await loadAgentFile(WORKTREE_AGENT)) };
+}
+
+/** What the worker of an instance registers with. */
+export function workerSettings({ capabilities, name }: AgentDefinition, executor: Executor) {
+  const acceptsPrompts = executor.refuse({ id: name, prompt: 'anything' }) === undefined;
+  return {
+    agent: name,
+    capabilities: [...capabilities, ...(acceptsPrompts ? [PROMPT_WORK] : []), WORKTREE_WORK],
+    // Each machine has a login of its own.
+    account: executor.account === undefined ? undefined : `${executor.account}@${hostname()}`,
+    steering: executor.steering,
+  };
+}
+
+/** Settings that all attempts of the swarm share. */
+export function attemptSettings(roster: Roster, { root }: SwarmFolder) {
+  const { maxTurns, model, name, verifyJobs, workspace, worktrees } = roster;
+  const place = { swarmRoot: root, workspace, worktrees };
+  return { ...place, swarmName: name, model, maxTurns, verifyJobs, environment: process.env };
 }

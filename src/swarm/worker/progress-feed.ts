@@ -6,18 +6,18 @@ import type { TaskFence } from '../../tasks/command.ts';
 import { USAGE_LEVEL } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import { tolerate } from '../client/retry.ts';
-import type { CommandSession } from '../client/session.ts';
+import type { CommandLog } from '../merge-queue/port.ts';
 
-export interface ProgressFeedOptions {
+interface ProgressFeedOptions {
   readonly machine: Pick<TaskMachine, 'level'>;
-  readonly session: Pick<CommandSession, 'execute'>;
+  readonly session: CommandLog;
   /** Minimum time between two progress commands. Default 1 s. */
   readonly intervalMs?: Millis;
   /** Default: that of the process. */
   readonly clock?: Clock | undefined;
 }
 
-export interface WorkEnd {
+interface WorkEnd {
   /** Aborted: the rest of the output is dropped. */
   readonly signal: AbortSignal;
   /** Output that the task's record will contain. */

@@ -3,42 +3,33 @@
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../tasks/text.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { beginAgain, type Conflict, openConflicts } from '../../workspace/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
 import { mergeEncryptedFiles } from '../../workspace/filtered-conflicts.ts';
-import { isLockFile } from '../../workspace/lock-files.ts';
+import { isLockFile } from '../../workspace/lock-tools.ts';
 import { commitOf, gitIn } from '../../workspace/place.ts';
 import { revertCommit } from '../../workspace/revert.ts';
 import { ownStart } from '../../workspace/task-start.ts';
-import type { TaskWorktree } from '../../workspace/worktree.ts';
+import type { Attempt } from './open-attempt.ts';
 import { prepareForUpdate } from './worktree-archive.ts';
-
-interface RevertOptions {
-  readonly spec: WorktreeSpec;
-  readonly task: { readonly prompt: string | undefined };
-  readonly worktree: TaskWorktree;
-  readonly signal: AbortSignal;
-  report(text: string): void;
-}
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */
 type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
 
 export class RevertRounds {
   readonly #commit: string;
-  readonly #options: RevertOptions;
+  readonly #attempt: Attempt;
   /** The files after the latest revert that had no conflicts. */
   #tree: string | undefined;
 
-  constructor(commit: string, options: RevertOptions) {
+  constructor(commit: string, attempt: Attempt) {
     this.#commit = commit;
-    this.#options = options;
+    this.#attempt = attempt;
   }
 
   /** Takes the place of a round without feedback. Work that an agent or the user has left in the worktree is kept. */
   async start(): Promise<Round> {
-    const { report, signal, spec, task, worktree } = this.#options;
+    const { report, signal, spec, task, worktree } = this.#attempt;
     const startedAt = performance.now();
     const done = (output: string): ExecutionResult => {
       return {
@@ -75,12 +66,12 @@ export class RevertRounds {
 
   /** Whether `commit` has exactly the files that git produced. The user asked for those, including the removal of tests. */
   async isUnedited(commit: string): Promise<boolean> {
-    const { signal, worktree } = this.#options;
+    const { signal, worktree } = this.#attempt;
     return (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`], { signal })).stdout.trim() === this.#tree;
   }
 
   async #hasWork(): Promise<boolean> {
-    const { signal, worktree } = this.#options;
+    const { signal, worktree } = this.#attempt;
     const status = await gitIn(worktree, ['status', '--porcelain', '--untracked-files=no'], { signal });
     const tip = await commitOf(worktree.place, `refs/heads/${worktree.branch}`);
     return status.stdout !== '' || (tip !== undefined && (await ownStart(worktree, tip)) !== tip);

@@ -6,12 +6,8 @@ import { grantableCommands } from '../../tasks/denial.ts';
 import { isStop } from '../../tasks/final-message.ts';
 import { clip, shortened } from '../../tasks/text.ts';
 import { visibleCommand } from '../../tasks/visible-command.ts';
-
-export interface Stop {
-  readonly code: 'BLOCKED' | 'QUESTION' | 'PERMISSION_DENIED';
-  /** One line. */
-  readonly reason: string;
-}
+import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from './outcome.ts';
+import type { TaskLease } from './port.ts';
 
 type Reported = Pick<ExecutionResult, 'denied' | 'deniedTools' | 'result' | 'ungrantable'>;
 
@@ -22,7 +18,7 @@ const MAX_COMMAND_CHARS = 200;
  * Why the task must wait for a user; undefined if the agent has neither stopped nor been denied anything. Call it only
  * for an agent that has stopped or changed nothing.
  */
-export function stopOf(reported: Reported, taskId: string): Stop | undefined {
+export function stopOf(reported: Reported, taskId: string): CheckFailure | undefined {
   const { denied = [], result, ungrantable = [] } = reported;
   const command = denied.at(-1);
   if (command === undefined) {
@@ -42,7 +38,7 @@ export function stopOf(reported: Reported, taskId: string): Stop | undefined {
 }
 
 /** Unlike a command, a tool cannot be granted. */
-function toolDenial(reported: Reported): Stop | undefined {
+function toolDenial(reported: Reported): CheckFailure | undefined {
   const { deniedTools = [] } = reported;
   if (deniedTools.length === 0) return undefined;
   const denial = `permission denied for ${shortened(plain(deniedTools.join(', ')), MAX_COMMAND_CHARS)}`;
@@ -50,7 +46,7 @@ function toolDenial(reported: Reported): Stop | undefined {
   return deniedWith(reported, { denial, remedy });
 }
 
-function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): Stop {
+function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'remedy', string>): CheckFailure {
   const words = shortened(wordsOf(reported), Math.max(1, MAX_LINE_CHARS - `${denial}; ; ${remedy}`.length));
   return { code: 'PERMISSION_DENIED', reason: clip(`${denial}; ${words}; ${remedy}`, MAX_LINE_CHARS) };
 }
@@ -59,20 +55,18 @@ function deniedWith(reported: Reported, { denial, remedy }: Record<'denial' | 'r
  * Adds the words of an agent that has stopped to the task's notes. A reason has only one line, and an agent without a
  * saved conversation learns from the note what an answer refers to.
  */
-export async function noteStop({ result }: Reported, note: (text: string) => Promise<void>): Promise<void> {
-  if (result !== undefined && isStop(result)) await note(clip(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
+export async function noteStop({ result }: Reported, lease: Pick<TaskLease, 'note'>): Promise<void> {
+  if (result !== undefined && isStop(result))
+    await lease.note(clip(`${result.status}: ${result.summary}`, MAX_NOTE_CHARS));
 }
 
 /** The end of a task without a worktree, where only the agent can tell whether it has changed anything. */
-export async function parkIfStopped(
-  end: ExecutionResult,
-  { note, taskId }: { readonly taskId: string; note(text: string): Promise<void> },
-): Promise<ExecutionResult> {
+export async function parkIfStopped(end: ExecutionResult, lease: TaskLease): Promise<AttemptOutcome> {
   const isDone = end.outcome !== 'completed' || (end.result?.status ?? 'done') === 'done';
-  const stop = isDone ? undefined : stopOf(end, taskId);
-  if (stop === undefined) return end;
-  await noteStop(end, note);
-  return { ...end, ...stop, outcome: 'failed', next: 'park' };
+  const stop = isDone ? undefined : stopOf(end, lease.claim.taskId);
+  if (stop === undefined) return outcomeOfRound(end);
+  await noteStop(end, lease);
+  return { ...reportOfRound(end), ...parked(stop) };
 }
 
 /** What the agent has reported, as one line. */

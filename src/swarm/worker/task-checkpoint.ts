@@ -1,18 +1,17 @@
 import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TURN_STATE_BYTES } from '../../protocol/limits.ts';
-import type { SaveTurnCommand, TaskFence } from '../../tasks/command.ts';
+import type { BlobName, SaveTurnCommand, TaskFence } from '../../tasks/command.ts';
 import { USAGE_LEVEL, usageAt } from '../../tasks/level.ts';
 import type { TaskMachine } from '../../tasks/machine.ts';
 import { NO_USAGE, usageSince } from '../../tasks/usage.ts';
 import { tolerate } from '../client/retry.ts';
-import type { CommandSession } from '../client/session.ts';
-import type { BlobExchange } from '../server/blob-exchange.ts';
+import type { CommandLog } from '../merge-queue/port.ts';
 
 export interface TaskCheckpointOptions {
   readonly machine: TaskMachine;
-  readonly session: CommandSession;
-  readonly blobs: Pick<BlobExchange, 'put' | 'get'>;
+  readonly session: CommandLog;
+  readonly blobs: { put(content: Uint8Array): Promise<BlobName>; get(name: BlobName): Promise<Uint8Array> };
   /** Called when a turn could not be saved. The next attempt then repeats its work. */
   onTrouble(error: unknown): void;
 }

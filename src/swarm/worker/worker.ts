@@ -19,12 +19,12 @@ import type { Reservation } from '../../tasks/state.ts';
 import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task.ts';
 import { withUnpriced } from '../../tasks/usage.ts';
 import { retry, tolerate } from '../client/retry.ts';
-import type { CommandSession } from '../client/session.ts';
-import { type MergeSettings, QueueKeeper } from '../merge-queue/keeper.ts';
+import type { QueueKeeper } from '../merge-queue/keeper.ts';
+import type { CommandLog } from '../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../merge-queue/queue-log.ts';
-import type { AttemptEnd, AttemptRunner } from './attempt.ts';
-import type { AttemptContext } from './attempt-context.ts';
+import type { AttemptRunner, Cleanup } from './attempt.ts';
 import { type HeldLease, LeaseRenewer } from './lease-renewer.ts';
+import { type AttemptOutcome, type Completed, completeCommand, failCommand } from './outcome.ts';
 
 export interface WorkerOptions {
   readonly instanceId: string;
@@ -43,11 +43,10 @@ export interface WorkerOptions {
   /** It registers only once its run has a later fence. Until then the log has the run as its dead host left it. */
   readonly staleFence?: number | undefined;
   readonly machine: TaskMachine;
-  readonly session: Pick<CommandSession, 'execute'>;
+  readonly session: CommandLog;
   readonly runAttempt: AttemptRunner;
-  openAttempt(task: TaskFence): AttemptContext;
   /** Absent: it never holds a merge queue. */
-  readonly merging?: MergeSettings | undefined;
+  createKeeper?(worker: { readonly queues: LocalQueues; isWorking(): boolean }): QueueKeeper | undefined;
   /** Writes to the operator's log. */
   onTrouble(error: unknown): void;
   /** Default: that of the process. */
@@ -104,10 +103,8 @@ export class Worker {
       },
       onTrouble: (error) => this.#onRefused(error),
     });
-    const queues = new LocalQueues(options.machine, options.session);
-    const isWorking = (): boolean => this.#phase === 'working';
-    this.#queues = queues;
-    this.#keeper = options.merging && new QueueKeeper({ ...options, ...options.merging, isWorking, queues });
+    this.#queues = new LocalQueues(options.machine, options.session);
+    this.#keeper = options.createKeeper?.({ queues: this.#queues, isWorking: () => this.#phase === 'working' });
   }
 
   /** Registers this instance, which releases what its earlier process held. Also ends when the node stops. */
@@ -300,27 +297,22 @@ export class Worker {
     fence: number,
     { changes, signal, state }: { changes: EventTarget; signal: AbortSignal; state: 'confirmed' | 'unconfirmed' },
   ): Promise<void> {
-    const { session, runAttempt, openAttempt } = this.#options;
+    const { session, runAttempt } = this.#options;
     const held = { taskId: record.id, fence };
     if (state === 'unconfirmed') await session.execute({ kind: 'start', ...held });
-    const context = openAttempt(held);
-    const end = await runAttempt({ record, fence, signal, changes, context, queues: this.#queues });
-    await this.#report(held, end, signal);
+    await this.#report(held, await runAttempt({ record, fence, signal, changes, queues: this.#queues }), signal);
   }
 
-  async #report(task: TaskFence, end: AttemptEnd, signal: AbortSignal): Promise<void> {
+  async #report(task: TaskFence, outcome: AttemptOutcome & Cleanup, signal: AbortSignal): Promise<void> {
     const { session } = this.#options;
-    switch (end.kind) {
+    switch (outcome.kind) {
       case 'completed':
-        return this.#complete(task, end, signal);
-      case 'failed': {
-        const { reason, next, code } = end;
-        const result = this.#compatible({ ...end.result, ...(code === undefined ? {} : { code }) });
-        await this.#send({ kind: 'fail', ...task, ...result, reason, next }, signal);
+        return this.#complete(task, outcome, signal);
+      case 'failed':
+        await this.#send(failCommand(task, this.#compatible(outcome)), signal);
         return;
-      }
       case 'handed-back': {
-        const { hold, reason, usage } = end;
+        const { hold, reason, usage } = outcome;
         const measured = usage === undefined ? {} : this.#compatible({ usage });
         // An older member would not understand it: the task begins again at once, and reaches the limit again.
         const accountHold = hold === undefined || this.#options.machine.level < WORKTREE_LEVEL ? {} : { hold };
@@ -337,20 +329,20 @@ export class Worker {
 
   async #complete(
     task: TaskFence,
-    end: Extract<AttemptEnd, { kind: 'completed' }>,
+    { afterReport, commentsUpTo, ...outcome }: Completed & Cleanup,
     signal: AbortSignal,
   ): Promise<void> {
-    let outcome: 'recorded' | 'lost' = 'lost';
+    let report: 'recorded' | 'lost' = 'lost';
     const askedAt = bootTimeOf(this.#clock);
     const more = this.#phase === 'working' && this.#options.machine.level >= NEXT_TASK_LEVEL ? { claimNext: {} } : {};
-    const received = this.#options.machine.level < STEERING_LEVEL ? {} : present({ commentsUpTo: end.commentsUpTo });
+    const received = this.#options.machine.level < STEERING_LEVEL ? {} : present({ commentsUpTo });
     try {
-      const report = { kind: 'complete', ...task, ...this.#compatible(end.result), ...received, ...more } as const;
-      const { next } = await this.#send(report, signal);
-      outcome = 'recorded';
+      const command = { ...completeCommand(task, this.#compatible(outcome)), ...received, ...more };
+      const { next } = await this.#send(command, signal);
+      report = 'recorded';
       if (next !== undefined) this.#beginNext(next, askedAt);
     } finally {
-      await end.afterReport?.(outcome);
+      await afterReport?.(report);
     }
   }
 

@@ -10,8 +10,8 @@ import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';
+import { outputTail } from '../merge-queue/output.ts';
 import { wordsOf } from './stops.ts';
-import { outputTail } from './worktree-feedback.ts';
 
 type Reported = Pick<ExecutionResult, 'output' | 'result'>;
 type Feedback = Record<'message' | 'reason', string>;

@@ -2,11 +2,10 @@ import type { Rejection } from '../../tasks/queue-command.ts';
 import { listText } from '../../tasks/text.ts';
 import type { Conflict } from '../../workspace/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
+import { outputTail } from '../merge-queue/output.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.
 
-/** How much of a check's output an agent receives. The end is kept, where test runners print their summary. */
-export const MAX_FEEDBACK_CHARS = 12_000;
 /** Paths in a message to an agent or in a note, and in the one line of a reason. */
 const MAX_PATHS = { message: 40, line: 3 } as const;
 
@@ -116,12 +115,7 @@ export function ignoredNote(ignored: readonly string[], folder: string): string 
   return `These paths are ignored by git and exist only in ${folder}: ${listText(ignored, MAX_PATHS.message)}. ${remedy}`;
 }
 
-/** The end of a program's output. */
-export function outputTail(text: string): string {
-  return text.trim().slice(-MAX_FEEDBACK_CHARS);
-}
-
-export function firstLine(text: string): string {
-  const [line = ''] = text.trim().split('\n');
-  return line.slice(0, 200);
+/** One message of all parts that are present; undefined if it would be empty. */
+export function joinedMessage(...parts: readonly (string | undefined)[]): string | undefined {
+  return parts.filter((part) => part !== undefined).join('\n\n') || undefined;
 }

@@ -68,7 +68,7 @@ describe('the end of work', () => {
       lost.abort(new SwarmError('STALE_FENCE', 'cancelled'));
       return 'done';
     };
-    expect(await runWork(work, ABOUT, { ...FREE, signal: lost.signal })).toEqual({ kind: 'abandoned' });
+    expect(await runWork(work, ABOUT, { ...FREE, signal: lost.signal })).toEqual({ kind: 'lost' });
   });
 
   test('the signal carries the reason of the abort, also when it was aborted before the start', async () => {
@@ -79,7 +79,7 @@ describe('the end of work', () => {
     };
     const reason = new SwarmError('STALE_FENCE', 'cancelled');
     expect(await runWork(work, ABOUT, { ...FREE, signal: AbortSignal.abort(reason) })).toEqual({
-      kind: 'abandoned',
+      kind: 'lost',
     });
     expect(reasons).toEqual([reason]);
   });

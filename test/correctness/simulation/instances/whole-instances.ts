@@ -14,10 +14,13 @@ import { type ClientOptions, ClusterClient } from '../../../../src/swarm/client/
 import { type Blobs, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
+import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
 import { Instance } from '../../../../src/swarm/server/instance.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
 import { Service } from '../../../../src/swarm/server/service.ts';
-import { type AttemptRunner, createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import type { AttemptOptions, InstanceServices } from '../../../../src/swarm/worker/attempt-options.ts';
+import { Worker, type WorkerOptions } from '../../../../src/swarm/worker/worker.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import { type ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
@@ -147,15 +150,23 @@ export class WholeInstances {
     this.#placeOf(id).wallShiftMs += shiftMs;
   }
 
-  /** Tasks in worktrees run on a model of git, and the others with `plain`. */
-  #withMerges(
-    process: { readonly id: NodeId; readonly clock: Clock; readonly machine: TaskMachine },
-    plain: AttemptRunner,
-  ) {
-    const parts = this.#options.merges?.partsOf(process.id, process);
-    if (parts === undefined) return { runAttempt: plain };
-    const runAttempt: AttemptRunner = (attempt) => (attempt.record.spec.worktree ? parts.runAttempt : plain)(attempt);
-    return { runAttempt, merging: parts.merging };
+  /** Tasks in worktrees run on a model of git. */
+  #createWorker(
+    options: AttemptOptions & InstanceServices & Pick<WorkerOptions, 'random' | 'runKey'> & { readonly clock: Clock },
+  ): Worker {
+    const parts = this.#options.merges?.partsOf(nodeId(options.instanceId), options);
+    const plain = createAttemptRunner(options);
+    const settings = {
+      ...options,
+      agent: AGENT.name,
+      capabilities: [PROMPT_WORK, WORKTREE_WORK],
+      capacity: 1 + (this.#starts % 2),
+    };
+    return new Worker({
+      ...settings,
+      runAttempt: (attempt) => (parts && attempt.record.spec.worktree ? parts.runAttempt : plain)(attempt),
+      createKeeper: (worker) => parts && new QueueKeeper({ ...settings, ...parts.merging, ...worker }),
+    });
   }
 
   start(station: Station): InstanceProgram {
@@ -192,14 +203,9 @@ export class WholeInstances {
       ...shared,
       id,
       name: id,
-      life,
-      runKey,
       machine,
       onTrouble,
       blobStore: place.blobs,
-      agent: AGENT.name,
-      capabilities: [PROMPT_WORK, WORKTREE_WORK],
-      capacity: 1 + (this.#starts % 2),
       leaseMs: instances.leaseMs,
       verifyEveryMs: instances.verifyEveryMs,
       // Tasks without a run use no tokens, so only those of runs could exceed it.
@@ -221,9 +227,12 @@ export class WholeInstances {
         const there = this.#urls.get(nodeId(peer));
         return there === undefined ? undefined : new ClusterClient({ ...shared, url: there });
       },
-      ...this.#withMerges(
-        { id, clock, machine },
-        createAttemptRunner({
+      createWorker: (services) =>
+        this.#createWorker({
+          ...services,
+          clock,
+          random: shared.random,
+          runKey,
           instanceId: id,
           swarmName: 'simulated',
           swarmRoot: FOLDER.root,
@@ -236,7 +245,6 @@ export class WholeInstances {
           environment: {},
           status: () => instance.status(),
         }),
-      ),
       plugins: [
         (host) => createQuorumManager({ ...host, changeMembership: (changes) => this.#change(host, changes) }),
         monitorPeers,

@@ -4,7 +4,8 @@ import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
 import { isRetriable } from '../../../../src/swarm/client/retry.ts';
 import type { QueueLog } from '../../../../src/swarm/merge-queue/port.ts';
-import type { AttemptEnd, AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import type { AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
+import type { AttemptOutcome } from '../../../../src/swarm/worker/outcome.ts';
 import type { TaskFence } from '../../../../src/tasks/command.ts';
 import type { TaskMachine } from '../../../../src/tasks/machine.ts';
 import { isUndelivered } from '../../../../src/tasks/note.ts';
@@ -28,7 +29,7 @@ const RETRY_MS = 300;
 
 export function modelAttempts(setting: Setting): AttemptRunner {
   return (attempt) =>
-    new ModelAttempt(setting, attempt).run().catch((error: unknown): AttemptEnd => {
+    new ModelAttempt(setting, attempt).run().catch((error: unknown): AttemptOutcome => {
       if (!attempt.signal.aborted && !hasCode(error, 'STALE_FENCE', 'STOPPED')) setting.world.fail(error);
       return attempt.signal.reason === 'stopping' ? { kind: 'handed-back', reason: '' } : { kind: 'lost' };
     });
@@ -58,7 +59,7 @@ class ModelAttempt {
     this.#effect = planned.effect;
   }
 
-  async run(): Promise<AttemptEnd> {
+  async run(): Promise<AttemptOutcome> {
     const { host, world } = this.#setting;
     await this.#persist(async () => {
       await host.git(this.#signal);
@@ -68,16 +69,15 @@ class ModelAttempt {
     const told = new Set<Rejection['code']>();
     for (;;) {
       const { outcome: work, rejection, status } = await this.#submit(await this.#work());
-      const result = { output: '', hooks: [], work };
       if (status === 'merged' || rejection === undefined) {
         await host.step(200, this.#signal);
-        return { kind: 'completed', result };
+        return { kind: 'completed', work };
       }
       const { code, reason } = rejection;
       const isHopeless = code === 'BASE_FAILING' || (code === 'VERIFY_FAILED' && this.#planned.isStubborn);
       if (isHopeless && told.has(code)) {
         await host.step(MAX_AGENT_MS, this.#signal);
-        return { kind: 'failed', result, code, reason, next: 'park' };
+        return { kind: 'failed', work, code, reason, next: 'park' };
       }
       told.add(code);
       const { breaks: _fixed, clashes: _resolved, ...harmless } = this.#effect;

@@ -4,7 +4,7 @@ import type { Clock } from '../../../../src/node/port.ts';
 import { ifSwarmError, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import type { AttemptContext } from '../../../../src/swarm/worker/attempt-context.ts';
+import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import type { TaskResult } from '../../../../src/tasks/command.ts';
 import { TaskMachine } from '../../../../src/tasks/machine.ts';
@@ -56,7 +56,7 @@ export class WorkerProcess implements Host {
     this.#contactAt = world.time.now;
     this.#session = new CommandSession((data) => this.#send(data), { clock: this.clock, random });
     log.install(this.#machine);
-    this.#worker = new Worker({
+    const options = {
       instanceId: id,
       agent: 'worker',
       capabilities: [PROMPT_WORK, WORKTREE_WORK],
@@ -66,14 +66,16 @@ export class WorkerProcess implements Host {
       machine: this.#machine,
       session: this,
       runAttempt: modelAttempts({ world, host: this, ledger: log.ledger, machine: this.#machine }),
-      // The model of an attempt uses none of its services.
-      openAttempt: () => ({}) as AttemptContext,
-      merging: { openWorkspace: () => this.workspace, jobs: world.plan.jobs },
-      onTrouble: (error) => {
+      onTrouble: (error: unknown) => {
         if (!(error instanceof SwarmError) || error.code === 'BAD_INPUT') world.fail(error);
       },
       clock: this.clock,
       random,
+    };
+    const merging = { openWorkspace: () => this.workspace, jobs: world.plan.jobs };
+    this.#worker = new Worker({
+      ...options,
+      createKeeper: (worker) => new QueueKeeper({ ...options, ...merging, ...worker }),
     });
     this.#worker.join().catch(world.fail);
   }

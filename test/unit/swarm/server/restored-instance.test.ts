@@ -4,6 +4,7 @@ import { logIndex, nodeId } from '../../../../src/protocol/ids.ts';
 import { configuration } from '../../../../src/protocol/state.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { Instance, type InstanceOptions } from '../../../../src/swarm/server/instance.ts';
+import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
 import type { ApplyResult } from '../../../../src/tasks/machine.ts';
 import { Log } from '../../../support/tasks/log.ts';
@@ -17,10 +18,17 @@ function instanceOn(log: Log): Instance {
   const options: Partial<InstanceOptions> = {
     id: ID,
     name: ID,
-    agent: 'any',
-    capabilities: [],
-    capacity: 1,
-    life: 'first',
+    createWorker: (services) =>
+      new Worker({
+        ...services,
+        instanceId: ID,
+        agent: 'any',
+        capabilities: [],
+        capacity: 1,
+        life: 'first',
+        machine: log.machine,
+        runAttempt: async () => ({ kind: 'lost' }),
+      }),
     version: 'test',
     leaseMs: 60_000,
     verifyEveryMs: 0,

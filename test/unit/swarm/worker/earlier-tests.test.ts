@@ -29,6 +29,7 @@ async function openTask(files: Files, { verify = 'cmp value value.golden', ...re
     report: (text: string) => (text.includes('stop\n') ? stop.abort(new Error('cancelled')) : undefined),
     signal: stop.signal,
     confinement: undefined,
+    host: {},
   };
   const git = (...args: readonly string[]) => repository.in(worktree.path, ...args);
   const check = (changes: Files) => {

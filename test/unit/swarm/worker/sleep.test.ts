@@ -104,7 +104,6 @@ class Pair {
           this.attempts.push(() => signal.reason);
           signal.addEventListener('abort', () => resolve({ kind: 'lost' }));
         }),
-      openAttempt: () => ({}) as never,
       onTrouble: (error) => {
         throw error;
       },

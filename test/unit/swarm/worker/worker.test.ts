@@ -4,7 +4,7 @@ import { systemClock } from '../../../../src/node/clock.ts';
 import type { Clock } from '../../../../src/node/port.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
-import type { AttemptEnd } from '../../../../src/swarm/worker/attempt.ts';
+import type { AttemptOutcome } from '../../../../src/swarm/worker/outcome.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/command.ts';
@@ -36,9 +36,6 @@ function workerWithAnswers(...answers: readonly (ErrorCode | 'welcome')[]) {
       },
     },
     runAttempt: () => Promise.reject(new Error('nothing to do')),
-    openAttempt: () => {
-      throw new Error('nothing to do');
-    },
     onTrouble: (error) => troubles.push((error as SwarmError).code),
   });
   return { worker, troubles, asked: () => asked, turns: () => turns };
@@ -59,11 +56,11 @@ describe('a worker that cannot register', () => {
   });
 });
 
-const DONE: AttemptEnd = { kind: 'completed', result: { output: '', hooks: [] } };
+const DONE: AttemptOutcome = { kind: 'completed' };
 
 /** A worker and its log, which it cannot reach with the first commands of the kinds in `refused`. */
 async function employ(
-  runAttempt: (taskId: string, signal: AbortSignal) => Promise<AttemptEnd>,
+  runAttempt: (taskId: string, signal: AbortSignal) => Promise<AttemptOutcome>,
   refused: TaskCommand['kind'][] = [],
   { clock = systemClock, onAsked = () => undefined }: { clock?: Clock; onAsked?(kind: string): void } = {},
 ) {
@@ -95,7 +92,6 @@ async function employ(
     clock,
     session: { execute },
     runAttempt: ({ record, signal }) => runAttempt(record.id, signal),
-    openAttempt: () => ({}) as never,
     onTrouble: () => undefined,
   });
   await worker.join();
@@ -109,7 +105,7 @@ async function employ(
 test('a long task is renewed in time, however many short ones begin meanwhile', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const forever = new Promise<AttemptEnd>(() => undefined);
+  const forever = new Promise<AttemptOutcome>(() => undefined);
   const { asked, assign, log } = await employ(async (id) => (id === 'long' ? forever : DONE));
   assign('long');
   for (let short = 0; short < 10; short++) {
@@ -123,7 +119,7 @@ test('a long task is renewed in time, however many short ones begin meanwhile', 
 
 test('a task that a stopping worker hands back is not assigned to it again', async () => {
   const handedBack = { kind: 'handed-back', reason: 'stopping' } as const;
-  const untilStopped = (_id: string, signal: AbortSignal): Promise<AttemptEnd> =>
+  const untilStopped = (_id: string, signal: AbortSignal): Promise<AttemptOutcome> =>
     signal.aborted ? Promise.resolve(handedBack) : once(signal, 'abort').then(() => handedBack);
   let planned: unknown;
   const { assign, log, worker } = await employ(untilStopped, [], {

@@ -2,10 +2,11 @@ import { join } from 'node:path';
 import type { Execution, ExecutionResult, Executor } from '../../../../src/executors/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
+import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
 import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
-import { openAttempt } from '../../../../src/swarm/worker/attempt-context.ts';
-import type { AttemptOptions } from '../../../../src/swarm/worker/attempt-options.ts';
+import type { AttemptOptions, InstanceServices } from '../../../../src/swarm/worker/attempt-options.ts';
 import { mergeSettingsOf } from '../../../../src/swarm/worker/queue-workspace.ts';
+import { createSwarmTools } from '../../../../src/swarm/worker/swarm-tools.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
 import type { TaskCommand } from '../../../../src/tasks/command.ts';
@@ -153,19 +154,23 @@ export class WorktreeSwarm {
       environment: { PATH, HOME: this.repository.folder, ...this.#environment },
       status: () => ({ term: 1, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
     };
-    return new Worker({
-      instanceId,
+    const services: InstanceServices = {
+      session,
+      blobs: {} as never,
+      onTrouble: () => undefined,
+      toolsFor: (task) => createSwarmTools({ machine, session, instanceId } as never, task),
+    };
+    const options = {
+      ...attempts,
+      ...services,
       agent: 'coder',
       capabilities: [PROMPT_WORK, WORKTREE_WORK],
       capacity: 1,
-      life: 'first',
-      machine,
-      session,
-      runAttempt: createAttemptRunner(attempts),
-      merging: mergeSettingsOf(attempts),
-      onTrouble: () => undefined,
-      openAttempt: (task) =>
-        openAttempt({ machine, session, instanceId, blobs: {}, onTrouble: () => undefined } as never, task),
+    };
+    return new Worker({
+      ...options,
+      runAttempt: createAttemptRunner(options),
+      createKeeper: (worker) => new QueueKeeper({ ...options, ...mergeSettingsOf(options), ...worker }),
     });
   }
 
