@@ -1,9 +1,8 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
 import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits.ts';
-import { needsWorkspace } from '../../src/swarm/task-file/fields.ts';
 import { SCHEMA_NAME } from '../../src/swarm/task-file/json-schema.ts';
-import { FILE_ONLY, type KeyDescriptions, REVIEWER, SHARED, TASK_ONLY } from '../../src/swarm/task-file/keys.ts';
+import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from '../../src/swarm/task-file/keys.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are
@@ -44,9 +43,9 @@ export function taskFilePage(): string {
   ]);
 }
 
-function keyTable(keys: KeyDescriptions): string {
+function keyTable(keys: Keys): string {
   const rows = Object.entries(keys).map(([name, key]) => [
-    needsWorkspace(name) ? `${code(name)} †` : code(name),
+    key.worktree ? `${code(name)} †` : code(name),
     key.type.name,
     key.required ? 'required' : (key.default ?? 'none'),
     key.page === undefined ? key.description : `${key.description} See ${linkTo(key.page)}.`,

@@ -8,9 +8,7 @@ import type { Usage } from '../tasks/usage.ts';
 import type { PlanTask } from './task-plan.ts';
 
 /** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */
-export type NewTask = Partial<TaskSpec> &
-  Pick<PlanTask, 'directory' | 'maxCostUsd' | 'maxFileSize' | 'setup' | 'timeout' | 'verify' | 'workspace'> &
-  Pick<PlanTask, 'checkChanges' | 'review' | 'testChanges' | 'testReport'>;
+export type NewTask = Partial<TaskSpec> & Omit<PlanTask, keyof TaskSpec | 'acceptance'>;
 
 /** A lease on one task. It expires after `leaseMs` unless it is renewed. */
 export interface Claim extends TaskFence, OpenedClaim {

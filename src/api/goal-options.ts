@@ -5,7 +5,7 @@ import { EXECUTOR_NAMES, isExecutorName } from '../agents/executor-name.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { GoalRequest } from '../runs/planning/goal-plan.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES } from '../tasks/sandbox.ts';
+import { shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import type { PlanGoalOptions } from './goal-port.ts';
 
 const text = z.string().min(1);
@@ -15,15 +15,17 @@ const executor = z.custom(
   `expected ${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`,
 );
 
+const keys = shapeOf('api');
+
 /** A revision keeps what these have written. */
 const NEW_PLAN_OPTIONS = {
   from: text,
   setup: z.string(),
   verify: z.string(),
-  into: text,
+  into: keys.into,
   review: z.boolean(),
-  sandbox: z.enum(SANDBOX_MODES),
-  sandboxHosts: z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS),
+  sandbox: keys.sandbox,
+  sandboxHosts: keys.sandboxHosts,
 };
 
 /** The longest delay of a timer. */

@@ -6,12 +6,11 @@ import { isNotifyTarget } from '../integrations/notifications/senders.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import * as limits from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type { PlanOptions, PlanSource } from '../runs/plan.ts';
+import type { PlanOptions } from '../runs/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
-import { CHANGE_POLICIES, type CheckKeys, checkKeysOf } from '../swarm/task-file/checks.ts';
-import { areValidChecks } from '../swarm/task-file/inline-tasks.ts';
+import type { PlanSource } from '../swarm/task-file/source.ts';
+import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import { GRANT_SCOPES } from '../tasks/denial.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE, SANDBOX_MODES, sandboxSpecOf } from '../tasks/sandbox.ts';
 import { microsOf, type UsageLimits, usdOf } from '../tasks/usage.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
@@ -19,7 +18,6 @@ import type { TaskPlan } from './task-plan.ts';
 const text = z.string().min(1);
 const isFunction = (value: unknown): boolean => typeof value === 'function';
 const isExecutor = (value: unknown): boolean => typeof value === 'string' && isExecutorName(value);
-const isValid = (key: keyof CheckKeys) => (value: unknown) => areValidChecks({ [key]: value });
 const EXECUTORS = `${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`;
 const signal = z.instanceof(AbortSignal);
 const budget = z
@@ -48,26 +46,7 @@ const SCHEMAS = {
     model: text.regex(/^[^-]/, 'expected a model name such as sonnet'),
     maxTurns: z.int().min(1).max(limits.MAX_TURNS),
     budget,
-    retries: z
-      .int()
-      .min(0)
-      .max(limits.MAX_ATTEMPTS - 1),
-    workspace: z.enum(['shared', 'worktree']),
-    setup: text.max(limits.MAX_WORK_CHARS),
-    verify: text.max(limits.MAX_WORK_CHARS),
-    testReport: z.custom(isValid('testReport'), 'expected false, or a relative path or glob without ".." or ".git"'),
-    testChanges: z.enum(CHANGE_POLICIES),
-    checkChanges: z.enum(CHANGE_POLICIES),
-    review: z.custom(
-      isValid('review'),
-      'expected true, false or { agent, executor, model } with the executor of a model',
-    ),
-    goal: text.max(limits.MAX_GOAL_CHARS),
-    sandbox: z.enum(SANDBOX_MODES),
-    sandboxHosts: z.array(z.string().refine(isSandboxHost, SANDBOX_HOST_RULE)).max(MAX_SANDBOX_HOSTS),
-    history: z.enum(['linear', 'merge']),
-    batch: z.int().min(1).max(limits.MAX_MERGE_BATCH),
-    into: text,
+    ...shapeOf('api'),
     pr: z.boolean(),
     prePush: z.boolean(),
     withBase: z.boolean(),
@@ -92,32 +71,31 @@ export function checkOptions(call: keyof typeof SCHEMAS, options: unknown): void
   throw new SwarmError('BAD_INPUT', `${call}: ${lines.join('; ')}`, { faults });
 }
 
-/** @throws SwarmError BAD_INPUT if `plan` is neither a path nor an object. The parser of task files checks its content. */
+/** @throws SwarmError BAD_INPUT if `plan` is neither a path nor an object. The service checks its content. */
 export function sourceOf(plan: string | TaskPlan, cwd: string, name = 'plan'): PlanSource {
   if (typeof plan === 'string') return { path: resolve(cwd, plan) };
-  if (typeof plan === 'object' && plan !== null && !Array.isArray(plan)) return { name, text: textOf(plan) };
-  throw new SwarmError('BAD_INPUT', 'runPlan: expected the path of a task file, or an object such as { tasks: [...] }');
-}
-
-/** JSON with task n on line n + 1, so that the line in an error message identifies the task. */
-function textOf({ tasks, ...defaults }: TaskPlan): string {
-  if (!Array.isArray(tasks)) return JSON.stringify({ ...defaults, tasks });
-  const head = JSON.stringify({ ...defaults, tasks: [] }).slice(0, -2);
-  return `${head}\n${tasks.map((task) => ` ${JSON.stringify(task ?? null)}`).join(',\n')}]}`;
+  if (typeof plan !== 'object' || plan === null || Array.isArray(plan)) {
+    throw new SwarmError(
+      'BAD_INPUT',
+      'runPlan: expected the path of a task file, or an object such as { tasks: [...] }',
+    );
+  }
+  // Task n is on line n + 1, so that the line in an error message identifies the task.
+  const { tasks, ...topLevel } = plan;
+  return { name, plan: { ...topLevel, tasks }, layout: 'task-per-line' };
 }
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
-  const { agentFiles, agents, executor, into, leaseMs, maxTurns, model, pr, remote, workers } = options;
-  const { batch, goal, history, prePush, retries, setup, verify, verifyJobs, withBase, workspace } = options;
+  const { agentFiles, agents, executor, leaseMs, maxTurns, model, workers } = options;
+  const { pr, prePush, remote, verifyJobs, withBase } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
-    ...present({ agents, into, maxTurns, model, remote, retries, setup, verify, verifyJobs, workspace }),
+    ...present({ agents, maxTurns, model, remote, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ batch, goal, history, lease: leaseMs, pr: pr === true ? pr : undefined, prePush, withBase }),
-    ...checkKeysOf(options),
-    ...sandboxSpecOf(options),
+    ...present({ lease: leaseMs, pr: pr === true ? pr : undefined, prePush, withBase }),
+    ...readOptions('api', options),
   };
 }
 

@@ -34,8 +34,8 @@ export interface OpenRunOptions extends ProjectOptions {
 }
 
 /**
- * `retries`, `workspace`, `setup`, `verify`, `testReport`, `testChanges`, `checkChanges`, `review`, `into`, `history` and
- * `batch` replace those at the top of the plan. `review: false` also applies to tasks that have their own.
+ * Keys of the plan, except `directory` and `maxFileSize`, replace those at its top level. `review: false` also applies to
+ * tasks that have their own.
  */
 export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */

@@ -3,14 +3,14 @@ import { present } from '../protocol/present.ts';
 import { buildTask } from '../swarm/client/task-requests.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
-import { CHECK_KEYS } from '../swarm/task-file/checks.ts';
+import { KEYS, TASK_KEYS } from '../swarm/task-file/fields.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { bareId } from '../tasks/task-id.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';
 import { type Connection, severalRuns } from './connect.ts';
 
 /** The keys of the task file that the log does not have. */
-const FILE_KEYS = ['workspace', 'directory', 'setup', 'verify', 'maxFileSize', 'timeout', 'maxCostUsd'] as const;
+const FILE_KEYS = TASK_KEYS.filter((key) => key === 'workspace' || KEYS[key].worktree || KEYS[key].field);
 
 /** Tasks that need no branch, defaults or warnings take one command. All others go through the service. */
 export async function submitThrough(
@@ -35,5 +35,5 @@ export async function submitThrough(
 }
 
 function hasFileKey(task: NewTask): boolean {
-  return [...FILE_KEYS, ...CHECK_KEYS].some((key) => key in task);
+  return FILE_KEYS.some((key) => key in task);
 }

@@ -1,4 +1,6 @@
 /** The task file, as an object. */
+
+import type { FileKey, TaskKey, Written } from '../swarm/task-file/fields.ts';
 import type { Priority } from '../tasks/command.ts';
 import type { ReviewSpec } from '../tasks/evidence.ts';
 import type { SandboxSpec } from '../tasks/sandbox.ts';
@@ -75,3 +77,19 @@ export interface TaskPlan extends WorkspaceKeys {
   /** Maximum number of tasks that are verified together, 1 to 100. With 1, every commit of the result is verified. */
   readonly batch?: number;
 }
+
+/** The keys that only one of two types has, or whose values differ. */
+type Mismatch<A, B> = {
+  [Key in keyof A | keyof B]: Key extends keyof A & keyof B
+    ? [A[Key], B[Key]] extends [B[Key], A[Key]]
+      ? never
+      : Key
+    : Key;
+}[keyof A | keyof B];
+
+// The interfaces are written out for their docstrings. The compiler names each key that differs from its declaration.
+({}) satisfies Record<Mismatch<Partial<PlanTask>, Written<Exclude<TaskKey, 'goal'>>>, never>;
+({}) satisfies Record<
+  Mismatch<Omit<TaskPlan, 'tasks'>, Written<Exclude<FileKey, '$schema' | 'executor' | 'tasks'>>>,
+  never
+>;

@@ -9,9 +9,11 @@ import { SwarmError } from '../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { RunOptions } from '../runs/lifecycle.ts';
-import type { PlannedRun, PlanSource } from '../runs/plan.ts';
+import type { PlannedRun } from '../runs/plan.ts';
 import { RunService } from '../runs/service.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
+import type { PlanSource } from '../swarm/task-file/source.ts';
+import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import { type PublicRun, publicRun } from '../tasks/run.ts';
 import { microsOf } from '../tasks/usage.ts';
 import type { Actor } from './actions.ts';
@@ -52,12 +54,8 @@ const newRun = z.strictObject({
   agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).exactOptional(),
   agentFile: z.array(text).min(1).exactOptional(),
   model: text.exactOptional(),
-  retries: z.int().min(0).exactOptional(),
-  workspace: z.enum(['shared', 'worktree']).exactOptional(),
-  setup: text.exactOptional(),
-  verify: text.exactOptional(),
-  review: z.boolean().exactOptional(),
   ...landing.shape,
+  ...shapeOf('board'),
 });
 
 /** Null removes a limit. */
@@ -78,7 +76,12 @@ export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
   const { budgetTokens, budgetUsd, file, name, notify, pr, tasks, text: content, ...options } = parse(newRun, body);
   const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
   return detach(actor, present({ budgetTokens, budgetUsd, notify }), (service) =>
-    service.plan(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...(pr === true && { pr }) }),
+    service.plan(source, {
+      ...BOOTSTRAP_DEFAULTS,
+      ...options,
+      ...readOptions('board', options),
+      ...(pr === true && { pr }),
+    }),
   );
 }
 
@@ -101,7 +104,7 @@ function sourceOf(
 ): PlanSource {
   if (content !== undefined && (file ?? tasks) === undefined) return { name: name ?? PLAN_NAME, text: content };
   if (tasks !== undefined && (file ?? content) === undefined)
-    return { name: name ?? 'run', text: JSON.stringify({ tasks }, null, 1) };
+    return { name: name ?? 'run', plan: { tasks }, layout: 'indented' };
   if (file === undefined || (tasks ?? content ?? name) !== undefined) {
     throw new SwarmError('BAD_INPUT', 'specify either file, or tasks or text with an optional name');
   }

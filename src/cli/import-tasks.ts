@@ -11,8 +11,7 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { importTasks, importToTaskFile } from '../runs/submit-import.ts';
-import { checkKeysOf } from '../swarm/task-file/checks.ts';
-import { sandboxSpecOf } from '../tasks/sandbox.ts';
+import { keyOptionsOf } from '../swarm/task-file/fields.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
 import { printJson, printLine, printLines, printResult, tableOptions } from './reach.ts';
@@ -84,14 +83,9 @@ function importFrom(source: Source, options: ImportOptions, stop = new AbortCont
 }
 
 async function writeTaskFile(source: Source, options: ImportOptions): Promise<void> {
-  const { batch, dryRun, history, print, setup, to: path = 'plan.yaml', verify, workspace } = options;
+  const { dryRun, print, to: path = 'plan.yaml' } = options;
   const mode = print ? 'preview' : dryRun ? 'dry-run' : 'write';
-  const defaults = {
-    ...present({ batch, history, setup, verify, workspace }),
-    ...checkKeysOf(options),
-    ...sandboxSpecOf(options),
-  };
-  const request = { cwd: process.cwd(), path, mode, defaults } as const;
+  const request = { cwd: process.cwd(), path, mode, defaults: keyOptionsOf(options) } as const;
   const result = await importToTaskFile(source, request, () => submitContext(options));
   warnAll(result.warnings);
   if (print && !dryRun) {
@@ -107,7 +101,7 @@ async function writeTaskFile(source: Source, options: ImportOptions): Promise<vo
 }
 
 async function submit(source: Source, options: ImportOptions, stop: AbortController): Promise<void> {
-  const { batch, dryRun, history, json, prune, run, setup, verify, workspace } = options;
+  const { dryRun, json, prune, run } = options;
   const willFollow = options.writeBack === true && !dryRun;
   let interrupts: Interrupts | undefined;
   const onImported = (result: ImportResult): void => {
@@ -121,8 +115,7 @@ async function submit(source: Source, options: ImportOptions, stop: AbortControl
     printLines([...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summary]);
   };
   const follow = willFollow ? { signal: stop.signal, onProgress: json ? () => undefined : printLine } : undefined;
-  const given = present({ batch, dryRun, follow, history, prune, run, setup, verify, workspace });
-  const request = { onImported, ...given, ...checkKeysOf(options), ...sandboxSpecOf(options) };
+  const request = { onImported, ...present({ dryRun, follow, prune, run }), ...keyOptionsOf(options) };
   const { followed, ...imported } = await importTasks(await submitContext(options), source, request).finally(() =>
     interrupts?.close(),
   );

@@ -4,7 +4,7 @@ import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../agents/exe
 import { parseEngine } from '../etcd/engine.ts';
 import { parseDuration } from '../protocol/duration.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
-import { DEFAULT_ATTEMPTS, MAX_ATTEMPTS, MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';
+import { MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { microsOf, type UsageLimits } from '../tasks/usage.ts';
 
@@ -60,11 +60,6 @@ export function withExamples(command: Command, ...examples: readonly string[]): 
   if (examples.length === 0) return command;
   const title = examples.length === 1 ? 'Example' : 'Examples';
   return command.addHelpText('after', `\n${[`${title}:`, ...examples].join('\n  ')}`);
-}
-
-export function retriesOption(): Option {
-  const description = `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${DEFAULT_ATTEMPTS - 1})`;
-  return new Option('--retries <n>', description).argParser(parseInteger(0, MAX_ATTEMPTS - 1));
 }
 
 /** Adds `PlaceOptions`, and examples below the help. */

@@ -10,29 +10,17 @@ import { BOOTSTRAP_DEFAULTS, workforceFrom } from '../swarm/cluster/bootstrap.ts
 import { realPathOf, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import { type InlineTask, readInlineTasks } from '../swarm/task-file/inline-tasks.ts';
-import { parseTaskFile, readTaskFile } from '../swarm/task-file/task-file.ts';
+import { admitTasks } from '../swarm/task-file/admit.ts';
+import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../swarm/task-file/fields.ts';
+import { type InlineTask, inlineInput } from '../swarm/task-file/inline-tasks.ts';
+import type { PlanSource } from '../swarm/task-file/source.ts';
+import { openTasks } from '../swarm/task-file/source.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { isPrompt } from '../tasks/task.ts';
-import type { PlanOptions, PlanSource } from './plan.ts';
-import { taskDefaults } from './worktree-plan.ts';
+import type { PlanOptions } from './plan.ts';
 
 /** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */
-export interface DelegatedPlan
-  extends Pick<
-    PlanOptions,
-    | 'agents'
-    | 'batch'
-    | 'goal'
-    | 'history'
-    | 'into'
-    | 'review'
-    | 'sandbox'
-    | 'setup'
-    | 'verify'
-    | 'withBase'
-    | 'workspace'
-  > {
+export interface DelegatedPlan extends Fields<KeyOf<'mcpRun'>>, Pick<PlanOptions, 'agents' | 'withBase'> {
   readonly tasks?: readonly InlineTask[];
   /** A task file in the project, relative to the working directory. */
   readonly file?: string;
@@ -56,9 +44,9 @@ export function sourceOf({ file, name = 'run', tasks, ...plan }: DelegatedPlan, 
     Boolean(plan.review);
   const defaults = isCoding ? ({ workspace: 'worktree' } as const) : {};
   const named = tasks.map((task, at) => ({ id: `task-${at + 1}`, ...task }));
-  // Its errors name the task, where those of the parser would name a line of text that the model has not seen.
-  readInlineTasks(named, { ...defaults, ...taskDefaults(plan) });
-  return { name, text: JSON.stringify({ ...defaults, tasks: named }) };
+  // Its errors name the task, where those of a plan would name a position in text that the model has not seen.
+  admitTasks(inlineInput(named), { otherwise: defaults, given: taskDefaults(plan) });
+  return { name, plan: { ...defaults, tasks: named } };
 }
 
 /** Validation errors quote the file, so other files must not be readable this way. Nor may it be the server's input. */
@@ -73,8 +61,7 @@ function planFile(file: string, cwd: string): string {
 
 /** The options of the run. Its workers are `choice`, else like those of the project's swarm. */
 export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
-  const { agents, batch, goal, history, into, review, sandbox, setup, verify, withBase, workspace } = plan;
-  const work = present({ agents, batch, goal, history, into, review, sandbox, setup, verify, withBase, workspace });
+  const work = { ...pickFields(keysOf('mcpRun'), plan), ...present({ agents: plan.agents, withBase: plan.withBase }) };
   return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
 }
 
@@ -98,9 +85,7 @@ function swarmWorkers(project: ProjectFolder): Partial<PlanOptions> {
 /** Adds the default executor if the plan has prompts, and neither the options nor their agent files name one. */
 export async function withPromptExecutor(options: PlanOptions, source: PlanSource): Promise<PlanOptions> {
   if (options.executor !== undefined || (await workforceFrom(options)).name !== 'command') return options;
-  const besides = { given: taskDefaults(options) };
-  const { tasks } =
-    'path' in source ? await readTaskFile(source.path, besides) : parseTaskFile(source.name, source.text, besides);
+  const { tasks } = admitTasks(await openTasks(source), { given: taskDefaults(options) });
   return tasks.some(isPrompt) ? { ...options, executor: DEFAULT_EXECUTOR } : options;
 }
 

@@ -2,7 +2,8 @@
 
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import type { CheckKeys } from '../swarm/task-file/checks.ts';
+import { DEFAULT_CHECKS } from '../swarm/task-file/checks.ts';
+import { SHARED_KEYS, writeKeys } from '../swarm/task-file/fields.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { TOP_DIRECTORY } from '../tasks/directory.ts';
@@ -99,10 +100,8 @@ async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefi
   if (worktree.run === run?.id) return spec;
   const result = await commitOf({ repository: await findRepository(cwd) }, `refs/heads/${resultBranch(worktree.run)}`);
   if (result !== undefined && !isSharedResult(worktree.run)) return spec;
-  const { directory = TOP_DIRECTORY, maxFileBytes: maxFileSize, setup, verify } = worktree;
-  const { checkChanges = 'hold', review = false, testChanges = 'hold', testReport = false } = worktree;
-  const checks: CheckKeys = { checkChanges, review, testChanges, testReport };
-  return { ...task, workspace: 'worktree', ...present({ directory, maxFileSize, setup, verify }), ...checks };
+  const keys = writeKeys(SHARED_KEYS, { directory: TOP_DIRECTORY, ...DEFAULT_CHECKS, ...worktree });
+  return { ...task, ...keys, workspace: 'worktree' };
 }
 
 function warningsAbout(spec: TaskSpec): readonly string[] {

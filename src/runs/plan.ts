@@ -11,14 +11,10 @@ import { type BootstrapOptions, planFromOptions, workforceFrom } from '../swarm/
 import { chooseRetention } from '../swarm/data-dir/etcd-retention.ts';
 import type { Roster } from '../swarm/data-dir/roster.ts';
 import { newRunKey } from '../swarm/data-dir/run-folder.ts';
-import {
-  checkCapabilities,
-  checkVariables,
-  checkWork,
-  parseTaskFile,
-  readTaskText,
-  type TaskFile,
-} from '../swarm/task-file/task-file.ts';
+import { admitTasks, type TaskFile } from '../swarm/task-file/admit.ts';
+import { taskDefaults } from '../swarm/task-file/fields.ts';
+import { openTasks, type PlanSource } from '../swarm/task-file/source.ts';
+import { checkCapabilities, checkVariables, checkWork } from '../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { RunContext } from './context.ts';
@@ -27,14 +23,9 @@ import { checkReviews } from './review-preflight.ts';
 import { sandboxWarnings } from './sandbox-warnings.ts';
 import type { RunSettings } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';
-import { planWorktrees, runName, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
-
-/** A task file (`-` is standard input), or its text in YAML or JSON with a name for the run and for messages. */
-export type PlanSource = { readonly path: string } | { readonly name: string; readonly text: string };
+import { planWorktrees, runName, type WorktreeOptions } from './worktree-plan.ts';
 
 export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
-  /** Additional attempts after a failure, for tasks that do not set their own. */
-  readonly retries?: number;
   /** How many `verify` commands may run concurrently. */
   readonly verifyJobs?: number;
 }
@@ -70,9 +61,9 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const { cwd, environment, warn } = context;
   const agents = given.worker?.length ?? given.agents ?? DEFAULT_INSTANCES;
   const besides = { given: taskDefaults(given), otherwise: await stepsIn(given.agentFile ?? []) };
-  const origin = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
-  const name = runName(origin.name, new Date());
-  const parsed = parseTaskFile(origin.name, origin.text, besides);
+  const input = await openTasks(source);
+  const name = runName(input.name, new Date());
+  const parsed = admitTasks(input, besides);
   // A function takes both scripts and prompts.
   const isEmbedded = context.embedWorkers === undefined ? undefined : (true as const);
   const executor = isEmbedded ? undefined : await executorFor(parsed, given, context);

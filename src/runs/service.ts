@@ -1,6 +1,7 @@
 /** The one entry point through which every surface starts, reads and changes runs. */
 import type { ClusterClient } from '../swarm/client/client.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
+import type { PlanSource } from '../swarm/task-file/source.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import type { Decision } from '../tasks/decision.ts';
 import type { RunJson } from '../tasks/run.ts';
@@ -13,7 +14,7 @@ import type { FollowUp, FollowUpRequest } from './follow-up.ts';
 import type { LandOptions } from './land-ended.ts';
 import type { Landing } from './landing.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
-import { type PlannedRun, type PlanOptions, type PlanSource, planRun, stagesOf } from './plan.ts';
+import { type PlannedRun, type PlanOptions, planRun, stagesOf } from './plan.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, SavedPlan, SaveOptions } from './planning/goal-plan.ts';
 import type { RunReport } from './report.ts';
 import { planResume, type ResumeChoice, type ResumeOptions } from './resume.ts';

@@ -8,34 +8,35 @@ import { isWithin } from '../shell/files.ts';
 import type { ProjectPlace } from '../swarm/data-dir/layout.ts';
 import { fromStored, parseRoster, type Roster, toStored } from '../swarm/data-dir/roster.ts';
 import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
+import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../swarm/task-file/keys.ts';
+import type { Form } from '../swarm/task-file/value-types.ts';
 import type { RunJson } from '../tasks/run.ts';
-import { SANDBOX_MODES } from '../tasks/sandbox.ts';
 import { possibleRoots } from '../workspace/directory-names.ts';
 import { defaultRoot } from '../workspace/worktree-root.ts';
 
-const changePolicy = z.exactOptional(z.enum(['allow', 'hold']));
-const name = z.exactOptional(z.string());
+/** Without the bounds of the reader, so that the values of every release stay valid. */
+function storedValue(form: Form): z.ZodMiniType {
+  if (form.kind === 'choice') return z.enum(form.choices);
+  if (form.kind === 'text') return z.string();
+  if (form.kind === 'list' || form.kind === 'hosts') return z.readonly(z.array(z.string()));
+  if (form.kind === 'variables') return z.record(z.string(), z.string());
+  if (form.kind === 'report') return z.union([z.string(), z.literal(false)]);
+  if (form.kind === 'review') return z.union([z.boolean(), storedFields(REVIEWER)]);
+  form.kind satisfies 'dollars' | 'duration' | 'integer' | 'size';
+  return z.int();
+}
 
-const defaults = z.object({
-  checkChanges: changePolicy,
-  directory: z.exactOptional(z.string()),
-  goal: z.exactOptional(z.string()),
-  maxFileBytes: z.exactOptional(z.int()),
-  retries: z.exactOptional(z.int()),
-  review: z.exactOptional(z.union([z.boolean(), z.object({ agent: name, executor: name, model: name })])),
-  sandbox: z.exactOptional(z.enum(SANDBOX_MODES)),
-  sandboxHosts: z.exactOptional(z.readonly(z.array(z.string()))),
-  setup: z.exactOptional(z.string()),
-  testChanges: changePolicy,
-  testReport: z.exactOptional(z.union([z.string(), z.literal(false)])),
-  verify: z.exactOptional(z.string()),
-  workspace: z.exactOptional(z.enum(['shared', 'worktree'])),
-});
+function storedFields<Stored>(keys: Keys): z.ZodMiniType<Stored> {
+  const shape = Object.entries(keys).map(([key, { field = key, type }]) => [
+    field,
+    z.exactOptional(storedValue(type.form)),
+  ]);
+  return z.object(Object.fromEntries(shape)) as z.ZodMiniType<Stored>;
+}
 
-const merging = z.object({
-  history: z.exactOptional(z.enum(['linear', 'merge'])),
-  batch: z.exactOptional(z.int()),
-});
+const defaults = storedFields<TaskDefaults>(SHARED);
+const merging = storedFields<MergeOptions>({ history: FILE_ONLY.history, batch: FILE_ONLY.batch });
 
 const schema = z.object({
   roster: z.unknown(),
@@ -69,7 +70,9 @@ const schema = z.object({
       pullRequest: z.exactOptional(z.object({ remote: z.string(), base: z.string() })),
       /** As in `RunWorktrees`. */
       prePush: z.exactOptional(z.boolean()),
-      withBase: z.exactOptional(z.object({ base: z.string(), target: z.string(), branch: name })),
+      withBase: z.exactOptional(
+        z.object({ base: z.string(), target: z.string(), branch: z.exactOptional(z.string()) }),
+      ),
       /** The runs on whose result this one starts, oldest first. Their work lands with it. */
       continues: z.exactOptional(z.readonly(z.array(z.string()))),
     }),

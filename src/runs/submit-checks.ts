@@ -3,9 +3,9 @@ import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { WORK_VARIABLE } from '../executors/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { CHECK_KEYS, type CheckSpec, checkSpecOf } from '../swarm/task-file/checks.ts';
+import { type CheckSpec, checkSpecOf, WAIVER_KEYS } from '../swarm/task-file/checks.ts';
 import type { TaskDefaults } from '../swarm/task-file/fields.ts';
-import { SANDBOX_KEYS } from '../swarm/task-file/sandbox.ts';
+import { CHECK_KEYS } from '../swarm/task-file/fields.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { RUN_LEVEL } from '../tasks/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../tasks/sandbox.ts';
@@ -62,7 +62,7 @@ function loosenedCheck({ worktree }: TaskSpec, defaults: TaskDefaults): string |
   const usual = checkSpecOf(defaults);
   if (worktree === undefined) return usual.review === undefined ? undefined : 'workspace';
   return CHECK_KEYS.find((key) => {
-    const isStricter = (key === 'testChanges' || key === 'checkChanges') && worktree[key] === undefined;
+    const isStricter = WAIVER_KEYS.includes(key) && worktree[key] === undefined;
     return !isStricter && !isDeepStrictEqual(worktree[key], usual[key]);
   });
 }
@@ -79,7 +79,8 @@ export async function checkLevelForChecks(
   target: Target,
   specs: readonly ((CheckSpec & SandboxSpec) | undefined)[],
 ): Promise<void> {
-  const key = [...CHECK_KEYS, ...SANDBOX_KEYS].find((name) => specs.some((spec) => spec?.[name] !== undefined));
+  const keys = [...CHECK_KEYS, 'sandbox', 'sandboxHosts'] as const;
+  const key = keys.find((name) => specs.some((spec) => spec?.[name] !== undefined));
   const level = key === undefined ? undefined : await olderLevelOf(target);
   if (level === undefined) return;
   const message = `\`${key}\` requires log level ${RUN_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end, or omit it`;

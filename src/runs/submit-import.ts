@@ -15,8 +15,15 @@ import type { Source } from '../integrations/import/sources.ts';
 import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { checkKeysOf, checkSpecOf, overlay, withChecks } from '../swarm/task-file/checks.ts';
-import { mergeOptionsOf, type TaskDefaults } from '../swarm/task-file/fields.ts';
+import { checkSpecOf, overlay, withChecks, worktreeStepsOf } from '../swarm/task-file/checks.ts';
+import {
+  CHECK_KEYS,
+  mergeOptionsOf,
+  pickFields,
+  STEP_KEYS,
+  type TaskDefaults,
+  taskDefaults,
+} from '../swarm/task-file/fields.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
 import { hasEnded } from '../tasks/run.ts';
 import { sandboxSpecOf } from '../tasks/sandbox.ts';
@@ -181,16 +188,15 @@ async function placementOf(
   const inherited = previous?.worktree;
   const defaults = await defaultsFor(target, context);
   const usual: TaskDefaults = inherited ? { directory: TOP_DIRECTORY, ...inherited, workspace: 'worktree' } : defaults;
-  const { directory, maxFileBytes, setup, verify, workspace } = { ...usual, ...present(request) };
+  const { workspace, ...keys } = overlay(usual, taskDefaults(request));
   const isChosen = workspace !== undefined;
   const merging = mergeOptionsOf(request);
-  const given = present({ setup: request.setup, verify: request.verify, ...merging });
-  const checks = checkKeysOf(request);
+  const given = { ...pickFields(STEP_KEYS, request), ...merging };
+  const checks = pickFields(CHECK_KEYS, request);
   if (workspace !== 'worktree') checkNoWorktrees({ ...given, ...checks });
   const givenSandbox = sandboxSpecOf(request);
   const sandboxOfNew = { ...sandboxSpecOf(previous ?? {}), ...sandboxSpecOf(defaults), ...givenSandbox };
   await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenSandbox }]);
-  const steps = { ...present({ directory, maxFileBytes, setup, verify }), ...checkSpecOf(overlay(usual, checks)) };
   const branches =
     workspace === 'worktree'
       ? await planBranches(target, {
@@ -200,7 +206,7 @@ async function placementOf(
           ...present({ dryRun: request.dryRun, sandbox: sandboxOfNew.sandbox }),
         })
       : undefined;
-  const ofNew = branches && worktreeSpec(branches.place, steps);
+  const ofNew = branches && worktreeSpec(branches.place, worktreeStepsOf(keys));
   const ofKnown = (own: WorktreeSpec | undefined): WorktreeSpec | undefined => {
     if (request.workspace === 'shared') return undefined;
     if (own !== undefined) return withChecks({ ...own, ...given }, checks);

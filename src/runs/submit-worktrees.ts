@@ -6,7 +6,7 @@ import { present } from '../protocol/present.ts';
 import { workingTreesAround } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
-import type { UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
+import type { UnplacedTask } from '../swarm/task-file/read-task.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import type { SandboxMode } from '../tasks/sandbox.ts';

@@ -5,12 +5,14 @@ import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { isLarge, keyOf } from '../swarm/client/large-submission.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
-import { type CheckKeys, checkSpecOf, overlay, withRunChecks } from '../swarm/task-file/checks.ts';
-import { type Besides, type MergeOptions, mergeOptionsOf, withOverrides } from '../swarm/task-file/fields.ts';
-import { type InlineTask, readInlineTasks, type UnplacedTask } from '../swarm/task-file/inline-tasks.ts';
+import { admitTasks, type Besides, type TaskFile, type TaskInput } from '../swarm/task-file/admit.ts';
+import { withRunChecks, worktreeStepsOf } from '../swarm/task-file/checks.ts';
+import { type KeyOptions, mergeOptionsOf, taskDefaults } from '../swarm/task-file/fields.ts';
+import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
+import { openTasks, type PlanSource } from '../swarm/task-file/source.ts';
 import type { SubmitCommand, TaskSpec } from '../tasks/command.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
-import { type SandboxSpec, sandboxSpecOf } from '../tasks/sandbox.ts';
+import { sandboxSpecOf } from '../tasks/sandbox.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import type { TaskDetail } from '../tasks/task.ts';
@@ -20,19 +22,11 @@ import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } fr
 import { type SubmitContext, type Target, type TargetChoice, withTarget } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
-import { checkNoWorktrees, taskDefaults, type WorktreeOptions } from './worktree-plan.ts';
+import { checkNoWorktrees, type WorktreeOptions } from './worktree-plan.ts';
 
-/** A task file: its path (`-` is standard input), or its YAML or JSON text with a name for messages. */
-type TaskSource = { readonly path: string } | { readonly name: string; readonly text: string };
-
-export interface SubmitRequest
-  extends TargetChoice,
-    CheckKeys,
-    SandboxSpec,
-    Pick<WorktreeOptions, 'batch' | 'history' | 'remote' | 'setup' | 'verify' | 'workspace'> {
-  /** `workspace`, `setup`, `verify`, `retries` and the `CheckKeys` of the request apply to tasks without their own. */
-  readonly tasks: readonly InlineTask[] | TaskSource;
-  readonly retries?: number;
+export interface SubmitRequest extends TargetChoice, Omit<KeyOptions, 'into'>, Pick<WorktreeOptions, 'remote'> {
+  /** The `KeyOptions` of the request apply to tasks without their own. */
+  readonly tasks: readonly InlineTask[] | PlanSource;
   /** Idempotency key: repeating a submission with it adds nothing, and returns the original ids. */
   readonly key?: string;
   /** An inline task with a `worktree` joins that result as a new task would, so its base and `history` are chosen again. */
@@ -65,13 +59,12 @@ export interface Submission {
  */
 export async function submitTasks(context: SubmitContext, given: SubmitRequest): Promise<Submission> {
   const request = withRunOfIds(given);
-  const read = await openTasks(request.tasks);
+  const input = await openTasks(request.tasks);
   try {
-    return await withTarget(context, request, (target) => submitTo(target, { context, read, request }));
+    return await withTarget(context, request, (target) => submitTo(target, { context, input, request }));
   } catch (error) {
     // Invalid tasks are reported first, because starting a swarm would not help.
-    if (hasCode(error, 'NOT_RUNNING'))
-      commandOf(readFor(read, request, { known: 'any' }).tasks.map(({ spec }) => spec));
+    if (hasCode(error, 'NOT_RUNNING')) commandOf(admitFor(request, input, { known: 'any' }).tasks);
     throw error;
   }
 }
@@ -93,67 +86,36 @@ function withRunOfIds(request: SubmitRequest): SubmitRequest {
   return { ...request, tasks, ...present({ run }) };
 }
 
-interface ReadTasks extends MergeOptions {
-  readonly tasks: readonly UnplacedTask[];
-  /** The name of the task file, if there is one; also `into` and `executor`. */
-  readonly file?: string;
-  readonly into?: string;
-  readonly executor?: string;
-  readonly fileWarnings?: readonly string[];
-}
-
-/** Validation depends on the run and the log, but standard input can be read only once. */
-type Reader = (besides: Besides) => ReadTasks;
-
-async function openTasks(source: SubmitRequest['tasks']): Promise<Reader> {
-  if (isInline(source)) {
-    return ({ given = {}, otherwise = {} }) => ({
-      tasks: withOverrides(readInlineTasks(source, overlay(otherwise, given)), given),
-    });
-  }
-  // Inline tasks do not need the YAML parser.
-  const { parseTaskFile, readTaskText } = await import('../swarm/task-file/task-file.ts');
-  const { name, text } = 'path' in source ? { name: source.path, text: await readTaskText(source.path) } : source;
-  return (besides) => {
-    const { batch, executor, history, into, origin, warnings } = parseTaskFile(name, text, besides);
-    return { tasks: origin.tasks, file: name, fileWarnings: warnings, ...present({ batch, executor, history, into }) };
-  };
-}
-
 function isInline(source: SubmitRequest['tasks']): source is readonly InlineTask[] {
   return Array.isArray(source);
 }
 
-function readFor(read: Reader, request: SubmitRequest, besides: Besides): ReadTasks {
-  const result = read({ ...besides, given: taskDefaults(request) });
-  if (result.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
-  return result;
+function admitFor(request: SubmitRequest, input: TaskInput, besides: Besides): TaskFile {
+  const admitted = admitTasks(input, { ...besides, given: taskDefaults(request) });
+  if (admitted.origin.tasks.every(({ steps }) => steps === undefined)) checkNoWorktrees(request);
+  return admitted;
 }
 
 async function submitTo(
   target: Target,
   {
     context,
-    read,
+    input,
     request,
-  }: { readonly context: SubmitContext; readonly read: Reader; readonly request: SubmitRequest },
+  }: { readonly context: SubmitContext; readonly input: TaskInput; readonly request: SubmitRequest },
 ): Promise<Submission> {
   const existing = isInline(request.tasks) ? [] : await target.client.query({ kind: 'tasks' });
   const known = existing.map(({ id }) => id);
   const defaults = await defaultsFor(target, context);
-  const {
-    executor,
-    file,
-    fileWarnings = [],
-    into,
-    tasks,
-    ...keys
-  } = readFor(read, request, { otherwise: defaults, known });
+  const admitted = admitFor(request, input, { otherwise: defaults, known });
+  const { executor, into } = admitted;
+  const { tasks } = admitted.origin;
+  const file = isInline(request.tasks) ? undefined : input.name;
   await checkLevelForChecks(
     target,
     tasks.map(({ spec, steps }) => ({ ...(steps ?? spec.worktree), ...sandboxSpecOf(spec) })),
   );
-  const merging = { ...keys, ...mergeOptionsOf(request) };
+  const merging = { ...mergeOptionsOf(admitted), ...mergeOptionsOf(request) };
   const joined = request.renewsBase ? tasks.find(({ spec }) => spec.worktree !== undefined)?.spec.worktree : undefined;
   const branches =
     joined !== undefined || tasks.some(({ steps }) => steps !== undefined)
@@ -170,7 +132,7 @@ async function submitTo(
   const notes = await checkPlacement(target, context, command.tasks);
   const { repeated, taskIds } = await target.client.execute(command);
   const warnings = [
-    ...fileWarnings,
+    ...admitted.warnings,
     ...(branches?.notes ?? []),
     ...notes,
     ...(into === undefined || into === target.run?.into
@@ -190,8 +152,7 @@ async function submitTo(
 }
 
 function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
-  const { directory = TOP_DIRECTORY, maxFileBytes, reverts, setup, verify } = worktree;
-  return { ...present({ directory, maxFileBytes, setup, verify, reverts }), ...checkSpecOf(worktree) };
+  return { directory: TOP_DIRECTORY, ...worktreeStepsOf(worktree), ...present({ reverts: worktree.reverts }) };
 }
 
 function commandOf(tasks: readonly TaskSpec[], key?: string): SubmitCommand {

@@ -5,16 +5,15 @@ import { toolNamed } from '../integrations/import/tool.ts';
 import { present } from '../protocol/present.ts';
 import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import { CHECK_KEYS, type CheckKeys, checkKeysOf } from '../swarm/task-file/checks.ts';
+import type { TaskFile } from '../swarm/task-file/admit.ts';
 import {
   flagNeedsWorktrees,
-  type MergeOptions,
+  type KeyOptions,
+  keyOptionsOf,
   mergeOptionsOf,
-  type TaskDefaults,
-  type Workspace,
+  WORKTREE_KEYS,
+  writeKeys,
 } from '../swarm/task-file/fields.ts';
-import type { TaskFile } from '../swarm/task-file/task-file.ts';
-import { type SandboxSpec, sandboxSpecOf } from '../tasks/sandbox.ts';
 import { checkBranchName, currentBranch } from '../workspace/branches.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
@@ -24,18 +23,10 @@ import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
 
 /** Each option has the name of its command-line flag. */
-export interface WorktreeOptions extends MergeOptions, CheckKeys, SandboxSpec {
-  /** Replaces the `goal` of the task file. It has no flag. */
-  readonly goal?: string;
-  /** `workspace`, `setup`, `verify` and the `CheckKeys` are defaults for tasks that do not set them. */
-  readonly workspace?: Workspace;
-  readonly setup?: string;
-  readonly verify?: string;
+export interface WorktreeOptions extends KeyOptions {
   /** The git remote through which instances on several machines share branches. */
   readonly remote?: string;
-  /** The branch to merge the result into, or the base of the pull request. */
-  readonly into?: string;
-  /** Open a pull request for the result. */
+  /** Open a pull request for the result, with `into` as its base. */
   readonly pr?: true;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
@@ -60,21 +51,13 @@ interface WorktreeRequest {
   warn(text: string): void;
 }
 
-/** The options that correspond to keys of the task file. */
-export function taskDefaults(options: WorktreeOptions & { readonly retries?: number }): TaskDefaults {
-  const { goal, retries, setup, verify, workspace } = options;
-  return {
-    ...present({ goal, retries, setup, verify, workspace }),
-    ...checkKeysOf(options),
-    ...sandboxSpecOf(options),
-  };
-}
-
 /** @throws SwarmError BAD_INPUT if an option is set that applies only to tasks in worktrees. */
 export function checkNoWorktrees(options: WorktreeOptions): void {
-  const keys = ['pr', 'verify', 'setup', 'into', 'withBase', 'remote', 'history', 'batch', ...CHECK_KEYS] as const;
+  const { into, pr, remote, setup, verify, withBase } = options;
+  const flags = { pr, verify, setup, into, withBase, remote, ...mergeOptionsOf(options) };
+  const values = Object.entries({ ...flags, ...writeKeys(WORKTREE_KEYS, keyOptionsOf(options)) });
   // Tasks without worktrees have no reviewer, which is all that `--no-review` asks for.
-  const unused = keys.find((name) => options[name] !== undefined && options[name] !== false);
+  const [unused] = values.find(([, value]) => value !== undefined && value !== false) ?? [];
   if (unused !== undefined) throw flagNeedsWorktrees(unused);
 }
 

@@ -2,7 +2,8 @@ import { type Command, Option } from 'commander';
 import { EXECUTOR_NAMES } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
-import { parseExecutor, parseTime, retriesOption, withPlace } from '../options.ts';
+import { withKeyFlags } from '../key-flags.ts';
+import { parseExecutor, parseTime, withPlace } from '../options.ts';
 import { type PlanFlags, planGoal } from '../plan/plan-goal.ts';
 import { withRunFlags } from '../run-flags.ts';
 import { withWorktrees } from '../worktree-options.ts';
@@ -81,6 +82,6 @@ export function definePlan(command: Command): void {
 
 /** The options of `run` for a new run. Planned tasks always work in worktrees. */
 function sharedOptions(command: Command): readonly Option[] {
-  const { options } = withRunFlags(withWorktrees(withPlace(command.createCommand())));
-  return [...options, retriesOption(), ...bootstrapOptions()].filter(({ long }) => long !== '--workspace');
+  const { options } = withKeyFlags(withRunFlags(withWorktrees(withPlace(command.createCommand()))), ['retries']);
+  return [...options, ...bootstrapOptions()].filter(({ long }) => long !== '--workspace');
 }

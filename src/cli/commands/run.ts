@@ -4,7 +4,8 @@ import type { PlanOptions } from '../../runs/plan.ts';
 import { RunService } from '../../runs/service.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
-import { retriesOption, withPlace } from '../options.ts';
+import { withKeyFlags } from '../key-flags.ts';
+import { withPlace } from '../options.ts';
 import { printResult, tableOptions } from '../reach.ts';
 import { readContext, runContext } from '../run-context.ts';
 import { checkReportFile, withRunFlags } from '../run-flags.ts';
@@ -14,8 +15,8 @@ import { withWorktrees } from '../worktree-options.ts';
 
 /** Starts or resumes a run, in this terminal or in the background. */
 export function defineRun(command: Command): void {
-  withRunFlags(withPlace(command.argument('[file]', 'task file in YAML or JSON; "-" reads standard input')))
-    .addOption(retriesOption())
+  withRunFlags(withPlace(command.argument('[file]', 'task file in YAML or JSON; "-" reads standard input')));
+  withKeyFlags(command, ['retries'])
     .addOption(
       new Option('--dry-run', 'validate the file and show the order of its tasks, but start nothing').conflicts(
         'resume',

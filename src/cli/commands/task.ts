@@ -1,25 +1,15 @@
 import { Command } from 'commander';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_TURNS, MAX_USAGE } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
-import { checkKeysOf } from '../../swarm/task-file/checks.ts';
+import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '../../swarm/task-file/fields.ts';
 import type { InlineTask } from '../../swarm/task-file/inline-tasks.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import { sandboxSpecOf } from '../../tasks/sandbox.ts';
+import { TASK_ONLY } from '../../swarm/task-file/keys.ts';
 import { warn } from '../exit.ts';
-import {
-  collect,
-  parseInteger,
-  parseTime,
-  parseUsd,
-  type ReachOptions,
-  retriesOption,
-  withExamples,
-  withReach,
-} from '../options.ts';
+import { withKeyFlags } from '../key-flags.ts';
+import { type ReachOptions, withExamples, withReach } from '../options.ts';
 import { printJson, printLine } from '../reach.ts';
 import { submitContext, textOf } from '../task-requests.ts';
 import { withSteps } from '../worktree-options.ts';
@@ -46,48 +36,19 @@ export function defineTask(task: Command): void {
 }
 
 function addCommand(): Command {
-  return withSteps(
-    new Command('add')
-      .description('submit a task, or all tasks in a file, and print their ids')
-      .argument('[id]', 'task id, or RUN/TASK (default: generated)')
-      .option('--in <run>', 'add to this run (default: the swarm of "up", or the only active run)')
-      .option('--file <file>', 'submit the tasks in a task file; "-" reads standard input')
-      .option('--title <text>', 'task title')
-      .option('--run <command>', 'shell command to run; "-" reads standard input')
-      .option('--prompt <text>', 'prompt for a model; "-" reads standard input')
-      .option('--requires <capability>', 'run only on instances with this capability; repeatable', collect)
-      .option('--priority <priority>', 'critical, high, medium, normal or low (default: normal)')
-      .option('--depends-on <id>', 'run only after this task has completed; repeatable', collect)
-      .option(
-        '--task-timeout <time>',
-        'time limit for the command, or for each call of the agent (default: 1h)',
-        parseTime,
-      )
-      .addOption(retriesOption())
-      .option(
-        '--env <name=value>',
-        'set an environment variable; stored in the log as plain text, so do not use it for secrets; repeatable',
-        collect,
-      )
-      .option(
-        '--env-from <name>',
-        "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
-        collect,
-      )
-      .option('--model <model>', 'model alias or id for the prompt')
-      .option('--max-turns <n>', 'maximum number of model turns per attempt', parseInteger(1, MAX_TURNS))
-      .option(
-        '--max-tokens <n>',
-        'park the task when its attempts have used this many tokens',
-        parseInteger(1, MAX_USAGE),
-      )
-      .option('--max-cost-usd <amount>', 'park the task when its attempts have cost this amount', parseUsd)
-      .option('--remote <name>', 'git remote for sharing worktree branches with members on other machines')
-      .option('--gate <who>', 'hold the task until it is approved with "task approve"')
-      .option('--key <key>', 'idempotency key; repeating a submission with the same key has no effect')
-      .addHelpText(
-        'after',
-        `
+  const command = new Command('add')
+    .description('submit a task, or all tasks in a file, and print their ids')
+    .argument('[id]', 'task id, or RUN/TASK (default: generated)')
+    .option('--in <run>', 'add to this run (default: the swarm of "up", or the only active run)')
+    .option('--file <file>', 'submit the tasks in a task file; "-" reads standard input');
+  const keys = namesOf(KEYS, ['title', 'run', ...TASK_KEYS]).filter((key) => key in TASK_ONLY || key === 'retries');
+  withKeyFlags(command, keys)
+    .option('--remote <name>', 'git remote for sharing worktree branches with members on other machines')
+    .option('--gate <who>', 'hold the task until it is approved with "task approve"')
+    .option('--key <key>', 'idempotency key; repeating a submission with the same key has no effect')
+    .addHelpText(
+      'after',
+      `
 The values of --run, --prompt, --env and other options are stored in the log,
 snapshots and backups, and "log" prints them. Keep secrets in the environment
 of the worker's machine, and pass them with --env-from NAME.
@@ -96,36 +57,29 @@ Examples:
   raft-manager task add build --run "npm run build" --retries 1
   raft-manager task add publish --run "npm publish" --env-from NPM_TOKEN
   raft-manager task add docs --in plan-1226-0605 --prompt "Document the new flag"`,
-      )
-      .action(addTask),
-  );
+    )
+    .action(addTask);
+  return withSteps(command);
 }
 
-type SpecOptions = Omit<TaskSpec, 'id' | 'env' | 'envFrom' | 'timeoutMs' | 'maxCostMicros' | 'worktree'>;
-
-interface AddOptions extends ReachOptions, WorktreeOptions, Partial<SpecOptions> {
+interface AddOptions extends ReachOptions, WorktreeOptions, Fields<Exclude<keyof typeof TASK_ONLY, 'env'>> {
   readonly in?: string;
   readonly file?: string;
-  readonly taskTimeout?: number;
   readonly env?: readonly string[];
-  readonly envFrom?: readonly string[];
-  /** Millionths of a dollar. */
-  readonly maxCostUsd?: number;
+  readonly gate?: string;
   readonly key?: string;
 }
 
 async function addTask(name: string | undefined, options: AddOptions): Promise<void> {
-  const { batch, file, history, key, remote, retries, setup, verify, workspace } = options;
+  const { file, key, remote } = options;
   if (file !== undefined && name !== undefined) {
     throw new SwarmError('BAD_INPUT', 'cannot use a task id with --file; the file specifies the ids');
   }
   const tasks = file === undefined ? [await singleTask(name, options)] : { path: file };
   const request = {
     tasks,
-    ...present({ run: options.in, withRecords: options.json, key, remote, retries, setup, verify, workspace }),
-    ...present({ history, batch }),
-    ...checkKeysOf(options),
-    ...sandboxSpecOf(options),
+    ...present({ run: options.in, withRecords: options.json, key, remote }),
+    ...keyOptionsOf(options),
   };
   const { submitTasks } = await import('../../runs/submit.ts');
   const submission = await submitTasks(await submitContext(options), request);
@@ -140,18 +94,18 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
 }
 
 async function singleTask(id: string | undefined, options: AddOptions): Promise<InlineTask> {
-  const { dependsOn, env, envFrom, gate, maxTokens, maxTurns, model, priority, prompt, requires, run, title } = options;
+  const { env, envFrom, gate, prompt, run, ...fields } = options;
   if (run === undefined && prompt === undefined) {
     throw new SwarmError('BAD_INPUT', 'specify --run COMMAND, --prompt TEXT or --file FILE');
   }
   return present({
-    ...{ id, title, requires, priority, dependsOn, gate, model, maxTurns, maxTokens },
+    ...pickFields(namesOf(TASK_ONLY), fields),
+    id,
+    gate,
     run: run && (await textOf(run)),
     prompt: prompt && (await textOf(prompt)),
     env: env && Object.fromEntries(env.map(parseVariable)),
     envFrom: envFrom?.map(checkedName),
-    timeoutMs: options.taskTimeout,
-    maxCostMicros: options.maxCostUsd,
   });
 }
 

@@ -129,9 +129,9 @@ async function targetOf({ context, flags: { into, pr } }: Invocation): Promise<s
 async function rehearse(into: string | undefined, { context, flags }: Invocation): Promise<void> {
   const { executor, review = true, sandbox, sandboxHosts } = flags;
   const keys = { goal: 'goal', workspace: 'worktree', verify: 'true', executor, into, review, sandbox, sandboxHosts };
-  const text = JSON.stringify({ ...keys, tasks: [{ id: 'planned', prompt: 'prompt' }] });
+  const plan = { ...keys, tasks: [{ id: 'planned', prompt: 'prompt' }] };
   try {
-    await new RunService({ ...context, warn: () => undefined }).plan({ name: flags.out, text }, runOptionsOf(flags));
+    await new RunService({ ...context, warn: () => undefined }).plan({ name: flags.out, plan }, runOptionsOf(flags));
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
     // Positions in the placeholder would mean nothing to the user.

@@ -2,13 +2,18 @@ import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
 import { invariant } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { type CheckKeys, checkKeysOf } from '../../swarm/task-file/checks.ts';
+import type { TaskFile } from '../../swarm/task-file/admit.ts';
 import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
-import { flagNeedsWorktrees, type MergeOptions, type TaskDefaults } from '../../swarm/task-file/fields.ts';
+import {
+  FILE_KEYS,
+  flagNeedsWorktrees,
+  type KeyOptions,
+  WORKTREE_KEYS,
+  writeKeys,
+} from '../../swarm/task-file/fields.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
-import { parseTaskFile, type TaskFile } from '../../swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
-import { type SandboxSpec, sandboxSpecOf } from '../../tasks/sandbox.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';
 
@@ -23,10 +28,7 @@ interface TaskFileOptions {
 }
 
 /** The workspace that the user has asked for. */
-export type WorkspaceChoice = Pick<TaskDefaults, 'setup' | 'verify' | 'workspace'> &
-  MergeOptions &
-  CheckKeys &
-  SandboxSpec;
+export type WorkspaceChoice = Omit<KeyOptions, 'goal' | 'into' | 'retries'>;
 
 /**
  * Writes the items of a source into a task file for `raft-manager run`. `before` is the text of the existing file,
@@ -116,20 +118,19 @@ function checkRemovals({ origin }: TaskFile, { current, gone }: ImportPlan): voi
 
 /** New keys go before the task list, where a reader sees them. */
 function setDefaults(document: Document, choice: WorkspaceChoice): void {
-  const { batch, history, setup, verify, workspace } = choice;
+  const { review, sandbox, sandboxHosts, ...written } = writeKeys(FILE_KEYS, choice);
   const { contents: root } = document;
   invariant(isMap(root), 'a valid task file is a map');
-  const { review, ...checks } = checkKeysOf(choice);
   // `--review` keeps the reviewer that the file names, and `--no-review` needs no key.
   if (review === false) root.delete('review');
   const reviewer = review && !isMap(root.get('review')) ? review : undefined;
-  const keys = present({ verify, setup, history, batch, ...checks, review: reviewer });
-  for (const [key, value] of Object.entries({ ...present({ workspace, setup }), ...keys, ...sandboxSpecOf(choice) })) {
+  const keys = present({ ...written, review: reviewer, sandbox, sandboxHosts });
+  for (const [key, value] of Object.entries(keys)) {
     const list = root.items.findIndex((pair) => String(pair.key) === 'tasks');
     if (root.has(key)) root.set(key, value);
     else root.items.splice(list, 0, document.createPair(key, value));
   }
-  const [flag] = Object.keys(keys);
+  const flag = WORKTREE_KEYS.find((key) => key in keys);
   if (root.get('workspace') === 'worktree' || flag === undefined) return;
   throw flagNeedsWorktrees(flag);
 }

@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_LOCAL_INSTANCES, MAX_MERGE_BATCH } from '../../protocol/limits.ts';
+import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { RunService } from '../../runs/service.ts';
 import { lastPlainLine } from '../../shell/plain-text.ts';
-import { HISTORIES } from '../../swarm/task-file/fields.ts';
+import { readOptions, shapeOf } from '../../swarm/task-file/surface-schemas.ts';
 import type { Decision } from '../../tasks/decision.ts';
 import { microsOf } from '../../tasks/usage.ts';
 import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';
 import { type Call, defineTool, parseInput, type Tool, taskIdSchema } from '../tool.ts';
-import { stepsShape, taskInput } from './submit.ts';
+import { taskInput } from './submit.ts';
 
 const runOutput = z.object({ run: z.string(), state: z.string(), next: z.string() });
 
@@ -59,13 +59,8 @@ export const runControlTools: readonly Tool[] = [
       tasks: z.array(mainKeys).optional().describe('also take the other keys of task_submit'),
       file: z.string().optional().describe('task file, YAML or JSON'),
       name: z.string().optional(),
-      goal: z.string().optional().describe('given to every agent'),
-      ...stepsShape,
-      sandbox: z.literal('strict').optional().describe('confine everything'),
-      into: z.string().optional().describe('branch to land on when all tasks complete'),
+      ...shapeOf('mcpRun'),
       withBase: withBaseSchema,
-      history: z.enum(HISTORIES).optional(),
-      batch: z.int().min(1).max(MAX_MERGE_BATCH).optional(),
       agents: z.int().min(1).max(MAX_LOCAL_INSTANCES).optional(),
       maxCostUsd: z.number().positive().optional(),
     }),
@@ -74,7 +69,7 @@ export const runControlTools: readonly Tool[] = [
       const tasks = given && parseInput(z.object({ tasks: inlineTasks }), { tasks: given }).tasks.map(present);
       const { delegated, service, warnings } = await call.session.runs();
       const budget = maxCostUsd === undefined ? {} : { maxCostMicros: microsOf(maxCostUsd) };
-      const { key } = await delegated.start(present({ ...plan, tasks }), budget);
+      const { key } = await delegated.start(present({ ...plan, ...readOptions('mcpRun', plan), tasks }), budget);
       return showRun(service, key, { call, warnings });
     },
   }),

@@ -2,7 +2,7 @@
 import { type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { type BootstrapOptions, workforceFrom } from '../../swarm/cluster/bootstrap.ts';
-import type { TaskFile } from '../../swarm/task-file/task-file.ts';
+import type { TaskFile } from '../../swarm/task-file/admit.ts';
 import { isPrompt } from '../../tasks/task.ts';
 import type { RunContext } from '../context.ts';
 import type { Choice } from './detect/choice.ts';

@@ -7,6 +7,7 @@ import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
+import type { TaskKey } from '../../swarm/task-file/fields.ts';
 import type { AnsweredTask } from './answer.ts';
 import type { Choice } from './detect/choice.ts';
 import type { GoalRequest } from './goal-plan.ts';
@@ -75,7 +76,15 @@ function listNode(items: readonly string[], style: 'block' | 'flow'): YAMLSeq {
 }
 
 /** The keys that a planner sets, in the order of the file. */
-const PLANNER_KEYS = ['id', 'title', 'priority', 'dependsOn', 'files', 'prompt', 'acceptance'] as const;
+const PLANNER_KEYS = [
+  'id',
+  'title',
+  'priority',
+  'dependsOn',
+  'files',
+  'prompt',
+  'acceptance',
+] as const satisfies TaskKey[];
 
 export interface ChangedPlan {
   readonly text: string;

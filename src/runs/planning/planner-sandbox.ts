@@ -1,6 +1,6 @@
 /** Confines the planner of a strict plan. */
 import type { AgentDefinition } from '../../agents/definition.ts';
-import type { TaskFile } from '../../swarm/task-file/task-file.ts';
+import type { TaskFile } from '../../swarm/task-file/admit.ts';
 import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
 import { taskPolicy } from '../../swarm/worker/task-confinement.ts';
 import { type Confinement, requireConfinement } from '../../workspace/confinement.ts';

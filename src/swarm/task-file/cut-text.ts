@@ -1,18 +1,17 @@
 /** Finds unquoted text that YAML has cut at ` #`, as in `prompt: Fix issue #12`. */
 import type { YamlValue } from '../../agents/yaml.ts';
+import { KEYS, namesOf } from './fields.ts';
+import { type Keys, REVIEWER } from './keys.ts';
 import { type Problem, quoted } from './problems.ts';
 
-/** The keys whose values, items or variables may contain ` #`. */
-const FREE_TEXT_KEYS: ReadonlySet<string> = new Set([
-  ...['goal', 'title', 'prompt', 'acceptance', 'source'],
-  ...['run', 'setup', 'verify', 'env'],
-  ...['directory', 'files', 'testReport', 'agent'],
-]);
+const FREE_TEXT_KEYS = new Set(
+  [KEYS, REVIEWER].flatMap((keys: Keys) => namesOf(keys).filter((name) => keys[name]?.isFreeText)),
+);
 
 /** Two spaces before `#` and one after it, as yamllint requires, mark a comment that is meant as one. */
 const COMMENT_GAP = /(?<=\S)(?:[ \t]{2,}|\t)(?=#\s)/;
 
-interface Cut extends Problem {
+export interface Cut extends Problem {
   /** Nothing is left of the value, which is an error. */
   readonly isEmpty: boolean;
 }

@@ -1,6 +1,5 @@
 /** The JSON Schema of the task file, for editors. */
-import { needsWorkspace } from './fields.ts';
-import { FILE_ONLY, type KeyDescriptions, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
+import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from './keys.ts';
 import type { JsonSchema } from './value-types.ts';
 
 /** Its name in `docs/reference` and in a state directory. */
@@ -24,14 +23,14 @@ export function schemaText(): string {
   return `${JSON.stringify(schema, null, 2)}\n`;
 }
 
-function mapOf(keys: KeyDescriptions): JsonSchema {
+function mapOf(keys: Keys): JsonSchema {
   const entries = Object.entries(keys);
   const required = entries.filter(([, key]) => key.required).map(([name]) => name);
   const properties = entries.map(([name, key]) => {
     const sentences = [
       key.description,
       // Not a rule of the schema, because `--workspace` can supply the key.
-      ...(needsWorkspace(name) ? ['Requires `workspace: worktree`.'] : []),
+      ...(key.worktree ? ['Requires `workspace: worktree`.'] : []),
       ...(key.default === undefined ? [] : [`Default: ${key.default}.`]),
     ];
     return [name, { description: sentences.join(' '), ...key.type.schema }];

@@ -1,3 +1,5 @@
+import type { Place } from '../../agents/diagnostic.ts';
+import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
 
 /** An error in a file. `at` is an offset into its text. */
@@ -14,6 +16,36 @@ export function* whileFew<T>(problems: readonly Problem[], items: Iterable<T>): 
     if (problems.length >= MAX_TASK_FILE_PROBLEMS) return;
     yield item;
   }
+}
+
+/** Names a plan and the places in it, for messages. */
+export interface Positions {
+  readonly name: string;
+  place(at: number): Place;
+}
+
+/** Maximum number of problems in one message. */
+export const MAX_TOLD = 20;
+
+/** @throws SwarmError BAD_INPUT if there are any problems. */
+export function refuse(origin: Positions, problems: readonly Problem[]): void {
+  if (problems.length === 0) return;
+  const { lines, placed } = describe(origin, problems);
+  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: origin.name, problems: placed });
+}
+
+export function describe(
+  origin: Positions,
+  problems: readonly Problem[],
+): { readonly lines: readonly string[]; readonly placed: readonly (Place & Pick<Problem, 'message'>)[] } {
+  const placed = [...problems].sort((a, b) => a.at - b.at).map(({ at, message }) => ({ ...origin.place(at), message }));
+  const lines = placed
+    .slice(0, MAX_TOLD)
+    .map(({ line, column, message }) => `${origin.name}:${line}:${column}: ${message}`);
+  const more = placed.length - lines.length;
+  const least = placed.length < MAX_TASK_FILE_PROBLEMS ? '' : 'at least ';
+  if (more > 0) lines.push(`${origin.name}: and ${least}${more} more problems`);
+  return { lines, placed };
 }
 
 const MAX_QUOTED_CHARS = 60;

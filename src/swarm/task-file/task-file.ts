@@ -1,43 +1,20 @@
 import { createReadStream } from 'node:fs';
-import { type Place, placesIn } from '../../agents/diagnostic.ts';
-import type { ExecutorName } from '../../agents/executor-name.ts';
+import { placesIn } from '../../agents/diagnostic.ts';
 import { withoutCrLineEnds } from '../../agents/line-ends.ts';
 import { readYaml } from '../../agents/yaml.ts';
 import { explain } from '../../agents/yaml-causes.ts';
 import { lackingVariable } from '../../hooks/environment.ts';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
-import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH, MAX_TASK_FILE_PROBLEMS } from '../../protocol/limits.ts';
+import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '../../protocol/limits.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
-import { reportedCycles } from '../../tasks/cycles.ts';
 import { worktreeSpec } from '../../tasks/directory.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { admitTasks, type Besides, type TaskFile, type TaskInput } from './admit.ts';
 import { findCuts } from './cut-text.ts';
-import { type Besides, type MergeOptions, type PlacedTask, readContent, type TaskDefaults } from './fields.ts';
-import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
+import type { MergeOptions } from './fields.ts';
+import { type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
+import type { PlacedTask } from './read-task.ts';
 import type { Placed } from './values.ts';
-
-export interface TaskFile extends MergeOptions {
-  readonly tasks: readonly TaskSpec[];
-  /** The branch that takes the merged work of tasks in worktrees. */
-  readonly into?: string;
-  /** Of the run's workers, unless the options or an agent file name one. */
-  readonly executor?: ExecutorName;
-  /** What applies to tasks without their own values: the keys of the file, combined with `besides`. */
-  readonly defaults: TaskDefaults;
-  /** About text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
-  readonly warnings: readonly string[];
-  /** For errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
-  readonly origin: Origin;
-}
-
-interface Origin {
-  readonly name: string;
-  readonly tasks: readonly PlacedTask[];
-  place(at: number): Place;
-}
-
-/** Maximum number of problems in one message. */
-const MAX_TOLD = 20;
 
 /**
  * Reads a task file in YAML or JSON. The path may be a pipe, and `-` is standard input; both are read to their end. `besides`: for tasks without
@@ -65,6 +42,10 @@ export async function readTaskText(path: string): Promise<string> {
  * @throws SwarmError `BAD_INPUT`, see `readTaskFile`.
  */
 export function parseTaskFile(name: string, text: string, besides?: Besides): TaskFile {
+  return admitTasks(yamlInput(name, text), besides);
+}
+
+export function yamlInput(name: string, text: string): TaskInput {
   const { errors, repeatedKeys, root, warnings } = readYaml(text, { depth: MAX_TASK_FILE_DEPTH });
   const place = placesIn(text);
   const problems = explain(text, [...errors, ...warnings])
@@ -76,19 +57,7 @@ export function parseTaskFile(name: string, text: string, besides?: Besides): Ta
   }
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
-  const { tasks, ...rest } = isBroken ? { tasks: [] } : readContent(root, problems, besides);
-  checkGraph(tasks, { place, known: besides?.known ?? [] }, problems);
-  const origin: Origin = { name, tasks, place };
-  const cuts = findCuts(text, root);
-  if (problems.length > 0) for (const cut of whileFew(problems, cuts)) if (cut.isEmpty) problems.push(cut);
-  refuse(origin, problems);
-  return {
-    tasks: tasks.map(({ spec }) => spec),
-    defaults: {},
-    ...rest,
-    origin,
-    warnings: describe(origin, cuts).lines,
-  };
+  return { name, place, root: isBroken ? undefined : root, problems, cuts: findCuts(text, root) };
 }
 
 /** Later ones mostly follow from the first. */
@@ -172,26 +141,6 @@ function noneHasAll(spec: TaskSpec): string {
   return `no agent in this swarm has all the capabilities that task ${quoted(spec.id)} requires (${names}); split the task, or add an agent`;
 }
 
-function refuse(origin: Pick<Origin, 'name' | 'place'>, problems: readonly Problem[]): void {
-  if (problems.length === 0) return;
-  const { lines, placed } = describe(origin, problems);
-  throw new SwarmError('BAD_INPUT', lines.join('\n'), { file: origin.name, problems: placed });
-}
-
-function describe(
-  origin: Pick<Origin, 'name' | 'place'>,
-  problems: readonly Problem[],
-): { readonly lines: readonly string[]; readonly placed: readonly (Place & Pick<Problem, 'message'>)[] } {
-  const placed = [...problems].sort((a, b) => a.at - b.at).map(({ at, message }) => ({ ...origin.place(at), message }));
-  const lines = placed
-    .slice(0, MAX_TOLD)
-    .map(({ line, column, message }) => `${origin.name}:${line}:${column}: ${message}`);
-  const more = placed.length - lines.length;
-  const least = placed.length < MAX_TASK_FILE_PROBLEMS ? '' : 'at least ';
-  if (more > 0) lines.push(`${origin.name}: and ${least}${more} more problems`);
-  return { lines, placed };
-}
-
 /** Stops reading once the limit is exceeded, because the size of a pipe is unknown. */
 async function readBounded(path: string): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
@@ -239,56 +188,4 @@ const REASONS: Readonly<Record<string, string>> = {
 
 function unreadable(path: string, reason: string): SwarmError {
   return new SwarmError('BAD_INPUT', `${path}: ${reason}`, { file: path });
-}
-
-type Tasks = ReadonlyMap<string, PlacedTask>;
-
-/** Adds duplicate ids, unknown dependencies and cycles to `problems`. */
-function checkGraph(
-  tasks: readonly PlacedTask[],
-  { known, place }: Pick<Origin, 'place'> & Required<Pick<Besides, 'known'>>,
-  problems: Problem[],
-): void {
-  const first = new Map<string, PlacedTask>();
-  for (const task of whileFew(problems, tasks)) {
-    if (task.spec.id === '') continue;
-    const earlier = first.get(task.spec.id);
-    if (earlier === undefined) first.set(task.spec.id, task);
-    else {
-      const used = `first used on line ${place(earlier.at).line}`;
-      problems.push({
-        at: task.at,
-        message: `duplicate id ${quoted(task.spec.id)}, ${used}; give each task a unique id`,
-      });
-    }
-  }
-  if (known !== 'any') findUnknown(first, new Set(known), problems);
-  findCycles(first, problems);
-}
-
-function findUnknown(tasks: Tasks, known: ReadonlySet<string>, problems: Problem[]): void {
-  for (const { dependsOn, spec } of whileFew(problems, tasks.values())) {
-    const unknown = dependsOn.filter(({ text }) => !tasks.has(text) && !known.has(text));
-    for (const { at, text } of whileFew(problems, unknown)) {
-      const others = [...tasks.keys(), ...known].filter((other) => other !== spec.id);
-      const message = `task ${quoted(spec.id)} depends on ${quoted(text)}, which does not exist; ${suggestion(text, others)}`;
-      problems.push({ at, message });
-    }
-  }
-}
-
-function findCycles(tasks: Tasks, problems: Problem[]): void {
-  const graph = new Map([...tasks].map(([id, { dependsOn }]) => [id, dependsOn.map(({ text }) => text)]));
-  for (const cycle of reportedCycles(graph)) {
-    const message = `dependency cycle: ${cycleText([...cycle, cycle[0]])}; remove one of the dependencies`;
-    problems.push({ at: tasks.get(cycle[0])?.at ?? 0, message });
-  }
-}
-
-const MAX_TOLD_IDS = 30;
-
-function cycleText(ids: readonly string[]): string {
-  const left = ids.length - MAX_TOLD_IDS;
-  if (left <= 0) return ids.join(' → ');
-  return `${ids.slice(0, MAX_TOLD_IDS - 1).join(' → ')} → … ${left} more … → ${ids.at(-1)}`;
 }

@@ -9,8 +9,8 @@ import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../src/swarm/cluster/
 import { createSwarmFolder } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { overviewOf } from '../../../src/swarm/server/queries.ts';
-import { readInlineTasks } from '../../../src/swarm/task-file/inline-tasks.ts';
 import { Log } from '../../support/tasks/log.ts';
+import { readInlineTasks } from '../swarm/task-file/task-files.ts';
 
 const OWN = 'raft-manager-1';
 

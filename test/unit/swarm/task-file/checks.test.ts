@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import type { Besides } from '../../../../src/swarm/task-file/admit.ts';
 import { withRunChecks } from '../../../../src/swarm/task-file/checks.ts';
-import type { Besides } from '../../../../src/swarm/task-file/fields.ts';
-import { readInlineTasks } from '../../../../src/swarm/task-file/inline-tasks.ts';
 import { inWorktrees, parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
+import { readInlineTasks } from './task-files.ts';
 
 const PLACE = { run: 'r', base: 'a'.repeat(40) };
 const CODEX = { executor: 'codex' };

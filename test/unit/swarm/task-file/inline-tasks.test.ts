@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { type InlineTask, readInlineTasks } from '../../../../src/swarm/task-file/inline-tasks.ts';
+import type { InlineTask } from '../../../../src/swarm/task-file/inline-tasks.ts';
 import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
+import { readInlineTasks } from './task-files.ts';
 
 test('inline tasks are read as the same tasks in a file are', () => {
   const tasks: InlineTask[] = [

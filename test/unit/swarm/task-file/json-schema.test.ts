@@ -4,9 +4,9 @@ import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { ifSwarmError, orElse } from '../../../../src/protocol/errors.ts';
-import { REVIEW_KEYS } from '../../../../src/swarm/task-file/checks.ts';
 import { FILE_KEYS, TASK_KEYS } from '../../../../src/swarm/task-file/fields.ts';
 import { schemaText } from '../../../../src/swarm/task-file/json-schema.ts';
+import { REVIEWER } from '../../../../src/swarm/task-file/keys.ts';
 import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
 import { ROOT } from '../../../support/process/harness.ts';
 
@@ -30,7 +30,7 @@ const PLACES = [
   { place: 'a task', keys: TASK_KEYS, map: schema.definitions.task, file: (pair: string) => withTask(pair) },
   {
     place: 'review',
-    keys: REVIEW_KEYS,
+    keys: Object.keys(REVIEWER),
     map: schema.definitions.reviewer,
     file: (pair: string) => withTask(`review: { ${pair} }`),
   },

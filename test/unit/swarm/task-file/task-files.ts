@@ -1,4 +1,8 @@
 import { SwarmError } from '../../../../src/protocol/errors.ts';
+import { admitTasks } from '../../../../src/swarm/task-file/admit.ts';
+import type { TaskDefaults } from '../../../../src/swarm/task-file/fields.ts';
+import { type InlineTask, inlineInput } from '../../../../src/swarm/task-file/inline-tasks.ts';
+import type { UnplacedTask } from '../../../../src/swarm/task-file/read-task.ts';
 import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
 
 /** The lines of the refusal, without `t.yaml:`; fails when there is none. */
@@ -27,4 +31,9 @@ export function chain(length: number): string {
     return `  - {id: t${index}, run: x${dependsOn}}`;
   });
   return ['tasks:', ...tasks].join('\n');
+}
+
+export function readInlineTasks(tasks: readonly InlineTask[], defaults: TaskDefaults): readonly UnplacedTask[] {
+  const { origin } = admitTasks(inlineInput(tasks), { otherwise: defaults });
+  return origin.tasks.map(({ spec, steps }) => ({ spec, ...(steps && { steps }) }));
 }

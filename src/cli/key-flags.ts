@@ -1,0 +1,54 @@
+/** The flags that the keys of the task file declare. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { fieldOf, KEYS, type KeyName } from '../swarm/task-file/fields.ts';
+import { parseFileSize } from '../swarm/task-file/file-size.ts';
+import { type Form, testReportError } from '../swarm/task-file/value-types.ts';
+import { isSandboxHost, SANDBOX_HOST_RULE } from '../tasks/sandbox.ts';
+import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
+
+/** Adds the flags of those keys that have any. Each value is stored as the field of its key. */
+export function withKeyFlags(command: Command, names: readonly KeyName[]): Command {
+  for (const name of names) {
+    const { flag, forms, negatedFlag, type } = KEYS[name];
+    if (flag === undefined) continue;
+    const option = withParser(new Option(...flag), forms?.flag ?? type.form);
+    option.attributeName = (): string => fieldOf(name);
+    command.addOption(option);
+    if (negatedFlag !== undefined) command.option(...negatedFlag);
+  }
+  return command;
+}
+
+function withParser(option: Option, form: Form): Option {
+  switch (form.kind) {
+    case 'text':
+    case 'review':
+      return option;
+    case 'choice':
+      return option.choices(form.choices);
+    case 'integer':
+      return option.argParser(parseInteger(form.min ?? 0, form.max ?? Number.MAX_SAFE_INTEGER));
+    case 'size':
+      return option.argParser((text) => parseFileSize(text) ?? invalid('expected a size such as 40MiB'));
+    case 'duration':
+      return option.argParser(parseTime);
+    case 'dollars':
+      return option.argParser(parseUsd);
+    case 'list':
+    case 'variables':
+      return option.argParser(collect);
+    case 'hosts':
+      return option.argParser<string[]>((host, earlier) =>
+        isSandboxHost(host) ? collect(host, earlier) : invalid(SANDBOX_HOST_RULE),
+      );
+    case 'report':
+      return option.argParser((path) => {
+        const error = testReportError(path);
+        return error === undefined ? path : invalid(error);
+      });
+  }
+}
+
+function invalid(message: string): never {
+  throw new InvalidArgumentError(message);
+}
