@@ -5,20 +5,20 @@ import { SwarmError } from '../protocol/errors.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { hasUnfinishedSwarm, hostOf, keyOfRun, readArchive } from '../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { ambiguousTask } from '../tasks/task-lookup.ts';
 import type { ReadContext } from './context.ts';
-import { archiveLog, type RunLog, SwarmLog } from './log-reader.ts';
+import { SwarmLog } from './log-reader.ts';
+import { unknownTaskAmong } from './names.ts';
 
 /** One log of the project. */
 export interface LogSource {
   /** `private`: the swarm of one run. `archive`: what is left of such a swarm after its run has ended. */
   readonly kind: 'project' | 'private' | 'archive';
   readonly folder: SwarmFolder;
-  readonly log: RunLog;
+  readonly log: SwarmLog;
 }
 
 export interface RunEntry extends LogSource {
@@ -34,31 +34,33 @@ export interface TaskEntry extends LogSource {
 
 /** Calls `use` with the catalog of the project, and closes its connections afterwards. */
 export async function withCatalog<T>(context: ReadContext, use: (catalog: Catalog) => Promise<T>): Promise<T> {
-  const catalog = new Catalog(context);
-  try {
-    return await use(catalog);
-  } finally {
-    await catalog.close();
-  }
+  return use(new Catalog(context));
 }
 
-/** A stopped log is read once, so a catalog is for one request. */
 export class Catalog {
-  /** The project's log first. */
-  readonly sources: readonly LogSource[];
   readonly #context: ReadContext;
-  readonly #skipped = new Set<LogSource>();
+  /** By directory. They are kept so that consecutive reads share a connection or a replay. */
+  #logs = new Map<string, SwarmLog>();
+  readonly #reported = new WeakSet<SwarmLog>();
 
   constructor(context: ReadContext) {
     this.#context = context;
-    this.sources = foldersOf(context.project).flatMap((folder) => this.#open(folder) ?? []);
+  }
+
+  /** The project's log first. */
+  logs(): readonly SwarmLog[] {
+    const logOf = (folder: SwarmFolder): SwarmLog => this.#logs.get(folder.root) ?? new SwarmLog(this.#context, folder);
+    this.#logs = new Map(foldersOf(this.#context.project).map((folder) => [folder.root, logOf(folder)]));
+    return [...this.#logs.values()];
+  }
+
+  get sources(): readonly LogSource[] {
+    return this.logs().map(sourceOf);
   }
 
   /** Newest first. */
   async runs(): Promise<readonly RunEntry[]> {
-    const entries = await this.#collect(async (source) => {
-      return (await this.#runsIn(source)).map((run) => ({ ...source, run }));
-    });
+    const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ ...sourceOf(log), run })));
     return entries.toSorted((a, b) => b.run.createdAt - a.run.createdAt);
   }
 
@@ -73,19 +75,17 @@ export class Catalog {
 
   /** The current state of a run. @throws SwarmError UNKNOWN_RUN if it was deleted. */
   async refresh(entry: RunEntry): Promise<RunJson> {
-    return findRun(await this.#runsIn(entry, entry.run.id), entry.run.id);
+    return findRun(await entry.log.runs(entry.run.id), entry.run.id);
   }
 
   /** The ids of the runs in all logs except that of the swarm in `root`. */
   namesOutside(root: string): Promise<readonly string[]> {
-    return this.#collect(async ({ folder, log }) =>
-      folder.root === root ? [] : (await log.runs()).map(({ id }) => id),
-    );
+    return this.collect(async (log) => (log.folder.root === root ? [] : (await log.runs()).map(({ id }) => id)));
   }
 
   /** All tasks, with full ids. */
   tasks(): Promise<readonly TaskJson[]> {
-    return this.#collect(({ log }) => log.tasks());
+    return this.collect((log) => log.tasks());
   }
 
   /**
@@ -94,11 +94,11 @@ export class Catalog {
    * @throws SwarmError UNKNOWN_TASK with the candidates.
    */
   async task(name: string): Promise<TaskEntry> {
-    const found = await this.#collect(async (source): Promise<readonly TaskEntry[]> => {
-      const task = await source.log.task(name);
+    const found = await this.collect(async (log): Promise<readonly TaskEntry[]> => {
+      const task = await log.task(name);
       if (task === null) return [];
-      const [run] = task.runId == null ? [] : await this.#runsIn(source, task.runId);
-      return [{ ...source, run, task }];
+      const [run] = task.runId == null ? [] : await log.runs(task.runId);
+      return [{ ...sourceOf(log), run, task }];
     });
     const rank = ({ run }: TaskEntry): number => (run === undefined ? 0 : hasEnded(run.state) ? 2 : 1);
     const best = found.filter((entry) => found.every((other) => rank(entry) <= rank(other)));
@@ -109,67 +109,28 @@ export class Catalog {
     throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.sources.map(({ log }) => (log instanceof SwarmLog ? log.close() : undefined)));
-  }
-
-  #open(folder: SwarmFolder): LogSource | undefined {
-    const { project, warn } = this.#context;
-    const swarmLog = (): RunLog => new SwarmLog(this.#context, folder);
-    if (dirname(folder.root) !== project.runs) return { kind: 'project', folder, log: swarmLog() };
-    if (hasUnfinishedSwarm(folder)) return { kind: 'private', folder, log: swarmLog() };
-    try {
-      const archive = readArchive(folder);
-      return archive && { kind: 'archive', folder, log: archiveLog(archive) };
-    } catch (error) {
-      if (!(error instanceof SwarmError)) throw error;
-      warn(`skipping ${folder.root}: ${error.message}`);
-      return undefined;
-    }
-  }
-
-  /** The log cannot know that a host has died, but the lock in the run's directory does. */
-  async #runsIn({ folder, log }: LogSource, runId?: string): Promise<readonly RunJson[]> {
-    const { project } = this.#context;
-    // Before and after the read, because a host may start or exit in between.
-    const before = hostsOf(project);
-    const runs = await log.runs(runId);
-    const after = hostsOf(project);
-    return runs.map((run) => {
-      if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
-      const isElsewhere = !after.has(run.key) && isUp(folder);
-      return isElsewhere ? run : { ...run, state: 'interrupted' };
-    });
-  }
-
-  /** A private log that cannot be read is skipped with a warning, and so is a stopped log in etcd. */
-  async #collect<T>(read: (source: LogSource) => Promise<readonly T[]>): Promise<readonly T[]> {
+  /** Reads each log. A private log that cannot be read is skipped with one warning, and so is a stopped log in etcd. */
+  async collect<T>(read: (log: SwarmLog) => Promise<readonly T[]>): Promise<readonly T[]> {
     const results: T[] = [];
-    for (const source of this.sources) {
-      if (this.#skipped.has(source)) continue;
+    for (const log of this.logs()) {
       try {
-        for (const result of await read(source)) results.push(result);
+        for (const result of await read(log)) results.push(result);
       } catch (error) {
-        if (!(error instanceof SwarmError && maySkip(source, error))) throw error;
-        this.#skipped.add(source);
-        this.#context.warn(`skipping the runs in ${source.folder.root}: ${error.message}`);
+        if (!(error instanceof SwarmError && maySkip(log, error))) throw error;
+        const skipped = log.kind === 'archive' ? log.folder.root : `the runs in ${log.folder.root}`;
+        if (!this.#reported.has(log)) this.#context.warn(`skipping ${skipped}: ${error.message}`);
+        this.#reported.add(log);
       }
     }
     return results;
   }
 }
 
-const MAX_LISTED = 10;
-
-/** The error for a task that does not exist, with the latest of `tasks`. */
-export function unknownTaskAmong(name: string, tasks: readonly TaskJson[]): SwarmError {
-  const candidates = tasks.map(({ id }) => id).toReversed();
-  const listed = candidates.slice(0, MAX_LISTED).join(', ') + (candidates.length > MAX_LISTED ? ', …' : '');
-  const known = candidates.length === 0 ? '' : ` (tasks: ${listed})`;
-  return new SwarmError('UNKNOWN_TASK', `task ${name} does not exist; see "raft-manager task list"${known}`);
+function sourceOf(log: SwarmLog): LogSource {
+  return { folder: log.folder, kind: log.kind, log };
 }
 
-function maySkip({ folder, kind }: LogSource, { code }: SwarmError): boolean {
+function maySkip({ folder, kind }: SwarmLog, { code }: SwarmError): boolean {
   return kind === 'project' ? code === 'NOT_RUNNING' && !isUp(folder) : code !== 'UNKNOWN_TASK';
 }
 
@@ -180,11 +141,4 @@ function foldersOf(project: ProjectFolder): readonly SwarmFolder[] {
   const joined = swarmFolders(project).filter(({ root }) => dirname(root) === project.joined);
   const main = [standing, ...joined].find(hasLiveNode) ?? standing;
   return [...(existsSync(main.roster) ? [main] : []), ...runFolders(project)];
-}
-
-/** By key, for the runs that have a directory on this machine. */
-function hostsOf(project: ProjectFolder): ReadonlyMap<string, 'alive' | 'gone'> {
-  return new Map(
-    runFolders(project).map((folder) => [keyOfRun(folder), hostOf(folder) === undefined ? 'gone' : 'alive']),
-  );
 }

@@ -66,8 +66,7 @@ async function readArchived(folder: SwarmFolder): Promise<readonly SwarmCosts[]>
 
 async function readSwarm(context: ReadContext, folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
   const { name } = loadRoster(folder);
-  const log = new SwarmLog(context, folder);
-  return readLog(log, name).finally(() => log.close());
+  return readLog(new SwarmLog(context, folder), name);
 }
 
 /** `name`: that of the swarm, for tasks without a run. Totals are read first, so that they never exceed their tasks. */

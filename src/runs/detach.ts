@@ -32,6 +32,24 @@ type HostMessage =
   | { readonly type: 'started' }
   | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
 
+export interface StartContext extends RunContext {
+  /** Hosts a run that a change resumes or continues, and resolves once it has started. Default: in a detached process. */
+  resume?(run: PlannedRun, options: RunOptions): Promise<void>;
+}
+
+/** The options of a run that no user follows in a terminal. */
+export const UNATTENDED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
+
+/** Hosts a run where the context says. Resolves once its tasks are in the log. */
+export async function startUnattended(
+  run: PlannedRun,
+  overrides: Partial<RunOptions>,
+  context: StartContext,
+): Promise<void> {
+  const options = { ...UNATTENDED, ...overrides };
+  await (context.resume?.(run, options) ?? detachRun(run, options, context));
+}
+
 /** Resolves once the run's tasks are in the log. @throws SwarmError the error with which the host failed until then. */
 export async function detachRun(
   run: PlannedRun,

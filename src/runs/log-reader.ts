@@ -1,13 +1,16 @@
 /** Reads runs and tasks from one log: through its swarm while that is up, and from disk otherwise. */
+import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
+import { ClusterClient, expectRunning } from '../swarm/client/client.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
-import { isUp } from '../swarm/data-dir/discovery.ts';
+import type { TaskClient } from '../swarm/client/run-view.ts';
+import { isUp, runFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { type RunArchive, readArchive } from '../swarm/data-dir/run-folder.ts';
+import { hasUnfinishedSwarm, hostOf, keyOfRun, type RunArchive, readArchive } from '../swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { findDetail, findTask } from '../swarm/server/queries.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { TaskMachine } from '../tasks/machine.ts';
@@ -17,6 +20,7 @@ import { bareId } from '../tasks/task-id.ts';
 import { NO_USAGE, type Usage } from '../tasks/usage.ts';
 import type { ReadContext } from './context.ts';
 import { adoptInMemory, adoptionOf } from './released-run.ts';
+import { SharedResource } from './shared-resource.ts';
 
 /** Task ids in results are full ids. */
 export interface RunLog {
@@ -53,7 +57,7 @@ export function archiveLog({ run, tasks }: RunArchive): RunLog {
   };
 }
 
-function liveLog(client: ClusterClient): RunLog {
+function liveLog(client: TaskClient): RunLog {
   return {
     runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId })),
     tasks: (runId) => client.query(runId === undefined ? { kind: 'tasks' } : { kind: 'tasks', runId }),
@@ -68,21 +72,46 @@ function liveLog(client: ClusterClient): RunLog {
 
 const POLL_MS: Millis = 100;
 
-/** The log of a swarm that may start or stop at any time. */
+/** The log of a swarm that may start, stop or be replaced by an archive at any time. */
 export class SwarmLog implements RunLog {
+  readonly folder: SwarmFolder;
+  /** It is reached only through its running swarm, whose processes and files the caller may be unable to see. */
+  readonly isLive: boolean;
   readonly #context: ReadContext;
-  readonly #folder: SwarmFolder;
-  #client: ClusterClient | undefined;
-  /** Valid until the swarm is seen running. */
-  #stopped: RunLog | undefined;
+  readonly #heldClient: TaskClient | undefined;
+  readonly #client = new SharedResource(
+    () => new ClusterClient({ ...this.#context.identity, folder: this.folder }),
+    (client) => client.close(),
+  );
+  readonly #stored = new SharedResource(() => this.#readStored());
 
-  constructor(context: ReadContext, folder: SwarmFolder) {
+  /** `live` sets `isLive`. Its `client` is used instead of a new connection, and stays open. */
+  constructor(context: ReadContext, folder: SwarmFolder, live?: { readonly client: TaskClient | undefined }) {
     this.#context = context;
-    this.#folder = folder;
+    this.folder = folder;
+    this.isLive = live !== undefined;
+    this.#heldClient = live?.client;
   }
 
-  runs(runId?: string): Promise<readonly RunJson[]> {
-    return this.#read((log) => log.runs(runId));
+  /** `private`: the swarm of one run. `archive`: what is left of such a swarm after its run has ended. */
+  get kind(): 'project' | 'private' | 'archive' {
+    if (dirname(this.folder.root) !== this.#context.project.runs) return 'project';
+    return hasUnfinishedSwarm(this.folder) ? 'private' : 'archive';
+  }
+
+  /** The log cannot know that a host has died, but the lock in the run's directory does. */
+  async runs(runId?: string): Promise<readonly RunJson[]> {
+    const read = () => this.#read((log) => log.runs(runId));
+    if (this.isLive || this.kind === 'archive') return read();
+    // Before and after the read, because a host may start or exit in between.
+    const before = hostsOf(this.#context.project);
+    const runs = await read();
+    const after = hostsOf(this.#context.project);
+    return runs.map((run) => {
+      if (run.state !== 'running' || before.get(run.key) === 'alive' || after.get(run.key) === 'alive') return run;
+      const isElsewhere = !after.has(run.key) && isUp(this.folder);
+      return isElsewhere ? run : { ...run, state: 'interrupted' };
+    });
   }
 
   tasks(runId?: string): Promise<readonly TaskJson[]> {
@@ -101,23 +130,38 @@ export class SwarmLog implements RunLog {
     return this.#read((log) => log.defaultRunUsage());
   }
 
-  async close(): Promise<void> {
-    const client = this.#client;
-    this.#client = undefined;
-    await client?.close();
+  /** See `SharedResource.keepOpen`. */
+  keepOpen<T>(work: () => Promise<T>): Promise<T> {
+    return this.#client.keepOpen(work);
+  }
+
+  /** Calls `use` with a client that sees the whole swarm. @throws SwarmError NOT_RUNNING */
+  async withClient<T>(use: (client: TaskClient) => Promise<T>): Promise<T> {
+    if (this.#heldClient !== undefined) return use(this.#heldClient);
+    if (!this.isLive) await expectRunning({ ...this.#context.identity, folder: this.folder });
+    return this.#client.use(use);
+  }
+
+  /** Makes the next read connect, or read the files, again. */
+  async reset(): Promise<void> {
+    await Promise.all([this.#client.release(), this.#stored.release()]);
+  }
+
+  get #state(): 'archived' | 'up' | 'down' {
+    if (this.kind === 'archive') return 'archived';
+    return isUp(this.folder) ? 'up' : 'down';
   }
 
   async #read<T>(read: (log: RunLog) => Promise<T>): Promise<T> {
+    if (this.isLive) return this.withClient((client) => read(liveLog(client)));
     for (;;) {
-      const wasUp = isUp(this.#folder);
+      const state = this.#state;
       try {
-        if (wasUp) return await this.#whileUp(read);
-        this.#stopped ??= await this.#readStopped();
-        return await read(this.#stopped);
+        return await (state === 'up' ? this.#whileUp(read) : this.#stored.use((log) => log.then(read)));
       } catch (error) {
         // The swarm has started or stopped during the read.
-        if (isUp(this.#folder) === wasUp && !hasCode(error, 'ALREADY_RUNNING', 'STOPPED')) throw error;
-        await this.close();
+        if (this.#state === state && !hasCode(error, 'ALREADY_RUNNING', 'STOPPED')) throw error;
+        await this.reset();
         await delay(POLL_MS);
       }
     }
@@ -125,19 +169,23 @@ export class SwarmLog implements RunLog {
 
   /** A client would wait for its whole timeout for a swarm that has stopped. */
   async #whileUp<T>(read: (log: RunLog) => Promise<T>): Promise<T> {
-    this.#stopped = undefined;
-    this.#client ??= new ClusterClient({ ...this.#context.identity, folder: this.#folder });
     let poll: NodeJS.Timeout | undefined;
     const stopped = new Promise<never>((_, reject) => {
       poll = setInterval(() => {
-        if (!isUp(this.#folder)) reject(new SwarmError('STOPPED', 'the swarm has stopped'));
+        if (!isUp(this.folder)) reject(new SwarmError('STOPPED', 'the swarm has stopped'));
       }, POLL_MS);
     });
-    return Promise.race([read(liveLog(this.#client)), stopped]).finally(() => clearInterval(poll));
+    return this.#client
+      .use((client) => Promise.race([read(liveLog(client)), stopped]))
+      .finally(() => clearInterval(poll));
   }
 
-  async #readStopped(): Promise<RunLog> {
-    const folder = this.#folder;
+  async #readStored(): Promise<RunLog> {
+    const { folder } = this;
+    if (this.kind === 'archive') {
+      const archive = readArchive(folder);
+      return archive === undefined ? machineLog(new TaskMachine()) : archiveLog(archive);
+    }
     const { createdAt, engine } = loadRoster(folder);
     const adoption = adoptionOf(this.#context.project, folder);
     if (engine !== undefined && adoption === undefined) {
@@ -151,4 +199,11 @@ export class SwarmLog implements RunLog {
     if (adoption !== undefined) adoptInMemory(machine, adoption, Date.parse(createdAt));
     return machineLog(machine);
   }
+}
+
+/** By key, for the runs that have a directory on this machine. */
+function hostsOf(project: ProjectFolder): ReadonlyMap<string, 'alive' | 'gone'> {
+  return new Map(
+    runFolders(project).map((folder) => [keyOfRun(folder), hostOf(folder) === undefined ? 'gone' : 'alive']),
+  );
 }

@@ -9,8 +9,9 @@ import type { TaskCommand } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
-import { type Catalog, type TaskEntry, unknownTaskAmong, withCatalog } from './catalog.ts';
+import { type Catalog, type TaskEntry, withCatalog } from './catalog.ts';
 import type { ReadContext, RunContext } from './context.ts';
+import { unknownTaskAmong } from './names.ts';
 import { checkApproval } from './own-work.ts';
 
 export interface TaskFilter {

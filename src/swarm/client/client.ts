@@ -14,10 +14,10 @@ import { joinedSwarmEndpoints, knownAddresses, localEndpoints } from '../data-di
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import { credentialsFor } from '../data-dir/link-credentials.ts';
 import { loadRoster, loadToken } from '../data-dir/roster.ts';
-import type { Answers, ExecuteOptions, Notice, Overview, Query, Swarm } from '../port.ts';
+import type { Answers, ExecuteOptions, Notice, Query, Swarm } from '../port.ts';
 import { isLarge, submitLarge } from './large-submission.ts';
 import { isRefusedForNow, type RetryOptions, retry } from './retry.ts';
-import { commandInRun, noticeOfRun, overviewOfRun, queryInRun, withBareIds } from './run-view.ts';
+import { clientOfRun, noticeOfRun, type TaskClient } from './run-view.ts';
 import { CommandSession } from './session.ts';
 import {
   type Control,
@@ -146,6 +146,9 @@ export async function expectRunning(options: ClientOptions): Promise<void> {
  * queries until the timeout.
  */
 export class ClusterClient implements Swarm {
+  /** Sees the whole swarm, also after `scopeTo`. */
+  readonly unscoped: TaskClient = { execute: this.#execute.bind(this), query: this.#query.bind(this) };
+  #scoped = this.unscoped;
   readonly #options: ClientOptions;
   readonly #clock: Clock;
   readonly #session: CommandSession;
@@ -170,6 +173,7 @@ export class ClusterClient implements Swarm {
    */
   scopeTo(runId: string): void {
     this.#runId = runId;
+    this.#scoped = clientOfRun(this.unscoped, runId);
   }
 
   /** The run of `scopeTo`. */
@@ -178,16 +182,11 @@ export class ClusterClient implements Swarm {
   }
 
   execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
-    const runId = this.#runId;
-    if (runId === undefined) return this.#execute(command, options);
-    return this.#execute(commandInRun(runId, command) as C, options).then((result) => withBareIds(runId, result));
+    return this.#scoped.execute(command, options);
   }
 
   async #execute<C extends TaskCommand>(command: C, options: ExecuteOptions = {}): Promise<ResultValues[C['kind']]> {
-    if (isLarge(command)) {
-      const unscoped = { execute: this.#execute.bind(this), query: this.#query.bind(this) };
-      return (await submitLarge(unscoped, command, options)) as ResultValues[C['kind']];
-    }
+    if (isLarge(command)) return (await submitLarge(this.unscoped, command, options)) as ResultValues[C['kind']];
     const deadline = this.#clock.now() + (options.timeoutMs ?? this.#timeoutMs);
     const leftMs = (): Millis => deadline - this.#clock.now();
     // Without a link nothing is sent, so the outcome is known.
@@ -206,13 +205,8 @@ export class ClusterClient implements Swarm {
     return this.#options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   }
 
-  async query<Q extends Query>(query: Q, options: ExecuteOptions = {}): Promise<Answers[Q['kind']]> {
-    const runId = this.#runId;
-    if (runId === undefined) return this.#query(query, options);
-    const answer = await this.#query(queryInRun(runId, query) as Q, options);
-    if (query.kind !== 'overview') return withBareIds(runId, answer);
-    const [run] = await this.#query({ kind: 'runs', runId }, options);
-    return run === undefined ? answer : (overviewOfRun(answer as Overview, run) as Answers[Q['kind']]);
+  query<Q extends Query>(query: Q, options: ExecuteOptions = {}): Promise<Answers[Q['kind']]> {
+    return this.#scoped.query(query, options);
   }
 
   async #query<Q extends Query>(query: Q, options: ExecuteOptions = {}): Promise<Answers[Q['kind']]> {

@@ -4,7 +4,24 @@ import type { TaskCommand, TaskSpec } from '../../tasks/command.ts';
 import type { RunJson } from '../../tasks/run.ts';
 import type { TaskJson } from '../../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../../tasks/task-id.ts';
-import type { Notice, Overview, Query } from '../port.ts';
+import type { Notice, Overview, Query, Swarm } from '../port.ts';
+
+/** The commands and queries of a swarm. */
+export type TaskClient = Pick<Swarm, 'execute' | 'query'>;
+
+/** A view of `client` that sees one run as if it were the whole swarm. */
+export function clientOfRun(client: TaskClient, runId: string): TaskClient {
+  return {
+    execute: async (command, options) =>
+      withBareIds(runId, await client.execute(commandInRun(runId, command) as typeof command, options)),
+    async query(query, options) {
+      const answer = await client.query(queryInRun(runId, query) as typeof query, options);
+      if (query.kind !== 'overview') return withBareIds(runId, answer);
+      const [run] = await client.query({ kind: 'runs', runId }, options);
+      return run === undefined ? answer : (overviewOfRun(answer as Overview, run) as typeof answer);
+    },
+  };
+}
 
 /** The command as it enters the log. */
 export function commandInRun(runId: string, command: TaskCommand): TaskCommand {

@@ -1,0 +1,174 @@
+/** Finds the runs and tasks of a project by the names that users give them. */
+import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { expectRunning } from '../swarm/client/client.ts';
+import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
+import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
+import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
+import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { bareId, qualifiedId, splitTaskId } from '../tasks/task-id.ts';
+import { Catalog } from './catalog.ts';
+import type { StartContext } from './detach.ts';
+import { SwarmLog } from './log-reader.ts';
+import { ambiguousTaskAmong, bestMatches, unknownTaskAmong } from './names.ts';
+import { type NamedRun, Run } from './run.ts';
+
+/** A connection to the project's swarm that the caller holds and closes. */
+export interface ProjectConnection {
+  readonly folder: SwarmFolder;
+  /** Not scoped to a run. */
+  readonly client: TaskClient;
+  /** Fixes the result of `Project.current`. */
+  readonly scope?: Scope;
+}
+
+export interface TaskLookup {
+  /** The id, key or unique prefix of a run. Only its tasks count, and they are shown with bare ids. */
+  readonly run?: string | undefined;
+  /**
+   * `project`, the default: all runs count. `caller`: a bare id means only a task of the current run, unless that is the
+   * default run, and a project with neither a running swarm nor runs is rejected with NOT_RUNNING.
+   */
+  readonly view?: 'project' | 'caller';
+}
+
+export interface FoundTask {
+  readonly run: Run;
+  /** The bare id. */
+  readonly id: string;
+  /** With full ids. */
+  readonly task: TaskDetail;
+  /** With bare ids if the lookup covered a single run. */
+  readonly shown: TaskDetail;
+}
+
+/** Reading needs no running swarm, and always returns the current state. A project does not have to be closed. */
+export class Project {
+  readonly context: StartContext;
+  readonly #connection: ProjectConnection | undefined;
+  readonly #catalog: Catalog;
+
+  constructor(context: StartContext, connection?: ProjectConnection) {
+    this.context = context;
+    this.#connection = connection;
+    this.#catalog = new Catalog(context);
+  }
+
+  /** Newest first, without the default run. */
+  async runs(): Promise<readonly NamedRun[]> {
+    return (await this.#catalog.runs()).map(({ log, run }) => new Run(this.context, log, run));
+  }
+
+  /** `name`: an id, a key or the start of an id. @throws SwarmError UNKNOWN_RUN with the candidates. */
+  async run(name: string): Promise<NamedRun> {
+    const { log, run } = await this.#catalog.run(name);
+    return new Run(this.context, log, run);
+  }
+
+  /**
+   * The default run of every swarm, running or stopped, that of the project's swarm first. A private swarm has tasks in it
+   * while an earlier release hosts its run.
+   */
+  defaultRuns(): readonly Run[] {
+    const logs = this.#catalog.logs().filter(({ kind }) => kind !== 'archive');
+    return logs.map((log) => new Run(this.context, log, undefined));
+  }
+
+  /** The default run of the running swarm. @throws SwarmError NOT_RUNNING */
+  async defaultRun(): Promise<Run> {
+    const folder = this.#connection?.folder ?? findSwarmOrJoined(this.context.project);
+    if (this.#connection === undefined) await expectRunning({ ...this.context.identity, folder });
+    return new Run(this.context, new SwarmLog(this.context, folder, { client: this.#connection?.client }), undefined);
+  }
+
+  /**
+   * The run of the calling task; else the only active run of a swarm that a run has started; else the default run, with the
+   * active runs of such a swarm as `candidates`.
+   *
+   * @throws SwarmError NOT_RUNNING
+   */
+  async current(): Promise<{ readonly run: Run } & Pick<Scope, 'candidates'>> {
+    const defaultRun = await this.defaultRun();
+    const { folder, log } = defaultRun;
+    const { candidates, runId } =
+      this.#connection?.scope ?? (await chooseScope(defaultRun, { environment: this.context.environment, folder }));
+    if (runId === undefined) return { run: defaultRun, candidates };
+    return { run: new Run(this.context, log, findRun(await log.runs(runId), runId)), candidates };
+  }
+
+  /** With bare ids if the lookup covers a single run, and with full ids otherwise. @throws SwarmError UNKNOWN_RUN */
+  async tasks({ run, view }: TaskLookup = {}): Promise<readonly TaskJson[]> {
+    if (run !== undefined) return (await this.run(run)).tasks();
+    const { catalog, current } = await this.#open(view);
+    return current !== undefined && hidesOtherLogs(current) ? current.query({ kind: 'tasks' }) : catalog.tasks();
+  }
+
+  /**
+   * `name`: `RUN/TASK`, or a bare id, for which `bestMatches` gives the precedence.
+   *
+   * @throws SwarmError UNKNOWN_TASK or UNKNOWN_RUN with the candidates.
+   */
+  async task(name: string, { run, view }: TaskLookup = {}): Promise<FoundTask> {
+    if (run !== undefined) return this.#taskInRun(await this.run(run), name, view);
+    const { catalog, current } = await this.#open(view);
+    return (current && (await taskInCurrentRun(current, name))) ?? this.#taskInCatalog(catalog, name);
+  }
+
+  /** Where a lookup searches: first in `current`, if the view has one, and then in `catalog`. */
+  async #open(view: TaskLookup['view']): Promise<{ readonly catalog: Catalog; readonly current?: Run }> {
+    if (view !== 'caller') return { catalog: this.#catalog };
+    try {
+      return { catalog: this.#catalog, current: (await this.current()).run };
+    } catch (error) {
+      // Without runs, a stopped swarm is only an error, so its other problems are not reported.
+      const catalog = new Catalog({ ...this.context, warn: () => undefined });
+      if (!hasCode(error, 'NOT_RUNNING') || (await catalog.runs()).length === 0) throw error;
+      return { catalog };
+    }
+  }
+
+  async #taskInRun(run: NamedRun, name: string, view: TaskLookup['view']): Promise<FoundTask> {
+    const { id: runId } = run.record;
+    const fullId = qualifiedId(runId, bareId(name));
+    const isInRun = qualifiedId(runId, name) === fullId;
+    const task = isInRun ? await run.log.task(fullId) : null;
+    if (task !== null) return foundIn(run, task);
+    if (view === 'caller') throw unknownTaskAmong(fullId, await run.log.tasks(runId));
+    if (isInRun) throw unknownTaskAmong(fullId, await this.tasks());
+    throw new SwarmError('UNKNOWN_TASK', `task ${name} is not in run ${runId}`);
+  }
+
+  async #taskInCatalog(catalog: Catalog, name: string): Promise<FoundTask> {
+    const matches = await catalog.collect(async (log) => {
+      const task = await log.task(name);
+      if (task === null) return [];
+      const [record] = task.runId == null ? [] : await log.runs(task.runId);
+      return [{ run: new Run(this.context, log, record), id: bareId(task.id), task, shown: task }];
+    });
+    const best = bestMatches(matches);
+    const [found] = best;
+    if (found === undefined) throw unknownTaskAmong(name, await catalog.tasks());
+    if (best.length === 1) return found;
+    const candidates = best.map(({ task }) => task.id);
+    throw ambiguousTaskAmong(name, candidates);
+  }
+}
+
+/** The caller sees a single run, or a swarm whose files cannot be read here. */
+function hidesOtherLogs(current: Run): boolean {
+  return current.id !== null || !isUp(current.folder);
+}
+
+/** Undefined if the other runs must be searched. */
+async function taskInCurrentRun(current: Run, name: string): Promise<FoundTask | undefined> {
+  const { run: namedRun = current.id } = splitTaskId(name);
+  if (namedRun !== current.id && isUp(current.folder)) return undefined;
+  const task = await current.log.task(current.fullId(name));
+  if (!hidesOtherLogs(current)) return task === null || task.runId != null ? undefined : foundIn(current, task);
+  if (task === null) throw unknownTaskAmong(name, await current.query({ kind: 'tasks' }));
+  return foundIn(current, task);
+}
+
+function foundIn(run: Run, task: TaskDetail): FoundTask {
+  return { run, id: bareId(task.id), task, shown: run.id === null ? task : withBareIds(run.id, task) };
+}

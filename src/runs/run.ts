@@ -1,0 +1,172 @@
+/** Reads and changes one run, wherever its log is. What hosts a run is loaded on demand, because reading must start fast. */
+import { hasCode } from '../protocol/errors.ts';
+import { findRun } from '../swarm/client/run-scope.ts';
+import { clientOfRun, type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
+import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { Answers, ExecuteOptions, Query } from '../swarm/port.ts';
+import type { ResultValues, TaskCommand, TaskSpec } from '../tasks/command.ts';
+import { hasEnded, type RunJson, type RunState } from '../tasks/run.ts';
+import { parseCommand } from '../tasks/schema.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { fullIdOf } from '../tasks/task-id.ts';
+import type { StartContext } from './detach.ts';
+import type { SwarmLog } from './log-reader.ts';
+import type { Review } from './start.ts';
+
+/**
+ * Whether a run that is stopped after a change is resumed. `if-needed-review`: not one that the user has interrupted.
+ * `if-unblocked`: in addition, the change must have given it a task that can start.
+ */
+export type ResumePolicy = 'never' | 'if-unblocked' | 'if-needed-review' | 'always';
+
+export interface Applied<T> {
+  readonly result: T;
+  /** Present if the run had no workers, and is still unfinished. Absent with the policy `never`. */
+  readonly stopped?: { readonly runId: string; readonly resumed: boolean; readonly needsReview: boolean };
+}
+
+/** Any run but the default run. */
+export type NamedRun = Run<RunJson>;
+
+/** A run that is live, stopped or archived, or the default run: the tasks that belong to no other. Task ids are bare. */
+export class Run<Record extends RunJson | undefined = RunJson | undefined> implements TaskClient {
+  readonly context: StartContext;
+  /** For the operations in `runs/`. It also has the other runs of the swarm, and uses full ids. */
+  readonly log: SwarmLog;
+  /** As it was when the run was found. Undefined for the default run. */
+  readonly record: Record;
+
+  constructor(context: StartContext, log: SwarmLog, record: Record) {
+    this.context = context;
+    this.log = log;
+    this.record = record;
+  }
+
+  /** Null for the default run. */
+  get id(): string | null {
+    return this.record?.id ?? null;
+  }
+
+  /** The data directory of its swarm. */
+  get folder(): SwarmFolder {
+    return this.log.folder;
+  }
+
+  get kind(): SwarmLog['kind'] {
+    return this.log.kind;
+  }
+
+  /** Whether it was interrupted or needed review when it was found. */
+  get isStopped(): boolean {
+    return this.record !== undefined && isStopped(this.record.state);
+  }
+
+  /** The id that a task of this run has in the log. */
+  fullId(id: string): string {
+    return fullIdOf({ runId: this.id }, id);
+  }
+
+  /** The current record. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
+  async refresh(): Promise<Record> {
+    const { log, record } = this;
+    return record && (findRun(await log.runs(record.id), record.key) as Record);
+  }
+
+  /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
+  async read(): Promise<{ readonly run: Record; readonly tasks: readonly TaskJson[] }> {
+    return { run: await this.refresh(), tasks: await this.tasks() };
+  }
+
+  async tasks(): Promise<readonly TaskJson[]> {
+    const { id, log } = this;
+    return id === null
+      ? (await log.tasks()).filter(({ runId }) => runId == null)
+      : withBareIds(id, await log.tasks(id));
+  }
+
+  /** Null if this run has no such task. */
+  async task(id: string): Promise<TaskDetail | null> {
+    const task = await this.log.task(this.fullId(id));
+    if (task === null || (task.runId ?? null) !== this.id) return null;
+    return this.id === null ? task : withBareIds(this.id, task);
+  }
+
+  /** As in the log, so with full ids. */
+  spec(id: string): Promise<TaskSpec | null> {
+    return this.log.spec(this.fullId(id));
+  }
+
+  /** Lets all reads during `work` share one connection, however long it pauses between them. */
+  keepOpen<T>(work: () => Promise<T>): Promise<T> {
+    return this.log.keepOpen(work);
+  }
+
+  /** Validates a command, and executes it as in `connect`. */
+  async execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]> {
+    const valid = parseCommand(command) as C;
+    return this.connect((client) => client.execute(valid, options));
+  }
+
+  /** Sends a query as in `connect`. */
+  query<Q extends Query>(query: Q, options?: ExecuteOptions): Promise<Answers[Q['kind']]> {
+    return this.connect((client) => client.query(query, options));
+  }
+
+  /**
+   * Calls `use` with a client that sees only this run; that of the default run sees the whole swarm. The swarm of a named run
+   * is started for the call if it is down, and takes no tasks.
+   *
+   * @throws SwarmError NOT_RUNNING for the default run of a stopped swarm; WRONG_STATE if only an archive is left.
+   */
+  async connect<T>(use: (client: TaskClient) => Promise<T>): Promise<T> {
+    const { context, log, record } = this;
+    if (record === undefined) return log.withClient(use);
+    if (log.isLive) return log.withClient((client) => use(clientOfRun(client, record.id)));
+    const { withRunClient } = await import('./connect.ts');
+    return withRunClient(context, { log, run: record }, use);
+  }
+
+  /**
+   * Makes a change as in `connect`, and then resumes the run if it is stopped and the policy says so. The run of
+   * `Project.current` is never resumed, because the caller may be one of its tasks.
+   *
+   * @throws SwarmError as `connect` and `resume`.
+   */
+  async apply<T>(
+    change: (client: TaskClient) => Promise<T>,
+    { resume }: { readonly resume: ResumePolicy },
+  ): Promise<Applied<T>> {
+    const result = await this.connect(change);
+    if (resume === 'never' || this.log.isLive) return { result };
+    // A run that was running may have stopped just before the change.
+    const after = this.isStopped || resume === 'always' ? await this.refresh() : undefined;
+    if (after === undefined || !isStopped(after.state)) return { result };
+    const neededReview = this.record?.state === 'needs-review';
+    const needsReview = after.state === 'needs-review';
+    const resumes = { always: true, 'if-needed-review': neededReview, 'if-unblocked': neededReview && !needsReview };
+    return { result, stopped: { runId: after.id, needsReview, resumed: resumes[resume] && (await this.resume()) } };
+  }
+
+  /**
+   * Resumes a stopped run with these decisions. Its other failed and parked tasks stay as they are. Returns false, and
+   * applies nothing, if another process has resumed it first.
+   *
+   * @throws SwarmError as `planResume`; the errors of starting a run.
+   */
+  async resume(review: Review = { by: this.context.identity.name, decisions: new Map() }): Promise<boolean> {
+    const { context, record } = this;
+    if (record === undefined) return false;
+    const [{ planResume }, { startUnattended }] = await Promise.all([import('./resume.ts'), import('./detach.ts')]);
+    try {
+      await startUnattended(await planResume({ run: record.key }, {}, context), { review }, context);
+      return true;
+    } catch (error) {
+      if (!hasCode(error, 'ALREADY_RUNNING')) throw error;
+      return false;
+    }
+  }
+}
+
+function isStopped(state: RunState): boolean {
+  return state !== 'running' && !hasEnded(state);
+}
