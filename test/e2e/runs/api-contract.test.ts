@@ -2,6 +2,7 @@ import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { OpenRunOptions, Run } from '../../../src/index.ts';
+import { commandFor } from '../../../src/tasks/decision.ts';
 import { ROOT } from '../../support/process/harness.ts';
 import { type RunDriver, type RunSetting, runContract } from '../../support/runs/contract.ts';
 
@@ -34,6 +35,12 @@ function openDriver({ project, repository }: RunSetting): RunDriver {
     cancel: (run) => on(run, 'cancel'),
     resume: (run) => on(run, 'resume', [], { detach: true }),
     land: (run, into) => on(run, 'land', [{ into }]),
+    revert: async (run, task) => (await on<{ taskId: string }>(run, 'revert', [task])).taskId,
+    defaultRun: {
+      add: (task) => send('client', 'submit', [task]),
+      stateOf: async (task) => (await send<{ state: string }>('client', 'task', task)).state,
+      answer: (task, text) => send('client', 'execute', commandFor(task, { choice: 'answer', text }, 'test')),
+    },
   };
 }
 

@@ -1,3 +1,4 @@
+import type { StartedTask } from '../../../src/board/task-wire.ts';
 import type { Refused } from '../../../src/board/wire.ts';
 import type { RunJson } from '../../../src/tasks/run.ts';
 import type { TaskJson } from '../../../src/tasks/task.ts';
@@ -29,5 +30,15 @@ runContract('the HTTP routes of the board', async ({ project, repository }) => {
     cancel: (run) => call(`/${run}/cancel`, {}),
     resume: (run) => call(`/${run}/resume`, {}),
     land: (run, into) => call(`/${run}/land`, { into }),
+    async revert(run, task) {
+      const { id, runId } = await call<StartedTask>(`/${run}/tasks/${task}/revert`, {});
+      return `${runId}/${id}`;
+    },
+    defaultRun: {
+      add: (task) => call('/default/tasks', task),
+      stateOf: async (task) => (await call<{ state: string }>(`/default/tasks/${task}`)).state,
+      answer: (task, text) => call(`/default/tasks/${task}/decide`, { choice: 'answer', text }),
+      followUp: (task, text) => call(`/default/tasks/${task}/follow-up`, { text }),
+    },
   };
 });

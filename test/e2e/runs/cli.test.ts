@@ -22,5 +22,13 @@ runContract('the command line', ({ project, repository }) => {
     cancel: (run) => call('runs', 'cancel', run),
     resume: (run) => call('runs', 'resume', run, '--detach'),
     land: (run, into) => call('runs', 'land', run, '--into', into),
+    revert: async (run, task) => (await call<{ taskId: string }>('task', 'revert', task, '--run', run)).taskId,
+    defaultRun: {
+      add: ({ id, prompt, verify, workspace }) =>
+        call('task', 'add', id, '--prompt', prompt, '--workspace', workspace, '--verify', verify),
+      stateOf: async (task) => (await call<{ state: string }>('task', 'show', task)).state,
+      answer: (task, text) => call('review', 'answer', task, text),
+      followUp: (task, text) => call('task', 'follow-up', task, text),
+    },
   };
 });

@@ -7,7 +7,7 @@ import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { NO_USAGE } from '../../../src/tasks/usage.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
-import { type ContractPlan, runContract } from '../../support/runs/contract.ts';
+import { runContract } from '../../support/runs/contract.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
 
 interface Shown {
@@ -18,18 +18,15 @@ interface Shown {
   readonly tasks: readonly { readonly taskId: string; readonly state: string; readonly reason: string }[];
 }
 
-runContract('MCP', ({ project, repository }) => {
+runContract('MCP', ({ executor, project, repository }) => {
   let session: Promise<McpClient> | undefined;
-  // Only the user can choose the executor, with an option of the server.
-  const open = ({ executor }: ContractPlan) =>
-    connectMcp(project, { args: ['--executor', executor], cwd: repository.top });
   const call = async <T = void>(name: string, input: Record<string, unknown>): Promise<T> => {
-    if (session === undefined) throw new Error('no run was started');
+    // Only the user can choose the executor, with an option of the server.
+    session ??= connectMcp(project, { args: ['--executor', executor], cwd: repository.top });
     return (await session).call<T>(name, input);
   };
   return {
     async start(plan) {
-      session ??= open(plan);
       return (await call<Shown>('run_start', { tasks: plan.tasks, agents: plan.agents })).run;
     },
     async list() {
@@ -45,6 +42,13 @@ runContract('MCP', ({ project, repository }) => {
     cancel: (run) => call('run_update', { run, action: 'cancel' }),
     resume: (run) => call('run_update', { run, action: 'resume' }),
     land: (run, into) => call('run_land', { run, into }),
+    revert: async (run, task) =>
+      (await call<{ taskId: string }>('task_review', { taskId: `${run}/${task}`, action: 'revert' })).taskId,
+    defaultRun: {
+      add: (task) => call('task_submit', { tasks: [task] }),
+      stateOf: async (taskId) => (await call<Shown>('task_list', { taskId })).tasks[0]?.state,
+      answer: (taskId, text) => call('task_review', { taskId, action: 'answer', text }),
+    },
   };
 });
 

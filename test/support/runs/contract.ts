@@ -9,6 +9,7 @@ import { TestRepository } from '../workspace/repository.ts';
 export interface RunSetting {
   readonly project: Project;
   readonly repository: TestRepository;
+  readonly executor: ContractPlan['executor'];
 }
 
 /** A task in the keys of the task file. It sets `workspace` and `verify` as the plan does. */
@@ -21,7 +22,7 @@ interface ContractTask {
   readonly dependsOn?: readonly string[];
 }
 
-export interface ContractPlan {
+interface ContractPlan {
   /** The absolute path of a task file that has `tasks`. A driver may pass either. */
   readonly path: string;
   readonly tasks: readonly ContractTask[];
@@ -52,6 +53,16 @@ export interface RunDriver {
   cancel(run: string): Promise<void>;
   resume(run: string): Promise<void>;
   land(run: string, into: string): Promise<void>;
+  /** Resolves with the full id of the new task. */
+  revert(run: string, task: string): Promise<string>;
+  /** The tasks without a run, in a swarm that `up` has started. */
+  readonly defaultRun: {
+    add(task: ContractTask): Promise<void>;
+    stateOf(task: string): Promise<string | undefined>;
+    answer(task: string, text: string): Promise<void>;
+    /** Absent if the surface has no follow-ups. */
+    followUp?(task: string, text: string): Promise<void>;
+  };
 }
 
 /**
@@ -89,7 +100,7 @@ async function openStory(openDriver: OpenDriver, tasks: readonly ContractTask[])
     executor: `exec: bash ${project.write('agent.sh', AGENT)} {promptFile}`,
     agents: 1,
   };
-  const driver = await openDriver({ project, repository });
+  const driver = await openDriver({ project, repository, executor: plan.executor });
   return {
     base,
     driver,
@@ -119,8 +130,10 @@ function statesOf({ state, tasks }: ObservedRun) {
 
 export function runContract(name: string, openDriver: OpenDriver): void {
   describe(`runs through ${name}`, () => {
-    test('a run takes an added task, stops for an answer, continues with it, and lands', () => answerStory(openDriver));
+    test('a run takes an added task, stops for an answer, continues with it, lands, and is reverted', () =>
+      answerStory(openDriver));
     test('of two runs of one file, one is cancelled, and the other fails and is resumed', () => pairStory(openDriver));
+    test('the default run takes a task, an answer and a follow-up', () => defaultRunStory(openDriver));
   });
 }
 
@@ -150,6 +163,39 @@ async function answerStory(openDriver: OpenDriver): Promise<void> {
   ]);
   expect(git('status', '--porcelain')).toBe('');
   expect(await driver.list()).toMatchObject([{ id: run, state: 'finished' }]);
+
+  const [continuation = ''] = (await driver.revert(run, 'ask')).split('/');
+  expect(await after(continuation, 'running')).toEqual({ state: 'finished', tasks: { 'revert-ask': 'completed' } });
+  expect(files('main')).toEqual(['base.txt', 'held.txt']);
+  await expect(driver.revert(run, 'ask')).rejects.toThrow(`already reverted by ${continuation}/revert-ask`);
+}
+
+async function defaultRunStory(openDriver: OpenDriver): Promise<void> {
+  const { driver, files, git } = await openStory(async (setting) => {
+    const { executor, project, repository } = setting;
+    const up = await project.run(['up', '--agents', '1', '--executor', executor], { cwd: repository.top });
+    expect(up.exitCode, up.stderr).toBe(0);
+    return openDriver(setting);
+  }, []);
+  const { defaultRun } = driver;
+  const settled = (id: string) =>
+    eventually(`${id} to settle`, async () => {
+      const state = await defaultRun.stateOf(id);
+      return state !== 'queued' && state !== 'running' && state;
+    });
+  await defaultRun.add(task('ask'));
+  expect(await settled('ask')).toBe('parked');
+  await expect(defaultRun.stateOf('no-such-task')).rejects.toThrow('no-such-task');
+
+  await defaultRun.answer('ask', 'Use port 8080.');
+  expect(await settled('ask')).toBe('completed');
+  expect(git('show', 'raft/tasks/result:ask.txt')).toBe('Use port 8080');
+  expect(await driver.list()).toEqual([]);
+
+  if (defaultRun.followUp === undefined) return;
+  await defaultRun.followUp('ask', 'Document the port.');
+  expect(await settled('ask-follow-up')).toBe('completed');
+  expect(files('raft/tasks/result')).toEqual(['ask-follow-up.txt', 'ask.txt', 'base.txt']);
 }
 
 async function pairStory(openDriver: OpenDriver): Promise<void> {
@@ -162,6 +208,10 @@ async function pairStory(openDriver: OpenDriver): Promise<void> {
     { id: cancelled, state: 'running' },
   ]);
   await expect(driver.get('no-such-run')).rejects.toThrow(resumed);
+  const prefix = resumed.slice(0, 2);
+  await expect(driver.cancel(prefix)).rejects.toThrow(
+    `run ${prefix} is ambiguous; specify one of ${resumed} (running), ${cancelled} (running)`,
+  );
 
   await driver.cancel(cancelled);
   const ended = { state: 'cancelled', tasks: { first: 'completed', held: 'cancelled' } };
