@@ -114,7 +114,7 @@ export class EtcdGateway {
       return opened;
     });
     try {
-      for await (const line of linesOf(response)) {
+      for await (const line of responseLines(response)) {
         const message = JSON.parse(line) as Refusal & { readonly result?: Message };
         if (message.result === undefined) throw this.#refused(message);
         yield message.result;
@@ -307,7 +307,7 @@ function isAboutCertificates(error: unknown): boolean {
   return error instanceof Error && 'code' in error && /CERT|SIGNATURE|ISSUER|ALERT/.test(String(error.code));
 }
 
-async function* linesOf(response: IncomingMessage): AsyncGenerator<string> {
+async function* responseLines(response: IncomingMessage): AsyncGenerator<string> {
   let held: Buffer[] = [];
   for await (const part of response) {
     let chunk = part as Buffer;

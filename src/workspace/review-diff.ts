@@ -27,7 +27,7 @@ export async function diffId(place: Repository, range: Range): Promise<string> {
     await writeDiff(place, range, { file, flags: ['--unified=0', '--full-index'] });
     const hash = createHash('sha256');
     let blobs = '';
-    for await (const line of linesOf(file, 'latin1')) {
+    for await (const line of linesWithEndings(file, 'latin1')) {
       if (line.startsWith('index ')) blobs = line;
       else if (line.startsWith('Binary files ')) hash.update(blobs);
       else if (line.startsWith('@@ ')) hash.update('@@\n');
@@ -82,7 +82,7 @@ export async function readDiff(
       room -= section.length;
     } else if (++excerpt.omittedCount <= MAX_NAMED_FILES) excerpt.omitted.push(section.slice(0, section.indexOf('\n')));
   };
-  for await (const line of linesOf(file, 'utf8')) {
+  for await (const line of linesWithEndings(file, 'utf8')) {
     if (line.startsWith(FILE_HEADER)) {
       endSection();
       section = line;
@@ -103,7 +103,7 @@ async function writeDiff(
 }
 
 /** Lines with their endings. Only a line feed ends a line, as in git. */
-async function* linesOf(file: string, encoding: 'latin1' | 'utf8'): AsyncGenerator<string> {
+async function* linesWithEndings(file: string, encoding: 'latin1' | 'utf8'): AsyncGenerator<string> {
   let rest = '';
   for await (const chunk of createReadStream(file, { encoding })) {
     const parts = (chunk as string).split('\n');

@@ -74,7 +74,7 @@ export function readExport(text: string, problems: Problem[]): ReadonlyMap<strin
     return issues;
   }
   let records = 0;
-  for (const { at, content, line } of whileFew(problems, linesOf(text))) {
+  for (const { at, content, line } of whileFew(problems, numberedLines(text))) {
     records += 1;
     if (records > MAX_IMPORT_ITEMS) {
       problems.push({ at, message: `file exceeds the limit of ${MAX_IMPORT_ITEMS} records; export fewer issues` });
@@ -100,7 +100,9 @@ export function readExport(text: string, problems: Problem[]): ReadonlyMap<strin
 }
 
 /** Yields the lines that are not blank. */
-function* linesOf(text: string): Generator<{ readonly at: number; readonly content: string; readonly line: number }> {
+function* numberedLines(
+  text: string,
+): Generator<{ readonly at: number; readonly content: string; readonly line: number }> {
   let line = 1;
   let counted = 0;
   for (const { 0: content, index: at } of text.matchAll(/\S[^\r\n]*/g)) {

@@ -56,7 +56,7 @@ export async function omittedCommands(
   since: number,
 ): Promise<readonly OmittedCommand[]> {
   const turn = new Turn();
-  for await (const line of linesOf(await sessionFile(environment, threadId))) {
+  for await (const line of sessionLines(await sessionFile(environment, threadId))) {
     const { data: record } = recordSchema.safeParse(parseJson(line));
     if (record !== undefined && Date.parse(record.timestamp) >= since) turn.add(record.payload);
   }
@@ -104,7 +104,7 @@ async function sessionFile(environment: Environment, threadId: string): Promise<
 }
 
 /** A confined agent can write to the directory, so anything but a regular file counts as empty. */
-async function* linesOf(path: string | undefined): AsyncGenerator<string> {
+async function* sessionLines(path: string | undefined): AsyncGenerator<string> {
   if (path === undefined) return;
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const file = await open(path, flags).catch(ifCode('ENOENT', 'EACCES', 'ELOOP', 'ENXIO'));
