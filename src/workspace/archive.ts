@@ -42,11 +42,12 @@ export async function archiveWork(worktree: Folder, paths?: readonly string[]): 
   return name === undefined ? undefined : describe(join(runFolderOf(worktree.record), name));
 }
 
-/** Archives the agent's files that a merge or checkout of `commit` would replace: git overwrites ignored files. */
-export async function archiveOverwritten(worktree: Folder, commit: string): Promise<void> {
+/** Archives the agent's files that a merge or checkout of `commits` would replace: git overwrites ignored files. */
+export async function archiveOverwritten(worktree: Folder, commits: readonly string[]): Promise<void> {
   const paths = await uncommittedWork(worktree);
   if (paths.length === 0) return;
-  const tracked = new Set((await gitIn(worktree, ['ls-tree', '-r', '-z', '--name-only', commit])).stdout.split('\0'));
+  const trees = await Promise.all(commits.map((id) => gitIn(worktree, ['ls-tree', '-r', '-z', '--name-only', id])));
+  const tracked = new Set(trees.flatMap(({ stdout }) => stdout.split('\0')));
   const folders = new Set([...tracked].flatMap(parentsOf));
   const isReplaced = (path: string) => folders.has(path) || [path, ...parentsOf(path)].some((one) => tracked.has(one));
   await store(worktree, paths.filter(isReplaced));

@@ -1,10 +1,12 @@
 /** Brings the worktree of a task up to date with the head of the result. */
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { gitError } from '../shell/git-errors.ts';
+import { archiveOverwritten } from './archive.ts';
 import { type ConflictRecord, readConflicts, recordMerge, recordUnmerged, writeConflicts } from './conflict-record.ts';
 import { mergeEncryptedFiles } from './filtered-conflicts.ts';
 import { forkOf } from './lineage.ts';
 import { deferLockConflicts } from './lock-files.ts';
+import { settleSubmodules } from './nested-repositories.ts';
 import { type AbortOptions, gitIn, isMergedInto, resultBranch } from './place.ts';
 import { isMergeIntact } from './reconcile.ts';
 import { changeRecord, readRecord } from './record.ts';
@@ -66,6 +68,7 @@ export async function catchUpWithHead(
     if ((await readRecord(record))?.starts === undefined) await changeRecord(record, { base });
     return { conflicts: [] };
   }
+  await prepareForUpdate(worktree, options);
   await changeRecord(record, { base });
   const combined = await combine(worktree, options);
   await mergeHead(worktree, combined, options).catch(async (error: unknown) => {
@@ -88,6 +91,12 @@ export async function catchUpWithHead(
   await setCheckpoint(worktree);
   await changeRecord(record, { isMerging: false });
   return { conflicts: theirs === undefined ? [] : await openConflicts(worktree, { signal }) };
+}
+
+/** Keeps what a merge or checkout of `head` and `base` would lose. */
+async function prepareForUpdate(worktree: TaskWorktree, { base, head }: CatchUpOptions): Promise<void> {
+  await archiveOverwritten(worktree, [head, base]);
+  await settleSubmodules(worktree);
 }
 
 async function isConcluded(worktree: TaskWorktree, record: ConflictRecord | undefined): Promise<boolean> {
@@ -227,6 +236,7 @@ export async function openConflicts(
  */
 export async function beginAgain(worktree: TaskWorktree, options: CatchUpOptions): Promise<void> {
   const { base, head, signal } = options;
+  await prepareForUpdate(worktree, options);
   // The command may have switched to a branch of the user, which must not be reset.
   if ((await currentBranch(worktree)) !== worktree.branch) await attach(worktree, head);
   await gitIn(worktree, ['reset', '--quiet', '--hard', head], { signal });

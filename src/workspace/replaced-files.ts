@@ -1,11 +1,10 @@
 import { join } from 'node:path';
 import { rm } from '../shell/files.ts';
-import { archiveOverwritten } from './archive.ts';
 import { gitIn, type Worktree } from './place.ts';
 import { statIn } from './versions.ts';
 
 /**
- * Removes the ignored files, including those of `setup`, at the paths that `commit` adds. The agent's are archived first.
+ * Removes the ignored files, including those of `setup`, at the paths that `commit` adds. Archive the agent's first.
  * A merge overwrites such files in current releases of git, but fails in older ones.
  */
 export async function removeReplacedFiles(worktree: Worktree, commit: string): Promise<void> {
@@ -16,6 +15,5 @@ export async function removeReplacedFiles(worktree: Worktree, commit: string): P
   // Exit code 128: a path leads through a symbolic link.
   const asked = { input: present.map((path) => `./${path}`).join('\0'), exitCodes: [1, 128] };
   const ignored = (await gitIn(worktree, ['check-ignore', '-z', '--stdin'], asked)).stdout.split('\0').slice(0, -1);
-  if (ignored.length > 0) await archiveOverwritten(worktree, commit);
   for (const path of ignored) await rm(join(worktree.path, path));
 }

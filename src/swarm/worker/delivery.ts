@@ -38,7 +38,7 @@ import type { Attempt } from './open-attempt.ts';
 import { type CheckFailure, type Failed, parked, reportOfRound } from './outcome.ts';
 import { type Retry, subjectOfRejection, type Verdict } from './policy.ts';
 import { noteStop, stopOf } from './stops.ts';
-import { prepareForUpdate, withArchive } from './worktree-archive.ts';
+import { withArchive } from './worktree-archive.ts';
 import {
   emptyRequest,
   noChangeIn,
@@ -218,7 +218,6 @@ export class Delivery {
     await merger.untilResumed(worktree.place);
     const head = await this.#refresh();
     await this.endDaemons();
-    await prepareForUpdate(worktree, head);
     await beginAgain(worktree, { head, base: spec.base, signal });
     await this.#runSetup();
   }
@@ -400,7 +399,6 @@ export class Delivery {
     const { confinement, environment, merger, report, signal, spec, worktree } = this.#attempt;
     const head = await this.#refresh();
     await this.endDaemons();
-    await prepareForUpdate(worktree, head);
     try {
       const update = { head, base: spec.base, confinement, environment, signal };
       return (await merger.patiently(() => catchUpWithHead(worktree, update))).conflicts;

@@ -11,7 +11,6 @@ import { commitOf, gitIn } from '../../workspace/place.ts';
 import { revertCommit } from '../../workspace/revert.ts';
 import { ownStart } from '../../workspace/task-start.ts';
 import type { Attempt } from './open-attempt.ts';
-import { prepareForUpdate } from './worktree-archive.ts';
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */
 type Round = { readonly result: ExecutionResult } | { readonly message: string | undefined };
@@ -43,7 +42,6 @@ export class RevertRounds {
     if (await this.#hasWork()) return task.prompt === undefined ? { result: done('') } : { message: undefined };
     const { head } = worktree.place;
     if (!worktree.isNew && head !== undefined) {
-      await prepareForUpdate(worktree, head);
       await beginAgain(worktree, { head, base: spec.base, signal });
     }
     const { conflicts, message, tree } = await revertCommit(worktree, this.#commit, { remote: spec.remote, signal });

@@ -2,8 +2,7 @@
 import { isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorktreeResult } from '../../tasks/worktree.ts';
-import { archiveOverwritten, archiveWork } from '../../workspace/archive.ts';
-import { settleSubmodules } from '../../workspace/nested-repositories.ts';
+import { archiveWork } from '../../workspace/archive.ts';
 import type { Worktree } from '../../workspace/place.ts';
 
 /**
@@ -21,10 +20,4 @@ export async function withArchive(
     report(`cannot archive the ignored files of ${worktree.path}: ${error.message}\n`);
     return work;
   }
-}
-
-/** Call before `head` is merged into a worktree or checked out in it. */
-export async function prepareForUpdate(worktree: Worktree, head: string): Promise<void> {
-  await archiveOverwritten(worktree, head);
-  await settleSubmodules(worktree);
 }

@@ -1,6 +1,7 @@
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { listArchives } from '../../../src/workspace/archive.ts';
 import { baselineOf } from '../../../src/workspace/baseline.ts';
 import { beginAgain, catchUpWithHead, openConflicts } from '../../../src/workspace/catch-up.ts';
 import { readDiffstat } from '../../../src/workspace/diffstat.ts';
@@ -274,4 +275,15 @@ test("the commits of a catch-up are signed where the user's are", async () => {
   await catchUpWithHead(worktree, { head: later, base });
   const merges = inside('rev-list', '--merges', 'HEAD').split('\n');
   expect(merges.map((id) => inside('cat-file', 'commit', id).includes('\ngpgsig '))).toEqual([true, true, true, true]);
+});
+
+test("an ignored file is archived before a file of the user's newer commit replaces it", async () => {
+  const repository = await startedRun({ '.gitignore': 'notes\n' });
+  const head = repository.git('rev-parse', 'HEAD');
+  const worktree = await openWorktree({ ...repository.place, head }, 't');
+  write(worktree.path, { notes: 'agent' });
+  const base = repository.commit({ '.gitignore': '', notes: 'user' });
+  await catchUpWithHead(worktree, { head, base });
+  const archives = await listArchives(repository.top, repository.place.run);
+  expect(archives.map(({ location }) => read(location, 'notes'))).toEqual(['agent']);
 });
