@@ -9,6 +9,7 @@ import { realPathOf } from '../../swarm/data-dir/discovery.ts';
 import { loadConsulted, readOnly } from '../../swarm/reviewer/agent.ts';
 import type { ConsultedAgent } from '../../swarm/reviewer/consultation.ts';
 import type { TaskFile } from '../../swarm/task-file/admit.ts';
+import { withoutFirstUse } from '../../swarm/task-file/problems.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/directory.ts';
 import { checkBranchName } from '../../workspace/branches.ts';
@@ -200,6 +201,6 @@ function validate(name: string, text: string): TaskFile | { readonly errors: rea
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT')) throw error;
     const problems = error.details.problems as readonly { readonly message: string }[];
-    return { errors: problems.map(({ message }) => message.replace(/, first used on line \d+/, '')) };
+    return { errors: problems.map(({ message }) => withoutFirstUse(message)) };
   }
 }

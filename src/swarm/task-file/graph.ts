@@ -1,6 +1,6 @@
 /** Checks the ids and dependencies of a plan. */
 import { reportedCycles } from '../../tasks/cycles.ts';
-import { type Positions, type Problem, quoted, suggestion, whileFew } from './problems.ts';
+import { firstUse, type Positions, type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
 
 type Tasks = ReadonlyMap<string, PlacedTask>;
@@ -17,7 +17,7 @@ export function checkGraph(
     const earlier = first.get(task.spec.id);
     if (earlier === undefined) first.set(task.spec.id, task);
     else {
-      const used = `first used on line ${place(earlier.at).line}`;
+      const used = firstUse(place(earlier.at).line);
       problems.push({
         at: task.at,
         message: `duplicate id ${quoted(task.spec.id)}, ${used}; give each task a unique id`,

@@ -124,3 +124,13 @@ type Row = Uint8Array;
 function of(row: Row, column: number): number {
   return row[column] ?? 0;
 }
+
+/** The part of a problem's message that points to the original of a duplicate. */
+export function firstUse(line: number): string {
+  return `first used on line ${line}`;
+}
+
+/** A problem's message for a reader who has not seen the text. */
+export function withoutFirstUse(text: string): string {
+  return text.replace(/, first used on line \d+/, '');
+}

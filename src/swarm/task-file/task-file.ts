@@ -12,7 +12,7 @@ import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import { admitTasks, type Besides, type TaskFile, type TaskInput } from './admit.ts';
 import { findCuts } from './cut-text.ts';
 import type { MergeOptions } from './fields.ts';
-import { type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
+import { firstUse, type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
 import type { Placed } from './values.ts';
 
@@ -53,7 +53,7 @@ export function yamlInput(name: string, text: string): TaskInput {
     .map(({ at, hint, message }): Problem => ({ at, message: `${message}; ${hint}` }));
   for (const { at, earlierAt, key } of whileFew(problems, repeatedKeys)) {
     const { line } = place(earlierAt);
-    problems.push({ at, message: `duplicate key ${quoted(key)}, first used on line ${line}; remove one of them` });
+    problems.push({ at, message: `duplicate key ${quoted(key)}, ${firstUse(line)}; remove one of them` });
   }
   // After a syntax error, complaints about missing tasks would be misleading.
   const isBroken = root.kind === 'empty' && errors.length > 0;
