@@ -83,7 +83,7 @@ async function contextOf(
 async function swarmContext(session: Session) {
   try {
     return await session.withNode(READ_TIMEOUT, async (node) => {
-      const status = await node.ask({ kind: 'status' });
+      const status = await node.query({ kind: 'status' });
       return { SWARM_ID: node.swarm, ...raftVariables(status), RAFT_MANAGER_DIR: node.folder.root };
     });
   } catch (error) {

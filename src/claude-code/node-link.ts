@@ -13,19 +13,19 @@ import type { ResultValues, TaskCommand, TaskResult } from '../tasks/command.ts'
 import { STATUS_ERROR, STATUS_OK } from '../transport/client-codec.ts';
 import { type ClientLink, openClientLink } from '../transport/client-link.ts';
 
-/** A link to one node, for the few requests of a hook. */
+/** A link to one node, for the few requests of a hook. Loading `Project` would delay every edit of a session. */
 export interface NodeLink {
   readonly swarm: string;
   readonly folder: SwarmFolder;
-  /** @throws SwarmError NO_QUORUM if no leader can confirm the answer */
-  ask<Q extends Exclude<Query, { kind: 'tasks' }>>(query: Q): Promise<Answers[Q['kind']]>;
+  /** Not for `tasks`, whose answer has several pages. @throws SwarmError NO_QUORUM if no leader can confirm the answer */
+  query<Q extends Query>(query: Q): Promise<Answers[Q['kind']]>;
   /**
    * Proposes a command without a client session, which would cost another round trip. So the command must be
    * idempotent.
    *
    * @throws SwarmError with the state machine's code if it is refused
    */
-  propose<C extends TaskCommand>(command: C): Promise<ResultValues[C['kind']]>;
+  execute<C extends TaskCommand>(command: C): Promise<ResultValues[C['kind']]>;
 }
 
 export interface LinkTimeout {
@@ -116,8 +116,8 @@ async function withNodeAt<T>(place: Place, work: (node: NodeLink) => Promise<T>)
   return work({
     swarm: name,
     folder,
-    ask: async (query) => (await request(link, REQUEST.query, pack(query))) as never,
-    propose: async (command) => {
+    query: async (query) => (await request(link, REQUEST.query, pack(query))) as never,
+    execute: async (command) => {
       const bytes = encodeEnvelope({ at: Date.now(), body: command });
       const result = (await request(link, REQUEST.propose, bytes)) as TaskResult;
       if (!result.ok) throw new SwarmError(result.code, result.message);

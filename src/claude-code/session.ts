@@ -69,5 +69,5 @@ export function namesOf(subagent: Subagent | undefined): readonly string[] {
 
 /** Queries everything that hooks need in one request. */
 export function briefFor(node: NodeLink, holders: readonly string[], since: number | null = null): Promise<Brief> {
-  return node.ask({ kind: 'brief', holders, capabilities: [], since });
+  return node.query({ kind: 'brief', holders, capabilities: [], since });
 }

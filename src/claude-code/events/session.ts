@@ -1,3 +1,4 @@
+import { releaseLeases } from '../../runs/leases.ts';
 import { appendFileSync } from '../../shell/files.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
 import {
@@ -58,22 +59,10 @@ export async function onSessionEnd(_input: HookInput, session: Session): Promise
   forgetSession(session.folder);
   const index = await session.withNode(END_TIMEOUT, async (node) => {
     await retireUnhosted(node, session, subagents);
-    return giveBack(node, names, 'its session ended');
+    return releaseLeases(node, { holders: names, reason: 'its session ended' });
   });
   noteSeen(session.folder, index);
   return NOTHING;
-}
-
-/** Releases all tasks and reservations under these names. Returns the log index of the query. */
-export async function giveBack(node: NodeLink, holders: readonly string[], reason: string): Promise<number> {
-  const { held, reservations, appliedIndex } = await briefFor(node, holders);
-  const ours = reservations.filter(({ holder }) => holders.includes(holder));
-  // Leases that expired or were released meanwhile are refused, which is harmless.
-  await Promise.allSettled([
-    ...held.map(({ id, fence }) => node.propose({ kind: 'release', taskId: id, fence, reason })),
-    ...ours.map(({ id, fence }) => node.propose({ kind: 'release-reservation', reservationId: id, fence })),
-  ]);
-  return appliedIndex;
 }
 
 /** Removes subagents from the members if no process hosts them, which would do so itself. */
@@ -84,5 +73,5 @@ export async function retireUnhosted(
 ): Promise<void> {
   if (holderOf(folder.root) !== undefined) return;
   const ids = subagents.flatMap(({ memberId }) => memberId ?? []);
-  await Promise.all(ids.map((memberId) => node.propose({ kind: 'retire', memberId })));
+  await Promise.all(ids.map((memberId) => node.execute({ kind: 'retire', memberId })));
 }

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { releaseLeases } from '../../runs/leases.ts';
 import {
   beginSubagent,
   endSubagent,
@@ -25,7 +26,7 @@ import { coordinatorLine, heldLine, readyLine, reservedLine } from '../context-t
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';
 import type { NodeLink } from '../node-link.ts';
 import { briefFor, namesOf, ownNames, READ_TIMEOUT, type Session } from '../session.ts';
-import { giveBack, retireUnhosted } from './session.ts';
+import { retireUnhosted } from './session.ts';
 
 /** Before a subagent starts: runs its definition's pre hook, which may block it. */
 export async function beforeAgentCall(input: HookInput, session: Session): Promise<Answer> {
@@ -132,7 +133,7 @@ function welcome(session: Session, known: Subagent, output: string | undefined):
 }
 
 async function enrol(node: NodeLink, name: string): Promise<string> {
-  return (await node.propose({ kind: 'enrol', name })).memberId;
+  return (await node.execute({ kind: 'enrol', name })).memberId;
 }
 
 /**
@@ -204,7 +205,7 @@ export async function releaseLost(input: HookInput, session: Session): Promise<v
 async function leave(session: Session, subagent: Subagent | undefined): Promise<void> {
   if (subagent === undefined) return;
   await session.withNode(READ_TIMEOUT, async (node) => {
-    await giveBack(node, namesOf(subagent), 'the subagent has ended');
+    await releaseLeases(node, { holders: namesOf(subagent), reason: 'the subagent has ended' });
     await retireUnhosted(node, session, [subagent]);
   });
 }

@@ -1,13 +1,11 @@
-import { createHash, randomUUID } from 'node:crypto';
-import { type ErrorCode, SwarmError } from '../../protocol/errors.ts';
+import { createHash } from 'node:crypto';
 import { isId } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '../../protocol/limits.ts';
+import { awaitsMerge, completeEntry, submitEntry, type TaskListEntry } from '../../runs/task-list-entry.ts';
 import { hasPaused, offerOnce } from '../../swarm/data-dir/claude-session.ts';
-import type { SubmitCommand } from '../../tasks/command.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { TaskDetail } from '../../tasks/task.ts';
 import { asData } from '../../tasks/text.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';
-import type { NodeLink } from '../node-link.ts';
 import { briefFor, namesIn, READ_TIMEOUT, type Session, WRITE_TIMEOUT } from '../session.ts';
 import { releaseLost } from './subagent.ts';
 
@@ -15,7 +13,7 @@ import { releaseLost } from './subagent.ts';
 export async function onTaskCreated(input: HookInput, session: Session): Promise<Answer> {
   const entry = entryOf(input, session.environment);
   if (entry === undefined) return NOTHING;
-  await session.withNode(WRITE_TIMEOUT, async (node) => node.propose(submissionOf(await taskOf(node, entry))));
+  await session.withNode(WRITE_TIMEOUT, (node) => submitEntry(node, entry));
   return NOTHING;
 }
 
@@ -31,102 +29,25 @@ export async function onTaskCompleted(input: HookInput, session: Session): Promi
   if (entry === undefined) return NOTHING;
   if (input.agentId !== undefined && hasPaused(session.folder, input.agentId)) return NOTHING;
   const names = namesIn(session, input);
-  return session.withNode(WRITE_TIMEOUT, async (node) => {
-    const task = await taskOf(node, entry);
-    return task.awaitsMerge ? blockUnverified(task) : complete(node, task, names);
-  });
+  const refused = await session.withNode(WRITE_TIMEOUT, (node) => completeEntry(node, entry, names));
+  return refused === undefined ? NOTHING : { kind: 'block', reason: `raft-manager: ${refusalText(refused)}.` };
 }
 
-/** Claude Code ends a hook after seconds and then lets the event pass, so `verify` cannot run here. */
-function blockUnverified({ id }: ListedTask): Answer {
-  return block(
-    `${id} runs in a worktree, and is completed only after its changes are verified and merged. Claim it with the task_next tool if you have not, do the work in its worktree, and complete it with task_update first`,
-  );
-}
-
-/** Errors of a claim that need a look at the task. */
-const LOOK_WHY: ReadonlySet<ErrorCode> = new Set(['NOT_CLAIMABLE', 'UNKNOWN_TASK', 'STALE_FENCE']);
-
-async function complete(node: NodeLink, task: ListedTask, names: readonly string[]): Promise<Answer> {
-  try {
-    // The request id depends on the task, so that a repeated event gets the same fence.
-    await finish(node, task, await claim(node, task, { names, requestId: `complete-${task.id}` }));
-    return NOTHING;
-  } catch (error) {
-    if (!(error instanceof SwarmError) || !LOOK_WHY.has(error.code)) throw error;
+function refusalText(task: TaskDetail): string {
+  const { agent, fence, id, reason, state } = task;
+  // Claude Code ends a hook after seconds and then lets the event pass, so `verify` cannot run here.
+  if (awaitsMerge(task)) {
+    return `${id} runs in a worktree, and is completed only after its changes are verified and merged. Claim it with the task_next tool if you have not, do the work in its worktree, and complete it with task_update first`;
   }
-  const record = await node.ask({ kind: 'task', id: task.id });
-  return record === null ? completeUnknown(node, task, names) : completeAsItIs(node, record, { task, names });
-}
-
-/** The swarm was down when the entry was created. */
-async function completeUnknown(node: NodeLink, task: ListedTask, names: readonly string[]): Promise<Answer> {
-  await node.propose(submissionOf(task));
-  await finish(node, task, await claim(node, task, { names, requestId: randomUUID() }));
-  return NOTHING;
-}
-
-async function completeAsItIs(
-  node: NodeLink,
-  { id, agent, fence, state, reason }: TaskJson,
-  { task, names }: { readonly task: ListedTask; readonly names: readonly string[] },
-): Promise<Answer> {
-  const isOurs = agent !== null && names.includes(agent);
   switch (state) {
     case 'completed':
-      return isOurs
-        ? NOTHING
-        : block(`${id} was already completed by ${agent}; discard your work on it and delete it from your task list`);
+      return `${id} was already completed by ${agent}; discard your work on it and delete it from your task list`;
     case 'assigned':
     case 'running':
-      if (!isOurs || fence === null)
-        return block(`cannot complete ${id}: it is claimed by ${agent} with fence ${fence}`);
-      await finish(node, task, fence);
-      return NOTHING;
-    case 'queued':
-      await finish(node, task, await claim(node, task, { names, requestId: randomUUID() }));
-      return NOTHING;
+      return `cannot complete ${id}: it is claimed by ${agent} with fence ${fence}`;
     default:
-      return block(`cannot complete ${id}: it is ${state}${reason === '' ? '' : ` (${asData(reason)})`}`);
+      return `cannot complete ${id}: it is ${state}${reason === '' ? '' : ` (${asData(reason)})`}`;
   }
-}
-
-async function claim(
-  node: NodeLink,
-  { id }: ListedTask,
-  { names, requestId }: { readonly names: readonly string[]; readonly requestId: string },
-): Promise<number> {
-  const claimant = { id: names[0] ?? 'claude', capabilities: [] };
-  return (await node.propose({ kind: 'claim', requestId, claimant, taskId: id })).fence;
-}
-
-async function finish(node: NodeLink, { id }: ListedTask, fence: number): Promise<void> {
-  const output = 'completed in the task list of a Claude Code session';
-  await node.propose({ kind: 'complete', taskId: id, fence, output, hooks: [] });
-}
-
-function block(reason: string): Answer {
-  return { kind: 'block', reason: `raft-manager: ${reason}.` };
-}
-
-interface Entry {
-  readonly title: string;
-  readonly prompt: string;
-  /** Ids that the task may have, one for each name of the list. */
-  readonly ids: readonly [string, ...string[]];
-}
-
-/** An entry of Claude Code's task list, as a task. */
-interface ListedTask extends Entry {
-  readonly id: string;
-  /** It runs in a worktree and is not completed. */
-  readonly awaitsMerge: boolean;
-}
-
-async function taskOf(node: NodeLink, entry: Entry): Promise<ListedTask> {
-  const known = await Promise.all(entry.ids.map((id) => node.ask({ kind: 'task', id })));
-  const task = known.find((one) => one !== null);
-  return { ...entry, id: task?.id ?? entry.ids[0], awaitsMerge: task?.worktree != null && task.state !== 'completed' };
 }
 
 /**
@@ -135,7 +56,7 @@ async function taskOf(node: NodeLink, entry: Entry): Promise<ListedTask> {
  * Claude Code numbers tasks from 1 in each list, and again when a session is resumed, so the id includes the list and
  * the title. Sessions that share a list (a team, or by configuration) share its tasks.
  */
-function entryOf(input: HookInput, environment: Readonly<Record<string, string | undefined>>): Entry | undefined {
+function entryOf(input: HookInput, environment: Session['environment']): TaskListEntry | undefined {
   const { sessionId, fields } = input;
   const number = textOf(fields, 'task_id');
   const subject = textOf(fields, 'task_subject');
@@ -152,12 +73,6 @@ function entryOf(input: HookInput, environment: Readonly<Record<string, string |
     title: subject.slice(0, MAX_LINE_CHARS),
     prompt: prompt.slice(0, MAX_WORK_CHARS),
   };
-}
-
-/** The task's id is the idempotency key. */
-function submissionOf({ id, title, prompt }: ListedTask): SubmitCommand {
-  const task = { id, title, prompt, requires: [], priority: 'normal', dependsOn: [], env: {} } as const;
-  return { kind: 'submit', key: `claude-code:${id}`, tasks: [task] };
 }
 
 /** Offers an idle teammate the next ready task. Each task is offered once, so that the teammate can decline. */
