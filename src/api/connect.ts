@@ -2,6 +2,7 @@ import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { type ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { applyDefaultScope, type Scope } from '../swarm/client/run-scope.ts';
+import type { TaskClient } from '../swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { openProject, type ProjectFolder } from '../swarm/data-dir/state-folder.ts';
@@ -41,6 +42,8 @@ type Handlers = Pick<ConnectOptions, 'onNotice' | 'onRelinked'>;
 
 export interface Connection {
   readonly swarm: Swarm;
+  /** The same connection, not scoped to a run. */
+  readonly client: TaskClient;
   readonly identity: ClientIdentity;
   readonly project: ProjectFolder;
   readonly folder: SwarmFolder;
@@ -77,7 +80,15 @@ export async function openConnection(
     await other.watch();
     return validating(other, chosen);
   };
-  return { swarm: validating(client, chosen), identity, project, folder, scope: chosen, reopen };
+  return {
+    swarm: validating(client, chosen),
+    client: client.unscoped,
+    identity,
+    project,
+    folder,
+    scope: chosen,
+    reopen,
+  };
 }
 
 /** A run may have a separate swarm. */

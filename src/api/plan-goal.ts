@@ -14,22 +14,24 @@ import type { PlanGoalOptions, PlannedGoal } from './goal-port.ts';
  *   these cases; if only saving failed, `details.plan` has the plan.
  */
 export async function planGoal(goal: string, options: PlanGoalOptions = {}): Promise<PlannedGoal> {
-  const [{ goalRequestOf }, { openHosting }] = await Promise.all([
+  const [{ goalRequestOf }, { openHosting }, { draftPlan }, { checkPlanPath, savePlan }] = await Promise.all([
     import('./goal-options.ts'),
     import('./run-hosting.ts'),
+    import('../runs/planning/draft.ts'),
+    import('../runs/planning/save.ts'),
   ]);
   const request = goalRequestOf(goal, options);
   const { cwd, dir, onProgress, onWarning, out, overwrite, signal } = options;
   signal?.throwIfAborted();
-  const { context, service } = await openHosting(present({ cwd, dir, onWarning }));
+  const { context } = await openHosting(present({ cwd, dir, onWarning }));
   const target = out === undefined ? undefined : { path: out, ...present({ overwrite }) };
-  if (target !== undefined) await service.checkPlanPath(target);
+  if (target !== undefined) checkPlanPath(target, context.cwd);
   const onEvent = (event: PlanningEvent): void =>
     event.type === 'warning' ? context.warn(event.text) : onProgress?.(event);
-  const plan = await service.draftPlan({ ...request, onEvent }).finally(() => signal?.throwIfAborted());
+  const plan = await draftPlan({ ...request, onEvent }, context).finally(() => signal?.throwIfAborted());
   if (target === undefined) return { ...plan, file: null };
   try {
-    return { ...plan, ...(await service.savePlan(plan, target)) };
+    return { ...plan, ...(await savePlan(plan.text, target, context)) };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     throw reworded(error, error.message, { ...error.details, plan });

@@ -1,11 +1,19 @@
 import { SwarmError } from '../protocol/errors.ts';
+import { cancelRun } from '../runs/cancel.ts';
+import { decideTask } from '../runs/decide.ts';
+import { deleteRun } from '../runs/delete.ts';
+import { landEndedRun } from '../runs/land-ended.ts';
+import { planResume } from '../runs/resume.ts';
+import { awaitRevert, startRevert } from '../runs/revert.ts';
+import { planRevert } from '../runs/revert-plan.ts';
+import type { NamedRun } from '../runs/run.ts';
 import { submitTasks } from '../runs/submit.ts';
 import type { Told } from '../runs/tell.ts';
 import { allCompleted } from '../tasks/completion.ts';
 import type { Decision } from '../tasks/decision.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskDetail } from '../tasks/task.ts';
-import { bareId, splitTaskId } from '../tasks/task-id.ts';
+import { bareId } from '../tasks/task-id.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
 import type {
@@ -43,9 +51,13 @@ export class RunHandle implements Run {
     this.#hosting = hosting;
   }
 
+  #run(): Promise<NamedRun> {
+    return this.#hosting.project.run(this.#key);
+  }
+
   async status(): Promise<RunStatus> {
-    const { run, tasks } = await this.#hosting.service.get(this.#key);
-    return { ...summaryOf(run), tasks };
+    const run = await this.#run();
+    return { ...summaryOf(run.record), tasks: await run.tasks() };
   }
 
   async *events({ signal }: Options<'events'> = {}): AsyncGenerator<RunProgress, void, undefined> {
@@ -93,34 +105,32 @@ export class RunHandle implements Run {
   }
 
   async #decide(taskId: string, decision: Decision): Promise<TaskDetail> {
-    const { context, service } = this.#hosting;
-    const { run = this.id, task: id } = splitTaskId(taskId);
-    if (run !== this.id) throw new SwarmError('UNKNOWN_TASK', `task ${taskId} is not in run ${this.id}`);
-    const { task } = await service.decide(`${run}/${id}`, decision, context.identity.name);
-    return { ...task, id, dependsOn: task.dependsOn.map(bareId) };
+    const { context, project } = this.#hosting;
+    const found = await project.task(taskId, { run: this.#key });
+    const { task } = await decideTask(found, decision, context.identity.name);
+    return { ...task, id: found.id, dependsOn: task.dependsOn.map(bareId) };
   }
 
   tell(taskId: string, text: string, options: TellOptions = {}): Promise<Told> {
-    return tellInRun(this.#hosting, this.id, { taskId, text, options });
+    return tellInRun(this.#hosting.project, this.id, { taskId, text, options });
   }
 
   async add(tasks: Options<'add'>): Promise<readonly string[]> {
     // The service would take another object for the name of a file.
     if (!Array.isArray(tasks)) throw new SwarmError('BAD_INPUT', 'add: expected an array of tasks');
-    const { context } = this.#hosting;
-    const { taskIds, warnings } = await submitTasks(context, { run: this.#key, tasks });
+    const { context, project } = this.#hosting;
+    const { taskIds, warnings } = await submitTasks(project, { run: this.#key, tasks });
     for (const warning of warnings) context.warn(warning);
     return taskIds.map(bareId);
   }
 
   async cancel(): Promise<void> {
-    const { context, service } = this.#hosting;
-    await service.cancel(this.#key, context.identity.name);
+    await cancelRun(await this.#run(), this.#hosting.context.identity.name);
   }
 
   async resume(options: Options<'resume'> = {}): Promise<void> {
     checkOptions('resume', options);
-    const planned = await this.#hosting.service.planResume({ run: this.#key }, {});
+    const planned = await planResume({ run: this.#key }, {}, this.#hosting.context);
     if (options.signal !== undefined) this.#hosting.interruptOn(options.signal);
     await this.#hosting.start(planned, { budget: limitsFrom(options.budget) });
   }
@@ -128,16 +138,16 @@ export class RunHandle implements Run {
   async land(options: Options<'land'> = {}): Promise<RunLanding> {
     checkOptions('land', options);
     const target = { ...options, pr: options.pr === true || undefined };
-    const { into, pullRequest = null } = await this.#hosting.service.land(this.#key, target);
+    const { into, pullRequest = null } = await landEndedRun(await this.#run(), target);
     return { into, pullRequest };
   }
 
   async revert(taskId: string, options: { readonly signal?: AbortSignal } = {}): Promise<RunRevert> {
     checkOptions('revert', options);
-    const { context, service } = this.#hosting;
-    const started = await service.startRevert(await service.planRevert(taskId, this.#key));
+    const { context, project } = this.#hosting;
+    const started = await startRevert(project, await planRevert(project, taskId, this.#key));
     for (const warning of started.warnings) context.warn(warning);
-    const { branch, commit, dependents, error } = await service.awaitRevert(started, options.signal);
+    const { branch, commit, dependents, error } = await awaitRevert(project, started, options.signal);
     options.signal?.throwIfAborted();
     if (started.isNewRun) await this.#hosting.idle();
     if (error !== null || commit === null)
@@ -146,6 +156,6 @@ export class RunHandle implements Run {
   }
 
   async delete(): Promise<void> {
-    await this.#hosting.service.delete(this.#key);
+    await deleteRun(await this.#run());
   }
 }

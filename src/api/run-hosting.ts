@@ -3,10 +3,14 @@ import { resolve } from 'node:path';
 import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import type { RunContext } from '../runs/context.ts';
+import { detachRun } from '../runs/detach.ts';
 import type { RunEvent } from '../runs/events.ts';
 import type { RunOptions } from '../runs/lifecycle.ts';
+import { executeRun } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
-import { type RunContext, RunService } from '../runs/service.ts';
+import { Project } from '../runs/project.ts';
+import { RunService } from '../runs/service.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { EmbeddedInstances } from './embedded-instances.ts';
 import { resolveExecutor } from './executor.ts';
@@ -39,9 +43,10 @@ export async function openHosting(options: HostingOptions): Promise<Hosting> {
   return hosting;
 }
 
-/** The service for one run, and the executions of that run in this process. */
+/** The project of one run, and the executions of that run in this process. */
 export class Hosting {
   readonly context: RunContext;
+  readonly project: Project;
   readonly service: RunService;
   readonly #location: 'here' | 'detached';
   /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
@@ -52,10 +57,8 @@ export class Hosting {
   constructor(context: RunContext, location: 'here' | 'detached') {
     this.#location = location;
     this.context = context;
-    this.service = new RunService({
-      ...context,
-      resume: async (run, options) => void (await this.start(run, options)),
-    });
+    this.project = new Project({ ...context, resume: (run, options) => this.start(run, options) });
+    this.service = new RunService(context);
   }
 
   /** Applies to later starts. @throws SwarmError BAD_INPUT if they are detached. */
@@ -72,7 +75,7 @@ export class Hosting {
     { notify, ...given }: Pick<RunOptions, 'budget' | 'review'> & { readonly notify?: string | undefined },
   ): Promise<string> {
     const options = { keep: false, withPatches: false, isAttended: false, ...given, ...present({ notify }) };
-    if (this.#location === 'detached') return (await this.service.detach(run, options)).id;
+    if (this.#location === 'detached') return (await detachRun(run, options, this.context)).id;
     this.#signal.throwIfAborted();
     return new Promise((resolveId, reject) => {
       let onError = reject;
@@ -88,8 +91,7 @@ export class Hosting {
       };
       // Each execution has its own signals, so that its listeners do not accumulate on the caller's.
       const host = { signal: AbortSignal.any([this.#signal]), haltSignal: new AbortController().signal, onEvent };
-      const execution: Promise<void> = this.service
-        .execute(run, options, host)
+      const execution: Promise<void> = executeRun(run, options, host, this.context)
         .then((report) => resolveId(report.run.id))
         .catch((error: unknown) => onError(error))
         .finally(() => this.#executions.delete(execution));

@@ -26,10 +26,18 @@ export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPl
     ? { name: options.name ?? 'plan', text: plan.text }
     : sourceOf(plan, cwd, options.name);
   const hosting = await openHosting(options);
+  const [{ planRun }, { readPlan }] = await Promise.all([
+    import('../runs/plan.ts'),
+    import('../runs/planning/read-plan.ts'),
+  ]);
   // The plan has already reported its client, so detecting that again needs no warning.
   const isDefault = isGoalPlan(plan) && (options.executor ?? options.workers ?? options.agentFiles) === undefined;
-  const executor = isDefault ? (await hosting.service.readPlan(plan, options.name ?? 'plan')).executor : null;
-  const planned = await hosting.service.plan(source, { ...planOptionsOf(options, cwd), ...(executor && { executor }) });
+  const executor = isDefault ? (await readPlan(plan, options.name ?? 'plan', hosting.context)).executor : null;
+  const planned = await planRun(
+    source,
+    { ...planOptionsOf(options, cwd), ...(executor && { executor }) },
+    hosting.context,
+  );
   const id = await hosting.start(planned, { budget: limitsFrom(options.budget), notify: options.notify });
   return new RunHandle({ id, key: planned.key }, hosting);
 }
@@ -48,12 +56,12 @@ export async function openRun(name: string, options: OpenRunOptions = {}): Promi
   const { checkOptions, openHosting, RunHandle } = await load();
   checkOptions('openRun', options);
   const hosting = await openHosting(options);
-  return new RunHandle((await hosting.service.get(name)).run, hosting);
+  return new RunHandle((await hosting.project.run(name)).record, hosting);
 }
 
 /** Returns the runs of a project, newest first. Needs no running swarm. */
 export async function listRuns(options: ProjectOptions = {}): Promise<readonly RunSummary[]> {
   const { checkOptions, openHosting, summaryOf } = await load();
   checkOptions('listRuns', options);
-  return (await (await openHosting(options)).service.list()).map(summaryOf);
+  return (await (await openHosting(options)).project.runs()).map(({ record }) => summaryOf(record));
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { present } from '../protocol/present.ts';
+import type { RunContext } from '../runs/context.ts';
 import { buildTask } from '../swarm/client/task-requests.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
@@ -25,11 +25,17 @@ export async function submitThrough(
   // `execute` validates them, and fills in their defaults.
   if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
   if (scope.candidates.length > 0) throw severalRuns(scope.candidates);
-  const { submitTasks } = await import('../runs/submit.ts');
+  const [{ submitTasks }, { Project }] = await Promise.all([import('../runs/submit.ts'), import('../runs/project.ts')]);
   const project = openProject({ dir: folder.root });
-  const context = { cwd: loadRoster(folder).workspace, environment: process.env, identity, project };
-  const client = { ...swarm, ...present({ runId: scope.runId }) };
-  const { taskIds, warnings } = await submitTasks(context, { client, key, tasks: specs });
+  const context: RunContext = {
+    cwd: loadRoster(folder).workspace,
+    environment: process.env,
+    identity,
+    project,
+    warn: () => undefined,
+    removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
+  };
+  const { taskIds, warnings } = await submitTasks(new Project(context, connection), { key, tasks: specs });
   for (const warning of warnings) onWarning(warning);
   return scope.runId === undefined ? taskIds : taskIds.map(bareId);
 }

@@ -3,8 +3,9 @@ import * as z from 'zod';
 import { removeLog } from '../compose.ts';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { type RunContext, RunService } from '../runs/service.ts';
+import { Project } from '../runs/project.ts';
 import type { Told } from '../runs/tell.ts';
+import { tellTask } from '../runs/tell.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
 import { splitTaskId } from '../tasks/task-id.ts';
 import type { Connection } from './connect.ts';
@@ -23,22 +24,18 @@ const messageSchema = z.object({
 });
 
 /** With a `runId`, only the tasks of that run count, and the result has bare ids. */
-export async function tellInRun(
-  { context, service }: { readonly context: RunContext; readonly service: RunService },
-  runId: string | undefined,
-  message: Message,
-): Promise<Told> {
+export async function tellInRun(project: Project, runId: string | undefined, message: Message): Promise<Told> {
   const { options, taskId, text } = checked(messageSchema, message, 'tell', 'BAD_INPUT');
-  const request = { ...options, text, by: context.identity.name };
-  if (runId === undefined) return service.tell(taskId, request);
+  const request = { ...options, text, by: project.context.identity.name };
+  if (runId === undefined) return tellTask(project, taskId, request);
   const { run = runId, task: id } = splitTaskId(taskId);
   if (run !== runId) throw new SwarmError('UNKNOWN_TASK', `task ${taskId} is not in run ${runId}`);
-  const told = await service.tell(`${run}/${id}`, request);
+  const told = await tellTask(project, `${run}/${id}`, request);
   return { ...told, task: withBareIds(runId, told.task) };
 }
 
 export function tellThrough({ identity, project, scope }: Connection, message: Message): Promise<Told> {
   const warn = (text: string): void => process.emitWarning(text);
   const context = { cwd: process.cwd(), environment: process.env, identity, project, removeLog, warn };
-  return tellInRun({ context, service: new RunService(context) }, scope.runId, message);
+  return tellInRun(new Project(context), scope.runId, message);
 }

@@ -4,15 +4,18 @@ import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import type { Submission } from '../runs/add.ts';
+import { changeTask } from '../runs/change-task.ts';
 import type { RunContext } from '../runs/context.ts';
+import { decideOrChangeTask } from '../runs/decide.ts';
 import { checkSender } from '../runs/own-work.ts';
-import { RunService } from '../runs/service.ts';
-import { type Submission, submitTasks } from '../runs/submit.ts';
-import { changeTask } from '../runs/task-access.ts';
+import { Project, type TaskLookup } from '../runs/project.ts';
+import { submitTasks } from '../runs/submit.ts';
+import { tellTask } from '../runs/tell.ts';
 import { execute } from '../swarm/client/task-requests.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { TaskCommand } from '../tasks/command.ts';
-import { commandFor, type Decision, waitsForPerson } from '../tasks/decision.ts';
+import type { Decision } from '../tasks/decision.ts';
 import { GRANT_SCOPES } from '../tasks/denial.ts';
 import { fullIdOf } from '../tasks/task-id.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
@@ -77,7 +80,7 @@ export async function taskDefaults(run: ShownRun): Promise<TaskDefaults> {
   return { workspace: worktree === undefined ? 'shared' : 'worktree', setup, verify };
 }
 
-/** The name of a task for the run service. In the default run, the id must not resolve to the task of another run. */
+/** The name of a task for `Project.task`. In the default run, the id must not resolve to the task of another run. */
 export async function taskNameOf(run: ShownRun, id: string): Promise<string> {
   if (run.runId === null) await run.detail(id);
   return fullIdOf(run, id);
@@ -93,7 +96,7 @@ export async function addTask({ context }: Actor, run: ShownRun, body: unknown):
   const task = { ...present({ id: given.title && idFor(given.title) }), ...placed(given, latest) };
   const remote = given.workspace === 'worktree' ? latest?.remote : undefined;
   const request = { tasks: [task], renewsBase: true, renewsChecks: true };
-  return submitTasks(context, { ...request, ...present({ remote, run: runId ?? undefined }) });
+  return submitTasks(new Project(context), { ...request, ...present({ remote, run: runId ?? undefined }) });
 }
 
 function placed(task: InlineTask, latest: WorktreeSpec | undefined): InlineTask {
@@ -126,8 +129,7 @@ export async function decide(actor: Actor, run: ShownRun, id: string, body: unkn
     throw new SwarmError('WRONG_STATE', `cannot ${choice} ${id} in its current state; ${others}`);
   }
   const decision = decisionOf(request);
-  if (waitsForPerson(task, 'run')) await new RunService(context).decide(fullIdOf(run, id), decision, by);
-  else await change(actor, run, commandFor(id, decision, by));
+  await decideOrChangeTask(await new Project(context).task(fullIdOf(run, id)), decision, by);
 }
 
 /** `command` has a bare id. The swarm of a stopped run is started for it. */
@@ -136,11 +138,8 @@ async function change(
   run: ShownRun,
   command: TaskCommand & { readonly taskId: string },
 ): Promise<void> {
-  const { kind, taskId } = command;
-  // In the default run, the id must not resolve to the task of another run.
-  if (run.runId === null) await run.detail(taskId);
-  const request = { kind, name: taskId, run: run.runId ?? undefined };
-  await changeTask(context, request, (client) => execute(client, command));
+  const lookup: TaskLookup = run.runId === null ? {} : { run: run.runId, view: 'caller' };
+  await changeTask(await new Project(context).task(await taskNameOf(run, command.taskId), lookup), command);
 }
 
 function decisionOf({ choice, commands, scope = 'task', text: answer }: DecisionRequest): Decision {
@@ -167,7 +166,7 @@ export async function comment(actor: Actor, run: ShownRun, id: string, body: unk
 /** Returns the sentence that says when the agent receives the message. */
 export async function tell({ by, context }: Actor, run: ShownRun, id: string, body: unknown): Promise<string> {
   const message = parseBody('message', body);
-  return (await new RunService(context).tell(await taskNameOf(run, id), { ...message, by })).message;
+  return (await tellTask(new Project(context), await taskNameOf(run, id), { ...message, by })).message;
 }
 
 export async function revise(actor: Actor, run: ShownRun, id: string, body: unknown): Promise<void> {

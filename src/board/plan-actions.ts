@@ -1,10 +1,11 @@
-/** Translates requests about the plan for a goal into calls of the run service. */
+/** Translates requests about the plan for a goal into calls of the planner. */
 import * as z from 'zod';
 import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
+import { draftPlan } from '../runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '../runs/planning/goal-plan.ts';
-import { RunService } from '../runs/service.ts';
+import { readPlan } from '../runs/planning/read-plan.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import { SANDBOX_MODES } from '../tasks/sandbox.ts';
 import { usageSchema } from '../tasks/schema.ts';
@@ -69,7 +70,7 @@ export async function streamPlan({ context, signal }: Actor, request: GoalReques
   };
   try {
     const options = { out: PLAN_NAME, onEvent, signal: AbortSignal.any([signal, closed.signal]) };
-    const plan = await new RunService(context).draftPlan({ ...request, ...options });
+    const plan = await draftPlan({ ...request, ...options }, context);
     send({ type: 'plan', plan: drafted(plan, warnings) });
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
@@ -101,8 +102,8 @@ function progressOf(event: PlanningEvent): string | undefined {
 export async function checkPlan({ context }: Actor, body: unknown): Promise<DraftedPlan> {
   const draft = draftOf(checked(editedPlan, body, 'invalid request', 'BAD_INPUT'));
   const warnings: string[] = [];
-  const service = new RunService({ ...context, warn: (warning) => void warnings.push(warning) });
-  return drafted(await service.readPlan(draft, PLAN_NAME), warnings);
+  const warn = (warning: string): void => void warnings.push(warning);
+  return drafted(await readPlan(draft, PLAN_NAME, { ...context, warn }), warnings);
 }
 
 function drafted(plan: GoalPlan, warnings: readonly string[]): DraftedPlan {

@@ -3,9 +3,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
+import { Project } from '../runs/project.ts';
 import { relativeTo } from '../runs/relative-paths.ts';
-import { RunService } from '../runs/service.ts';
-import { readTranscript } from '../runs/transcript.ts';
+import { openTranscript, readTranscript } from '../runs/transcript.ts';
 import { publicRun } from '../tasks/run.ts';
 import { bareId, fullIdOf } from '../tasks/task-id.ts';
 import {
@@ -79,7 +79,7 @@ export function dispatch(exchange: Exchange, path: string, services: Services): 
 
 const PROJECT_ROUTES: Routes = {
   'runs/': {
-    GET: async (_call, { actor }) => (await new RunService(actor.context).list()).map(publicRun),
+    GET: async (_call, { actor }) => (await new Project(actor.context).runs()).map(({ record }) => publicRun(record)),
     POST: runHandler((actor, _name, body) => startRun(actor, body)),
   },
   'plans/': {
@@ -97,7 +97,7 @@ const PROJECT_ROUTES: Routes = {
 const RUN_ROUTES: Routes = {
   '/': {
     async GET({ name = '' }, { actor }) {
-      const { run, tasks } = await new RunService(actor.context).get(name);
+      const { run, tasks } = await (await new Project(actor.context).run(name)).read();
       return { run: publicRun(run), tasks };
     },
   },
@@ -181,7 +181,7 @@ async function sendOutput({ id, name, query, response }: Call, services: Service
       const isInLog = finishedIndex === null || latest.lines.length > 0;
       if (isInLog) return before === undefined ? latest : readOutput(live, { ...part, before });
     }
-    return transcriptPage(await readTranscript(services.actor.context, fullIdOf(run, id)), before);
+    return transcriptPage(readTranscript(await new Project(services.actor.context).task(fullIdOf(run, id))), before);
   };
   if (query.has('before')) return read(Number(query.get('before')) || 0);
   await streamOutput(run.board, { id, stream: streamTo(response), readStored: read });
@@ -189,9 +189,8 @@ async function sendOutput({ id, name, query, response }: Call, services: Service
 }
 
 async function conversationOf({ id, name }: Call, { actor, repository, runs }: Services): Promise<ConversationSource> {
-  const { attempts, task } = await new RunService(actor.context).transcript(
-    await taskNameOf(await runs.find(name), id),
-  );
+  const taskName = await taskNameOf(await runs.find(name), id);
+  const { attempts, task } = openTranscript(await new Project(actor.context).task(taskName));
   const place = { repository, taskId: id, run: task.worktree?.run ?? '', mayShareCheckout: task.worktree === null };
   return { attempts, task, relative: relativeTo(place) };
 }

@@ -1,4 +1,4 @@
-/** Translates requests about whole runs into calls of the run service. */
+/** Translates requests about whole runs into operations. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import * as z from 'zod';
@@ -8,9 +8,15 @@ import { checked } from '../protocol/checked.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { cancelRun as cancel } from '../runs/cancel.ts';
+import type { RunContext } from '../runs/context.ts';
+import { detachRun } from '../runs/detach.ts';
+import { landEndedRun } from '../runs/land-ended.ts';
 import type { RunOptions } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
-import { RunService } from '../runs/service.ts';
+import { planRun } from '../runs/plan.ts';
+import { Project } from '../runs/project.ts';
+import { planResume } from '../runs/resume.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
 import type { PlanSource } from '../swarm/task-file/source.ts';
 import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
@@ -75,27 +81,32 @@ function parse<T>(schema: z.ZodType<T>, body: unknown): T {
 export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
   const { budgetTokens, budgetUsd, file, name, notify, pr, tasks, text: content, ...options } = parse(newRun, body);
   const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
-  return detach(actor, present({ budgetTokens, budgetUsd, notify }), (service) =>
-    service.plan(source, {
-      ...BOOTSTRAP_DEFAULTS,
-      ...options,
-      ...readOptions('board', options),
-      ...(pr === true && { pr }),
-    }),
+  return detach(actor, present({ budgetTokens, budgetUsd, notify }), (context) =>
+    planRun(
+      source,
+      {
+        ...BOOTSTRAP_DEFAULTS,
+        ...options,
+        ...readOptions('board', options),
+        ...(pr === true && { pr }),
+      },
+      context,
+    ),
   );
 }
 
 export function resumeRun(actor: Actor, run: string, body: unknown): Promise<StartedRun> {
-  return detach(actor, parse(resumption, body), (service) => service.planResume({ run }, {}));
+  return detach(actor, parse(resumption, body), (context) => planResume({ run }, {}, context));
 }
 
-export function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<PublicRun> {
+export async function cancelRun({ by, context }: Actor, run: string, body: unknown): Promise<PublicRun> {
   parse(z.strictObject({}), body);
-  return new RunService(context).cancel(run, by).then(publicRun);
+  return publicRun(await cancel(await new Project(context).run(run), by));
 }
 
-export function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
-  return new RunService(context).land(run, { ...parse(landing, body), signal });
+export async function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {
+  const options = { ...parse(landing, body), signal };
+  return landEndedRun(await new Project(context).run(run), options);
 }
 
 function sourceOf(
@@ -115,13 +126,13 @@ function sourceOf(
 }
 
 async function detach(
-  { context }: Actor,
+  actor: Actor,
   { budgetTokens, budgetUsd, notify }: z.output<typeof resumption>,
-  plan: (service: RunService) => Promise<PlannedRun>,
+  plan: (context: RunContext) => Promise<PlannedRun>,
 ): Promise<StartedRun> {
   const warnings: string[] = [];
-  const service = new RunService({ ...context, warn: (warning) => void warnings.push(warning) });
+  const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
   const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd) });
   const options: RunOptions = { budget, keep: false, withPatches: false, isAttended: false, ...present({ notify }) };
-  return { ...publicRun(await service.detach(await plan(service), options)), warnings };
+  return { ...publicRun(await detachRun(await plan(context), options, context)), warnings };
 }

@@ -1,6 +1,7 @@
-/** The `RunContext` of this process. */
+/** The `RunContext` and the `Project` of this process. */
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
+import { Project } from '../runs/project.ts';
 import { openProject, type ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { warn } from './exit.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
@@ -18,6 +19,11 @@ export async function runContext(options: Options): Promise<RunContext> {
 /** For commands that leave the state directory as they find it. @throws SwarmError DATA_FOREIGN */
 export function readContext(options: Options): RunContext {
   return contextOf(openProject({ dir: options.dir }), options);
+}
+
+/** With `readContext`. */
+export function readProject(options: Options): Project {
+  return new Project(readContext(options));
 }
 
 export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Options): RunContext {

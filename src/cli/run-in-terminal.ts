@@ -3,11 +3,12 @@
 import { basename, resolve } from 'node:path';
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
+import { detachRun } from '../runs/detach.ts';
 import type { RunEvent } from '../runs/events.ts';
 import type { RunHost, RunOptions } from '../runs/lifecycle.ts';
+import { executeRun } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
 import { failureOutputFile, hasSucceeded, type RunReport, reportJson } from '../runs/report.ts';
-import { RunService } from '../runs/service.ts';
 import type { Review } from '../runs/start.ts';
 import { runFolders } from '../swarm/data-dir/discovery.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
@@ -50,10 +51,9 @@ function runOptionsOf(flags: RunFlags, review?: Review): RunOptions {
 /** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
 export async function startRun(run: PlannedRun, invocation: Invocation, review?: Review): Promise<void> {
   const { context, flags } = invocation;
-  const service = new RunService(context);
   const options = runOptionsOf(flags, review);
-  if (!flags.detach) return hostInTerminal(run, invocation, (host) => service.execute(run, options, host));
-  const started = await service.detach(run, options);
+  if (!flags.detach) return hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
+  const started = await detachRun(run, options, context);
   const verb = run.resumedIn === undefined ? 'started' : 'resumed';
   printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
 }

@@ -3,18 +3,17 @@ import { text as readAll } from 'node:stream/consumers';
 import { Option } from 'commander';
 import { SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
-import type { SubmitContext } from '../runs/submit-target.ts';
+import type { RunContext } from '../runs/context.ts';
 import type { ClientIdentity } from '../swarm/client/client.ts';
 import { parseInteger, type ReachOptions } from './options.ts';
 import { identityOf } from './reach.ts';
 
-/** The project and the caller, for adding tasks. */
+/** The project and the caller, for adding tasks. Logs of other runs that cannot be read are not reported. */
 export async function submitContext(
   options: ReachOptions,
-): Promise<SubmitContext & { readonly identity: Required<ClientIdentity> }> {
-  const { openProject } = await import('../swarm/data-dir/state-folder.ts');
-  const project = openProject({ dir: options.dir });
-  return { project, cwd: process.cwd(), environment: process.env, identity: identityOf(options) };
+): Promise<RunContext & { readonly identity: Required<ClientIdentity> }> {
+  const { readContext } = await import('./run-context.ts');
+  return { ...readContext(options), identity: identityOf(options), warn: () => undefined };
 }
 
 /** A text of the command line; `-` stands for standard input. */

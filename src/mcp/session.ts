@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis, type NodeId } from '../protocol/ids.ts';
+import type { Submission } from '../runs/add.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import type { WorkerChoice } from '../runs/delegated-plan.ts';
 import type { DelegatedRuns } from '../runs/delegation.ts';
 import { isInsideTask } from '../runs/own-work.ts';
 import type { RunContext, RunService } from '../runs/service.ts';
-import type { Submission, SubmitRequest } from '../runs/submit.ts';
-import type { SubmitContext } from '../runs/submit-target.ts';
+import type { SubmitRequest } from '../runs/submit.ts';
 import { holdLines } from '../swarm/client/account-holds.ts';
 import { chooseScope } from '../swarm/client/run-scope.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
@@ -102,17 +102,18 @@ export class Session {
 
   /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
   async submit(request: SubmitRequest & { readonly tasks: readonly InlineTask[] }): Promise<Submission> {
-    const [{ checkAgentVariables }, { submitTasks }] = await Promise.all([
+    const [{ checkAgentVariables }, { submitTasks }, { Project }] = await Promise.all([
       import('../runs/delegated-plan.ts'),
       import('../runs/submit.ts'),
+      import('../runs/project.ts'),
     ]);
     checkAgentVariables(request.tasks);
     const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
     if (this.isWorker && request.run !== undefined && request.run !== ownRun) {
       throw new SwarmError('BAD_INPUT', 'run: a task can add tasks only to its own run; omit run');
     }
-    const { client } = await this.#options.link.linked();
-    return submitTasks(this.#context(), { ...request, client });
+    const { client, folder } = await this.#options.link.linked();
+    return submitTasks(new Project(this.#context(), { client, folder }), request);
   }
 
   /** The run that calls without one are about: the caller's own, or that of a separate swarm. */
@@ -130,7 +131,6 @@ export class Session {
     const context: RunContext = {
       ...this.#context(),
       warn: (text) => void (warnings.includes(text) || warnings.push(text)),
-      removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
     };
     const delegate = { swarm: this, names: this.#names(context.project), workers: caller.workers };
     return {
@@ -145,9 +145,16 @@ export class Session {
     return holdLines((await this.query({ kind: 'overview' }).catch(ifSwarmError))?.holds, Date.now());
   }
 
-  #context(): SubmitContext {
+  #context(): RunContext {
     const { caller, link } = this.#options;
-    return { project: link.project(), cwd: caller.cwd, environment: caller.environment, identity: link.identity };
+    return {
+      project: link.project(),
+      cwd: caller.cwd,
+      environment: caller.environment,
+      identity: link.identity,
+      warn: () => undefined,
+      removeLog: async (roster) => (await import('../compose.ts')).removeLog(roster),
+    };
   }
 
   /** The names under which the session claims: through this server, from its shells, and as its running subagents. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '../protocol/errors.ts';
 import { MAX_ENDED_RUNS } from '../protocol/limits.ts';
-import type { ClusterClient } from '../swarm/client/client.ts';
+import type { TaskClient } from '../swarm/client/run-view.ts';
 import { runFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
@@ -20,7 +20,7 @@ import { qualifiedId } from '../tasks/task-id.ts';
 import type { RunContext } from './context.ts';
 
 /** Copies a run from its private log, if it has one, so that it can still be read without that log. */
-export async function archiveRun(client: ClusterClient, folder: SwarmFolder, run: RunJson): Promise<void> {
+export async function archiveRun(client: TaskClient, folder: SwarmFolder, run: RunJson): Promise<void> {
   if (!hasUnfinishedSwarm(folder)) return;
   const inRun = <T extends { readonly id: string; readonly dependsOn: readonly string[] }>(task: T): T => ({
     ...task,

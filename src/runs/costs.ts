@@ -10,10 +10,10 @@ import type { RunJson } from '../tasks/run.ts';
 import { type Spending, spendingOfSwarm } from '../tasks/spending.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
-import { withCatalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 import type { SwarmCosts } from './cost-rows.ts';
 import { archiveLog, type RunLog, SwarmLog } from './log-reader.ts';
+import type { NamedRun } from './run.ts';
 
 export interface ProjectCosts {
   readonly costs: readonly SwarmCosts[];
@@ -45,12 +45,9 @@ export async function readProjectCosts(context: ReadContext): Promise<ProjectCos
 }
 
 /** Writes the cost file of a run from its log. Its host does the same when it stops, unless it is killed. */
-export async function keepRunCosts(context: ReadContext, key: string): Promise<void> {
-  const spending = await withCatalog(context, async (catalog) => {
-    const { log, run } = await catalog.run(key);
-    return spendingOfRun(run, await log.tasks(run.id));
-  });
-  saveRunCosts(runFolderOf(context.project, key), spending);
+export async function keepRunCosts(run: NamedRun): Promise<void> {
+  const { run: record, tasks } = await run.read();
+  saveRunCosts(runFolderOf(run.context.project, record.key), spendingOfRun(record, tasks));
 }
 
 /** An instance that joined a swarm of this project has the same log. */

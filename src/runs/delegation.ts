@@ -2,10 +2,13 @@
 import { SwarmError } from '../protocol/errors.ts';
 import type { Overview, Swarm } from '../swarm/port.ts';
 import type { Decision } from '../tasks/decision.ts';
-import { hasEnded, RUN_LEVEL, type RunJson } from '../tasks/run.ts';
+import { RUN_LEVEL, type RunJson } from '../tasks/run.ts';
 import { isPrompt, type TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
+import { cancelRun } from './cancel.ts';
+import type { RunContext } from './context.ts';
 import type { Decided } from './decide.ts';
+import { decideTask } from './decide.ts';
 import {
   checkAgentVariables,
   type DelegatedPlan,
@@ -14,13 +17,20 @@ import {
   type WorkerChoice,
   withPromptExecutor,
 } from './delegated-plan.ts';
+import { detachRun, UNATTENDED } from './detach.ts';
 import type { LandOptions } from './land-ended.ts';
+import { landEndedRun } from './land-ended.ts';
 import type { Landing } from './landing.ts';
 import { checkNotWorker } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
+import { planRun } from './plan.ts';
+import { Project } from './project.ts';
+import { planResume } from './resume.ts';
 import type { Revert } from './revert.ts';
-import { type RunContext, RunService } from './service.ts';
+import { startRevert } from './revert.ts';
+import { planRevert } from './revert-plan.ts';
 import type { TellRequest, Told } from './tell.ts';
+import { tellTask } from './tell.ts';
 
 /** The session on whose behalf runs are started. */
 export interface Delegate {
@@ -31,28 +41,26 @@ export interface Delegate {
   readonly workers: WorkerChoice;
 }
 
-const DETACHED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
-
 /**
  * Methods that start workers reject with PAUSED or BUDGET_EXHAUSTED where the user's commands would lift a pause or renew a
- * budget. The other errors are those of `RunService`.
+ * budget. The other errors are those of the operations that they call.
  */
 export class DelegatedRuns {
   readonly #context: RunContext;
-  readonly #service: RunService;
+  readonly #project: Project;
   readonly #delegate: Delegate;
 
   constructor(context: RunContext, delegate: Delegate) {
     // These would give a run a separate swarm, outside the budget of the project's.
     const { RAFT_MANAGER_ENGINE: _engine, RAFT_MANAGER_COMPACT_ETCD: _compact, ...environment } = context.environment;
     this.#context = { ...context, environment };
-    this.#service = new RunService(this.#context);
+    this.#project = new Project(this.#context);
     this.#delegate = delegate;
   }
 
   /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
   async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
-    return this.#service.detach(await this.#withinLimits(await this.#plan(plan)), { ...DETACHED, budget });
+    return detachRun(await this.#withinLimits(await this.#plan(plan)), { ...UNATTENDED, budget }, this.#context);
   }
 
   async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {
@@ -64,72 +72,72 @@ export class DelegatedRuns {
 
   /** Resumes a stopped run, detached, and retries its failed and parked tasks. */
   async resume(name: string): Promise<RunJson> {
-    const { run, tasks } = await this.#service.get(name);
+    const { run, tasks } = await (await this.#project.run(name)).read();
     const planned = await this.#planResume(run);
     for (const task of tasks) checkTaskBudget(task);
-    return this.#service.detach(planned, DETACHED);
+    return detachRun(planned, UNATTENDED, this.#context);
   }
 
   /** @throws SwarmError OWN_WORK if the session approves, or grants a command to, a task that it worked on. */
   async decide(name: string, decision: Decision): Promise<Decided> {
     const { names } = this.#delegate;
-    const task = await this.#service.task(name);
+    const found = await this.#project.task(name);
+    const { run, task } = found;
     if (decision.choice === 'approve') checkNotWorker('approve', [task], names);
     if (decision.choice === 'grant') checkNotWorker('grant commands for', [task], names);
     if (decision.choice !== 'drop') checkTaskBudget(task);
-    const run = task.runId == null ? undefined : (await this.#service.get(task.runId)).run;
-    if (run !== undefined && run.state !== 'running' && !hasEnded(run.state)) await this.#planResume(run);
-    return this.#service.decide(task.id, decision, names[0]);
+    if (run.record !== undefined && run.isStopped) await this.#planResume(run.record);
+    return decideTask(found, decision, names[0]);
   }
 
   /** Sends a message in the session's name. @throws SwarmError OWN_WORK if the session has worked on the task. */
   async tell(name: string, message: Pick<TellRequest, 'interrupt' | 'text'>): Promise<Told> {
     const { names } = this.#delegate;
-    const task = await this.#service.task(name);
+    const { task } = await this.#project.task(name);
     checkNotWorker('steer', [task], names);
-    return this.#service.tell(task.id, { ...message, by: names[0] });
+    return tellTask(this.#project, task.id, { ...message, by: names[0] });
   }
 
   /** Adds a task that reverts a merged one. @throws SwarmError OWN_WORK if that would land work of the session. */
   async revert(name: string): Promise<Revert> {
-    const plan = await this.#service.planRevert(name);
+    const plan = await planRevert(this.#project, name);
     const { newRun, run } = plan;
     const overview = await this.#checkSwarm();
     checkBudgetLeft('the swarm', overview);
-    if (run === undefined || run.state === 'running') return this.#service.startRevert(plan);
+    if (run === undefined || run.state === 'running') return startRevert(this.#project, plan);
     if (newRun === undefined) {
       await this.#planResume(run);
-      return this.#service.startRevert(plan);
+      return startRevert(this.#project, plan);
     }
     checkBudgetLeft(`run ${run.id}`, run);
     checkSharedBudget(overview);
-    const merged = (await this.#service.get(run.key)).tasks.filter((task) => task.merged);
+    const merged = (await this.#project.tasks({ run: run.key })).filter((task) => task.merged);
     if (newRun.into !== undefined || newRun.settings.worktrees?.pullRequest !== undefined) {
       checkNotWorker('land', merged, this.#delegate.names);
     }
-    return this.#service.startRevert({
+    return startRevert(this.#project, {
       ...plan,
       newRun: { ...newRun, settings: { ...newRun.settings, sharesBudget: true } },
     });
   }
 
-  cancel(name: string): Promise<RunJson> {
-    return this.#service.cancel(name, this.#delegate.names[0]);
+  async cancel(name: string): Promise<RunJson> {
+    return cancelRun(await this.#project.run(name), this.#delegate.names[0]);
   }
 
   /** @throws SwarmError OWN_WORK if the session worked on a merged task of the run. */
   async land(name: string, options: LandOptions): Promise<Landing> {
-    const { run, tasks } = await this.#service.get(name);
-    const merged = tasks.filter((task) => task.merged);
+    const run = await this.#project.run(name);
+    const merged = (await run.tasks()).filter((task) => task.merged);
     checkNotWorker('land', merged, this.#delegate.names);
-    return this.#service.land(run.key, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
+    return landEndedRun(run, { ...options, beforeAgent: (planned) => this.#withinLimits(planned) });
   }
 
   async #plan(plan: DelegatedPlan): Promise<PlannedRun> {
     const { cwd, project, warn } = this.#context;
     const source = sourceOf(plan, cwd);
     const options = optionsOf(plan, project, this.#delegate.workers);
-    const planned = await this.#service.plan(source, await withPromptExecutor(options, source));
+    const planned = await planRun(source, await withPromptExecutor(options, source), this.#context);
     checkAgentVariables(planned.tasks);
     if (planned.tasks.some((task) => isPrompt(task) && task.worktree === undefined)) {
       warn('prompts without `workspace: worktree` share the checkout, and their changes are not verified or merged');
@@ -138,7 +146,7 @@ export class DelegatedRuns {
   }
 
   async #planResume(run: RunJson): Promise<PlannedRun> {
-    const planned = await this.#service.planResume({ run: run.key }, {});
+    const planned = await planResume({ run: run.key }, {}, this.#context);
     await this.#checkSwarm();
     checkNotPaused(`run ${run.id}`, run);
     checkBudgetLeft(`run ${run.id}`, run);

@@ -11,6 +11,8 @@ import { RAFT_MANAGER } from '../swarm/cluster/own-program.ts';
 import { hostLogOf, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Decision } from '../tasks/decision.ts';
+import type { RunJson } from '../tasks/run.ts';
+import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { RunEvent } from './events.ts';
 import { executeRun, type RunHost, type RunOptions } from './lifecycle.ts';
@@ -33,29 +35,29 @@ type HostMessage =
   | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
 
 export interface StartContext extends RunContext {
-  /** Hosts a run that a change resumes or continues, and resolves once it has started. Default: in a detached process. */
-  resume?(run: PlannedRun, options: RunOptions): Promise<void>;
+  /** Hosts a run that a change resumes or continues, and returns its id once it has started. Default: in a detached process. */
+  resume?(run: PlannedRun, options: RunOptions): Promise<string>;
 }
 
 /** The options of a run that no user follows in a terminal. */
 export const UNATTENDED = { budget: {}, keep: false, withPatches: false, isAttended: false } as const;
 
-/** Hosts a run where the context says. Resolves once its tasks are in the log. */
+/** Hosts a run where the context says. Returns its id once its tasks are in the log. */
 export async function startUnattended(
   run: PlannedRun,
   overrides: Partial<RunOptions>,
   context: StartContext,
-): Promise<void> {
+): Promise<string> {
   const options = { ...UNATTENDED, ...overrides };
-  await (context.resume?.(run, options) ?? detachRun(run, options, context));
+  return context.resume?.(run, options) ?? (await detachRun(run, options, context)).id;
 }
 
-/** Resolves once the run's tasks are in the log. @throws SwarmError the error with which the host failed until then. */
+/** Returns the run once its tasks are in the log. @throws SwarmError the error with which the host failed until then. */
 export async function detachRun(
   run: PlannedRun,
   { review, ...options }: RunOptions,
   context: RunContext,
-): Promise<void> {
+): Promise<RunJson> {
   const { cwd, environment, project, warn } = context;
   prepareStateFolder(project.state);
   const logFile = hostLogOf(runFolderOf(project, run.key));
@@ -83,6 +85,7 @@ export async function detachRun(
   if (child.connected) child.disconnect();
   child.unref();
   if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message, {}, outcome.kind);
+  return (await new Catalog(context).run(run.key)).run;
 }
 
 /** The detached side of `detachRun`. It reports to its parent until the run has started. */

@@ -9,17 +9,14 @@ import type { TaskSpec } from '../tasks/command.ts';
 import { TOP_DIRECTORY } from '../tasks/directory.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { secretWarning } from '../tasks/secrets.ts';
-import { bareId, qualifiedId } from '../tasks/task-id.ts';
 import { findRepository } from '../workspace/check.ts';
 import { commitOf, resultBranch } from '../workspace/place.ts';
-import { withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { keepsTarget, planContinuation } from './continuation.ts';
-import { tryResume } from './decide.ts';
 import { type Destination, destinationIn } from './destination.ts';
-import { detachRun } from './detach.ts';
 import { followUpId, followUpSpec } from './follow-up-task.ts';
-import { submitTasks } from './submit.ts';
+import type { FoundTask, Project } from './project.ts';
+import { receivingRun } from './submit.ts';
 import { historyNameOf } from './transcript.ts';
 import { isSharedResult } from './worktree-plan.ts';
 
@@ -50,28 +47,37 @@ export interface FollowUp {
  * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
  *   a task without a run whose swarm is down; the errors of starting a run.
  */
-export async function followUp(context: RunContext, request: FollowUpRequest): Promise<FollowUp> {
-  const { run, spec } = await withCatalog(context, async (catalog) => {
-    const entry = await catalog.task(request.task);
-    const { log, task } = entry;
-    const earlier = await log.spec(task.id);
-    if (earlier === null) throw new SwarmError('UNKNOWN_TASK', `task ${task.id} was removed from the history`);
-    const siblings = (await log.tasks(entry.run?.id)).filter((one) => one.runId === task.runId);
-    const taken = siblings.map((one) => bareId(one.id));
-    const { id = followUpId(task.id, taken), text } = request;
-    if (id.includes('/')) throw new SwarmError('BAD_INPUT', `invalid id ${id}: expected an id without a run`);
-    return { run: entry.run, spec: followUpSpec({ task, spec: earlier, history: historyNameOf(entry) }, { id, text }) };
-  });
-  if (run === undefined || !hasEnded(run.state)) return addTask(context, spec, run);
-  const planned = await planContinuation(context, spec, run);
-  await detachRun(planned, { budget: {}, keep: false, withPatches: false, isAttended: false }, context);
-  const { id: runId } = await withCatalog(context, async (catalog) => (await catalog.run(planned.key)).run);
-  return { taskId: qualifiedId(runId, spec.id), runId, isNewRun: true, warnings: warningsAbout(spec) };
+export async function addFollowUp(project: Project, request: FollowUpRequest): Promise<FollowUp> {
+  const { context } = project;
+  const found = await project.task(request.task);
+  const spec = await specOf(found, request);
+  const { record } = found.run;
+  const isNewRun = record !== undefined && hasEnded(record.state);
+  const addition = isNewRun
+    ? { continuation: await planContinuation(context, spec, record) }
+    : {
+        tasks: [await withWorkspace(context, spec, record)],
+        renewsBase: true,
+        ...present({ remote: spec.worktree?.remote }),
+      };
+  const run = record === undefined ? await receivingRun(project, undefined) : found.run;
+  const { runId, taskIds, warnings } = (await run.add(addition, { resume: 'if-needed-review' })).result;
+  // The warnings of the submission would say that the run is stopped.
+  const hasNewHost = isNewRun || record?.state === 'needs-review';
+  return { taskId: taskIds[0] ?? spec.id, runId, isNewRun, warnings: hasNewHost ? warningsAbout(spec) : warnings };
 }
 
-/** Where `followUp` would put its task. @throws SwarmError UNKNOWN_TASK */
-export async function previewFollowUp(context: RunContext, name: string): Promise<Destination> {
-  const { run, task } = await withCatalog(context, (catalog) => catalog.task(name));
+async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promise<TaskSpec> {
+  const spec = await run.spec(task.id);
+  if (spec === null) throw new SwarmError('UNKNOWN_TASK', `task ${task.id} was removed from the history`);
+  const takenIds = (await run.tasks()).map((sibling) => sibling.id);
+  const { id = followUpId(task.id, takenIds), text } = request;
+  if (id.includes('/')) throw new SwarmError('BAD_INPUT', `invalid id ${id}: expected an id without a run`);
+  return followUpSpec({ task, spec, history: historyNameOf({ run, task }) }, { id, text });
+}
+
+/** Where `addFollowUp` would put its task. */
+export function followUpDestination({ run: { context, record: run }, task }: FoundTask): Destination {
   const destination = destinationIn(context, run);
   if (run === undefined) return destination;
   // Unlike a run that needs review, an interrupted one is not resumed.
@@ -80,21 +86,8 @@ export async function previewFollowUp(context: RunContext, name: string): Promis
   return { ...destination, placement, ...(!isDelivered && { into: null, pullRequestBase: null }) };
 }
 
-async function addTask(context: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<FollowUp> {
-  const request = {
-    tasks: [await placed(context, spec, run)],
-    renewsBase: true,
-    ...present({ run: run?.key, remote: spec.worktree?.remote }),
-  };
-  const { runId, taskIds, warnings } = await submitTasks(context, request);
-  const added = { taskId: taskIds[0] ?? spec.id, runId, isNewRun: false };
-  if (run?.state !== 'needs-review') return { ...added, warnings };
-  await tryResume(context, run.key, { by: context.identity.name, decisions: new Map() });
-  return { ...added, warnings: warningsAbout(spec) };
-}
-
 /** Outside runs a result branch is deleted or reset once it is merged; the task then starts from `HEAD`. */
-async function placed({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<InlineTask> {
+async function withWorkspace({ cwd }: RunContext, spec: TaskSpec, run: RunJson | undefined): Promise<InlineTask> {
   const { worktree, ...task } = spec;
   if (worktree === undefined) return { ...task, workspace: 'shared' };
   if (worktree.run === run?.id) return spec;

@@ -30,7 +30,7 @@ export interface RunHistory {
 
 const MAX_SUMMARY_CHARS = 300;
 
-/** Describes the result of `RunService.get`. */
+/** Describes the result of `Run.read`. */
 export function describeRun({
   run,
   tasks,

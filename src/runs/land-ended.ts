@@ -3,7 +3,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { shellWord } from '../shell/processes.ts';
-import { hasUnfinishedSwarm, type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import { type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { qualifiedId } from '../tasks/task-id.ts';
@@ -11,8 +11,6 @@ import { hasTaskCommits } from '../workspace/base-commits.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '../workspace/branches.ts';
 import { hasLandedIn } from '../workspace/later-base.ts';
 import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
-import { type RunEntry, withCatalog } from './catalog.ts';
-import { withRunClient } from './connect.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { Lander, type Landing } from './landing.ts';
@@ -20,6 +18,7 @@ import { hostLandingRun, planLandingRun } from './landing-run.ts';
 import { takeRunLock } from './lock.ts';
 import { checkOutsideRun } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
+import type { NamedRun } from './run.ts';
 import { archiveStore, lastMerged, logStore, type RunStore } from './run-store.ts';
 import { worktreesOf } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';
@@ -51,17 +50,17 @@ interface Attempt {
  * Lands the result of a run that has ended. Landing it again has no effect. If the result does not work with new commits on
  * the target, this hosts a further run in which an agent fixes that.
  *
- * @throws SwarmError UNKNOWN_RUN; BAD_INPUT for an invalid target; WRONG_STATE if the run is unfinished, has nothing to land,
+ * @throws SwarmError BAD_INPUT for an invalid target; WRONG_STATE if the run is unfinished, has nothing to land,
  *   or its result was not accepted; SANDBOX_UNAVAILABLE.
  */
-export async function landEndedRun(context: RunContext, name: string, options: LandOptions): Promise<Landing> {
-  const entry = await withCatalog(context, (catalog) => catalog.run(name));
-  const { id, key } = entry.run;
+export async function landEndedRun(run: NamedRun, options: LandOptions): Promise<Landing> {
+  const { context, record } = run;
+  const { id, key } = record;
   checkOutsideRun('land', id, context.environment);
-  checkLandable(entry.run);
+  checkLandable(record);
   const unlock = await takeRunLock(context, key);
   try {
-    const landing = await landWithAgent(context, entry, options);
+    const landing = await landWithAgent(run, options);
     if (landing.into !== null || landing.pullRequest !== undefined) return landing;
     // The cause comes first, and then the notices that precede it in a report.
     const cause = Math.max(
@@ -90,8 +89,9 @@ function checkLandable({ branch, id, state }: RunJson): void {
   throw new SwarmError('WRONG_STATE', `run ${id} has unfinished tasks; ${next}; ${cancel}`);
 }
 
-async function landWithAgent(context: RunContext, entry: RunEntry, options: LandOptions): Promise<Landing> {
-  const attempt = (given: LandOptions) => withStore(context, entry, (store) => landOnce(context, store, given));
+async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Landing> {
+  const { context } = ended;
+  const attempt = (given: LandOptions) => withStore(ended, (store) => landOnce(context, store, given));
   const { agent, landing } = await attempt(options);
   if (agent === undefined) return landing;
   const failed = (reason: string): Landing => ({ ...landing, lines: [...landing.lines, reason] });
@@ -105,10 +105,9 @@ async function landWithAgent(context: RunContext, entry: RunEntry, options: Land
   return { ...landed, lines: [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines] };
 }
 
-/** The last host of a run may have replaced its private log with an archive since `entry` was read. */
-function withStore<T>(context: RunContext, entry: RunEntry, use: (store: RunStore) => Promise<T>): Promise<T> {
-  if (entry.kind !== 'project' && !hasUnfinishedSwarm(entry.folder)) return use(archiveStore(entry.folder));
-  return withRunClient(context, entry, (client) => use(logStore(client, entry.run.id)));
+function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
+  if (run.kind === 'archive') return use(archiveStore(run.folder));
+  return run.connect((client) => use(logStore(client, run.record.id)));
 }
 
 async function landOnce(context: RunContext, store: RunStore, options: LandOptions): Promise<Attempt> {

@@ -125,3 +125,17 @@ function capabilitiesOf({ nodes }: Roster): Promise<{ id: string; capabilities: 
     nodes.map(async ({ id, agentFile }) => ({ id, capabilities: (await loadAgentFile(agentFile)).capabilities })),
   );
 }
+
+/** What a run would do. */
+export interface RunPreview {
+  readonly tasks: readonly TaskSpec[];
+  /** Task ids in groups. The tasks of one group can run concurrently. */
+  readonly stages: readonly (readonly string[])[];
+  /** Null for a run without worktrees. */
+  readonly base: string | null;
+  readonly into: string | null;
+}
+
+export function previewOf({ base, into, tasks }: PlannedRun): RunPreview {
+  return { tasks, stages: stagesOf(tasks), base: base ?? null, into: into ?? null };
+}

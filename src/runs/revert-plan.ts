@@ -1,25 +1,24 @@
 /** Validates the revert of a task, and decides which run makes it. Nothing is changed, and no process is started. */
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { withClient } from '../swarm/client/client.ts';
-import { isUp } from '../swarm/data-dir/discovery.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '../tasks/task.ts';
-import { bareId, qualifiedId, splitTaskId } from '../tasks/task-id.ts';
+import { bareId } from '../tasks/task-id.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf } from '../workspace/place.ts';
 import { findTaskCommit } from '../workspace/revert.ts';
-import { type Catalog, type TaskEntry, withCatalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { planContinuation } from './continuation.ts';
 import { type Destination, destinationAfter, destinationIn } from './destination.ts';
 import { checkOutsideRun } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
+import type { Project } from './project.ts';
 import { planResume } from './resume.ts';
 import { checkRevertible, dependentsOf, revertSpec } from './revert-task.ts';
+import type { Run } from './run.ts';
 import { settingsOf } from './settings.ts';
 
 export interface PlannedRevert {
@@ -43,15 +42,15 @@ export interface PlannedRevert {
  *   gone; OWN_WORK if the caller is a task of the run; NOT_RUNNING or LEVEL_TOO_LOW for the swarm of a task without a run;
  *   the errors of planning a run.
  */
-export async function planRevert(context: RunContext, name: string, runName?: string): Promise<PlannedRevert> {
-  const { entry, run, spec, tasks } = await withCatalog(context, async (catalog) => {
-    const found = await catalog.task(await fullName(catalog, name, runName));
-    const all = await catalog.tasks();
-    const latest = found.run && (await latestRun(context, catalog, { run: found.run, tasks: all }));
-    return { entry: found, run: latest, spec: await found.log.spec(found.task.id), tasks: all };
-  });
-  const { task } = entry;
-  for (const one of [entry.run, run]) checkOutsideRun('revert', one?.id ?? null, context.environment);
+export async function planRevert(project: Project, name: string, runName?: string): Promise<PlannedRevert> {
+  const { context } = project;
+  const { run: origin, task } = await project.task(name, { run: runName });
+  const tasks = await project.tasks();
+  const run = origin.record && (await latestRun(project, origin.record, tasks));
+  const spec = await origin.spec(task.id);
+  const runId = run?.id ?? null;
+  checkOutsideRun('revert', origin.id, context.environment);
+  checkOutsideRun('revert', runId, context.environment);
   const isNewRun = run !== undefined && hasEnded(run.state);
   checkRevertible(task, tasks, isNewRun ? undefined : run?.id);
   if (spec?.worktree === undefined || task.commit === null) {
@@ -62,12 +61,12 @@ export async function planRevert(context: RunContext, name: string, runName?: st
     (run && settingsOf(context.project, run).worktrees) ?? (await checkRepository(context.cwd));
   const place = { repository, root, run: worktree.run };
   const found = await findTaskCommit(place, { taskId: bareId(task.id), commit: task.commit, worktree });
-  const siblings = isNewRun ? [] : tasks.filter(({ runId = null }) => runId === (run?.id ?? null));
-  const result = run === undefined || run.id === entry.run?.id ? worktree.run : run.id;
+  const siblings = isNewRun ? [] : tasks.filter((other) => (other.runId ?? null) === runId);
+  const result = run === undefined || run.id === origin.id ? worktree.run : run.id;
   const revert = revertSpec(
     { ...found, task, spec: { ...spec, worktree: { ...worktree, run: result } } },
     {
-      hasAgent: run === undefined ? await hasSwarmAgent(context, entry) : hasRunAgent(context, run, spec),
+      hasAgent: run === undefined ? await hasSwarmAgent(origin, task) : hasRunAgent(context, run, spec),
       taken: new Set(siblings.map(({ id }) => bareId(id))),
     },
   );
@@ -83,27 +82,16 @@ export async function planRevert(context: RunContext, name: string, runName?: st
   return { ...plan, destination: destinationIn(context, run) };
 }
 
-async function fullName(catalog: Catalog, name: string, runName: string | undefined): Promise<string> {
-  if (runName === undefined) return name;
-  const { id } = (await catalog.run(runName)).run;
-  const { run = id, task } = splitTaskId(name);
-  if (run !== id) throw new SwarmError('UNKNOWN_TASK', `task ${name} is not in run ${id}`);
-  return qualifiedId(id, task);
-}
-
 /** Each revert in an ended run builds on the one before, so that one result has them all. */
-async function latestRun(
-  { project }: RunContext,
-  catalog: Catalog,
-  { run, tasks }: { readonly run: RunJson; readonly tasks: readonly TaskJson[] },
-): Promise<RunJson> {
+async function latestRun(project: Project, run: RunJson, tasks: readonly TaskJson[]): Promise<RunJson> {
   if (!hasEnded(run.state)) return run;
-  const first = settingsOf(project, run).revertsIn ?? run.key;
+  const revertsIn = (record: RunJson) => settingsOf(project.context.project, record).revertsIn;
+  const first = revertsIn(run) ?? run.key;
   const withWork = new Set(tasks.filter(({ merged }) => merged).map(({ runId }) => runId));
-  const later = (await catalog.runs())
-    .map((entry) => entry.run)
+  const later = (await project.runs())
+    .map(({ record }) => record)
     .filter(({ createdAt, id, state }) => createdAt > run.createdAt && (!hasEnded(state) || withWork.has(id)));
-  return later.find((one) => settingsOf(project, one).revertsIn === first) ?? run;
+  return later.find((record) => revertsIn(record) === first) ?? run;
 }
 
 function hasRunAgent({ embedWorkers, project }: RunContext, run: RunJson, spec: TaskSpec): boolean {
@@ -114,13 +102,8 @@ function hasRunAgent({ embedWorkers, project }: RunContext, run: RunJson, spec: 
   return agents.length === roster.nodes.length || (agents.length > 0 && (isPrompt(spec) || spec.requires.length === 0));
 }
 
-async function hasSwarmAgent({ identity }: RunContext, { folder, task }: TaskEntry): Promise<boolean> {
-  if (!isUp(folder)) {
-    throw new SwarmError('NOT_RUNNING', `no swarm is running in ${folder.root}; start it with "raft-manager up"`);
-  }
-  const { instances, level } = await withClient({ ...identity, folder }, (client) =>
-    client.query({ kind: 'overview' }),
-  );
+async function hasSwarmAgent(defaultRun: Run, task: TaskJson): Promise<boolean> {
+  const { instances, level } = await defaultRun.query({ kind: 'overview' });
   if (level < QUEUE_LEVEL) {
     const message = `reverting requires log level ${QUEUE_LEVEL}, but the swarm is at level ${level}; upgrade all members and let their running tasks end`;
     throw new SwarmError('LEVEL_TOO_LOW', message);

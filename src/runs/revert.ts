@@ -1,21 +1,17 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Millis } from '../protocol/ids.ts';
-import { present } from '../protocol/present.ts';
-import { withClient } from '../swarm/client/client.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
-import { qualifiedId } from '../tasks/task-id.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch } from '../workspace/place.ts';
-import { type TaskEntry, withCatalog } from './catalog.ts';
-import type { ReadContext } from './context.ts';
-import { type DecideContext, tryResume } from './decide.ts';
-import { detachRun } from './detach.ts';
+import type { Submission } from './add.ts';
+import type { FoundTask, Project } from './project.ts';
 import type { PlannedRevert } from './revert-plan.ts';
-import { submitTasks } from './submit.ts';
+import type { Applied } from './run.ts';
+import { receivingRun } from './submit.ts';
 import { waitForRun } from './wait.ts';
 import { untilStopped } from './watch.ts';
 
@@ -51,36 +47,26 @@ const RECHECK_MS: Millis = 2_000;
  *
  * @throws SwarmError as `submitTasks` does, so WRONG_STATE if the run has ended since the plan was made; the errors of starting a run.
  */
-export async function startRevert(context: DecideContext, plan: PlannedRevert): Promise<Revert> {
-  const { dependents, newRun, reverts, run, spec } = plan;
-  const started = { reverts, dependents, isNewRun: newRun !== undefined, warnings: [] };
-  if (newRun !== undefined) {
-    const options = { budget: {}, keep: false, withPatches: false, isAttended: false };
-    await (context.resume?.(newRun, options) ?? detachRun(newRun, options, context));
-    const { id } = await readRun(context, newRun.key);
-    return describe(started, await readTask(context, qualifiedId(id, spec.id)));
-  }
-  const { taskIds, warnings } = await submitTasks(context, {
-    tasks: [spec],
-    renewsBase: true,
-    ...present({ run: run?.key }),
-  });
-  const all = run === undefined ? warnings : await continueRun(context, run, warnings);
-  return describe({ ...started, warnings: all }, await readTask(context, taskIds[0] ?? spec.id));
+export async function startRevert(project: Project, plan: PlannedRevert): Promise<Revert> {
+  const { dependents, newRun, reverts, spec } = plan;
+  const run = await receivingRun(project, plan.run?.key);
+  const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
+  const added = await run.add(addition, { resume: 'always' });
+  const found = await project.task(added.result.taskIds[0] ?? spec.id);
+  const warnings = warningsAfter(added, found.run.record);
+  return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
 }
 
-/** Resumes the run if it has stopped. Returns what the user should know. */
-async function continueRun(
-  context: DecideContext,
-  { key }: RunJson,
-  warnings: readonly string[],
-): Promise<readonly string[]> {
-  const { id, paused, state } = await readRun(context, key);
-  if (state === 'running' && paused !== null) return [...warnings, `run ${id} is paused, so the revert waits`];
-  if (state === 'running' || hasEnded(state)) return warnings;
-  await tryResume(context, key, { by: context.identity.name, decisions: new Map() });
-  const others = warnings.filter((warning) => !warning.startsWith(`run ${id} is not running`));
-  return [...others, `run ${id} was resumed for the revert; its queued tasks continue too`];
+function warningsAfter(
+  { result: { warnings }, stopped }: Applied<Submission>,
+  run: RunJson | undefined,
+): readonly string[] {
+  if (stopped !== undefined) {
+    const others = warnings.filter((warning) => !warning.startsWith(`run ${stopped.runId} is not running`));
+    return [...others, `run ${stopped.runId} was resumed for the revert; its queued tasks continue too`];
+  }
+  const isPaused = run?.state === 'running' && run.paused !== null;
+  return isPaused ? [...warnings, `run ${run.id} is paused, so the revert waits`] : warnings;
 }
 
 /**
@@ -89,25 +75,31 @@ async function continueRun(
  *
  * @throws SwarmError NOT_RUNNING or NO_QUORUM if the swarm of a task without a run is down.
  */
-export async function awaitRevert(context: ReadContext, revert: Revert, signal?: AbortSignal): Promise<Revert> {
+export async function awaitRevert(project: Project, revert: Revert, signal?: AbortSignal): Promise<Revert> {
   const { isNewRun, runId, taskId } = revert;
-  let entry = await readTask(context, taskId);
+  let { run, task } = await project.task(taskId);
   const mayWait = ({ state }: TaskJson): boolean => !isSettled(state) && signal?.aborted !== true;
   if (runId === null) {
-    await withClient({ ...context.identity, folder: entry.folder }, async (client) => {
+    await run.connect(async (client) => {
       while (mayWait(await recordOf(client, taskId))) await delay(POLL_MS);
     });
   }
-  while (entry.run?.state === 'running' && mayWait(entry.task)) {
-    const wait = { after: entry.run.settledIndex, timeoutMs: RECHECK_MS, signal };
-    await waitForRun(context, entry.run.key, wait);
-    entry = await readTask(context, taskId);
+  while (run.record?.state === 'running' && mayWait(task)) {
+    await waitForRun(project.context, run.record.key, {
+      after: run.record.settledIndex,
+      timeoutMs: RECHECK_MS,
+      signal,
+    });
+    ({ run, task } = await project.task(taskId));
   }
-  if (entry.run !== undefined && isNewRun) await untilStopped(context, entry.run.key, signal);
-  return describe(revert, await readTask(context, taskId));
+  if (run.record !== undefined && isNewRun) await untilStopped(project.context, run.record.key, signal);
+  return describe(revert, await project.task(taskId));
 }
 
-function describe({ dependents, isNewRun, reverts, warnings }: Started, { run, task }: TaskEntry): Revert {
+function describe(
+  { dependents, isNewRun, reverts, warnings }: Started,
+  { run: { record: run }, task }: FoundTask,
+): Revert {
   const { commit, id: taskId, merged, runId = null, state, worktree } = task;
   const isMerged = state === 'completed' && merged;
   const into = run?.result?.into ?? null;
@@ -147,12 +139,4 @@ function nextStep(worktree: WorktreeSpec, run: RunJson | undefined): string | nu
   if (run?.branch !== resultBranch(worktree.run)) return `to merge the result: ${resultMergeCommand(worktree)}`;
   if (run.result?.pullRequest != null) return `pull request: ${run.result.pullRequest}`;
   return hasEnded(run.state) ? `to land the result with the revert: raft-manager runs land ${run.id}` : null;
-}
-
-function readRun(context: ReadContext, key: string): Promise<RunJson> {
-  return withCatalog(context, async (catalog) => (await catalog.run(key)).run);
-}
-
-function readTask(context: ReadContext, id: string): Promise<TaskEntry> {
-  return withCatalog(context, (catalog) => catalog.task(id));
 }

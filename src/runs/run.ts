@@ -9,9 +9,12 @@ import { hasEnded, type RunJson, type RunState } from '../tasks/run.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { fullIdOf } from '../tasks/task-id.ts';
+import type { AddRequest, Submission } from './add.ts';
 import type { StartContext } from './detach.ts';
 import type { SwarmLog } from './log-reader.ts';
+import type { PlannedRun } from './plan.ts';
 import type { Review } from './start.ts';
+import { targetOf } from './submit-target.ts';
 
 /**
  * Whether a run that is stopped after a change is resumed. `if-needed-review`: not one that the user has interrupted.
@@ -145,6 +148,26 @@ export class Run<Record extends RunJson | undefined = RunJson | undefined> imple
     const needsReview = after.state === 'needs-review';
     const resumes = { always: true, 'if-needed-review': neededReview, 'if-unblocked': neededReview && !needsReview };
     return { result, stopped: { runId: after.id, needsReview, resumed: resumes[resume] && (await this.resume()) } };
+  }
+
+  /**
+   * Adds all tasks or none, and resumes the run as `apply` does. A run that has ended takes no tasks, but a `continuation`:
+   * a new run that builds on its result.
+   *
+   * @throws SwarmError as `submitTasks` and `apply`; the errors of starting a run.
+   */
+  async add(
+    request: AddRequest | { readonly continuation: PlannedRun },
+    options: { readonly resume: ResumePolicy },
+  ): Promise<Applied<Submission>> {
+    if ('continuation' in request) {
+      const { startUnattended } = await import('./detach.ts');
+      const runId = await startUnattended(request.continuation, {}, this.context);
+      const taskIds = request.continuation.tasks.map(({ id }) => fullIdOf({ runId }, id));
+      return { result: { runId, taskIds, repeated: false, warnings: [] } };
+    }
+    const { addTasks } = await import('./add.ts');
+    return this.apply((client) => addTasks(targetOf(this, client), request, this.context), options);
   }
 
   /**

@@ -1,9 +1,12 @@
 /** Records a run and its tasks in the log. */
 import { present } from '../protocol/present.ts';
 import type { ClusterClient } from '../swarm/client/client.ts';
+import type { TaskClient } from '../swarm/client/run-view.ts';
 import { readReleasedRun, runFolderOf, upgradeReleasedRun } from '../swarm/data-dir/run-folder.ts';
+import type { ExecuteOptions } from '../swarm/port.ts';
 import type { RunFence, TaskSpec } from '../tasks/command.ts';
 import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../tasks/decision.ts';
+import { parseCommand } from '../tasks/schema.ts';
 import { ABANDONED } from '../tasks/submission.ts';
 import { waitsForSubmission } from '../tasks/submission-gate.ts';
 import { limitsOf, type UsageLimits } from '../tasks/usage.ts';
@@ -19,8 +22,6 @@ export interface Review {
   readonly by: string;
   readonly decisions: Decisions;
 }
-
-type RunClient = Pick<ClusterClient, 'execute' | 'query'>;
 
 /** The first election can be slow on a busy machine. */
 export const PATIENT = { timeoutMs: 60_000 } as const;
@@ -76,7 +77,7 @@ export function tasksInRun({ tasks }: PlannedRun, runId: string): readonly TaskS
  * else retries all failed and parked tasks. `client` is scoped to the run.
  */
 export async function queueTasks(
-  client: RunClient,
+  client: TaskClient,
   run: PlannedRun,
   { review, runId, warn }: { readonly review: Review | undefined; readonly runId: string; warn(text: string): void },
 ): Promise<void> {
@@ -95,10 +96,19 @@ export async function queueTasks(
     warn(`${task.id} was updated from the task file`);
   }
   if (review === undefined) return retryFailed(client);
-  for (const [id, decision] of review.decisions) await client.execute(commandFor(id, decision, review.by), PATIENT);
+  await sendDecisions(client, review, PATIENT);
 }
 
-async function submit(client: RunClient, run: PlannedRun, runId: string): Promise<void> {
+/** `client` is scoped to the run. */
+export async function sendDecisions(
+  client: TaskClient,
+  { by, decisions }: Review,
+  options?: ExecuteOptions,
+): Promise<void> {
+  for (const [id, decision] of decisions) await client.execute(parseCommand(commandFor(id, decision, by)), options);
+}
+
+async function submit(client: TaskClient, run: PlannedRun, runId: string): Promise<void> {
   const { worktrees } = run.settings;
   if (worktrees?.remote !== undefined && run.base !== undefined) {
     await pushResult({ ...worktrees, run: runId }, worktrees.remote, { commit: run.base });
@@ -107,7 +117,7 @@ async function submit(client: RunClient, run: PlannedRun, runId: string): Promis
 }
 
 /** Retrying a task also unblocks its dependents. */
-async function retryFailed(client: RunClient): Promise<void> {
+async function retryFailed(client: TaskClient): Promise<void> {
   for (const task of await client.query({ kind: 'tasks' }, PATIENT)) {
     const mayRetry = waitsForPerson(task, 'run') && choicesOf(task).includes('retry');
     if (mayRetry) await client.execute({ kind: 'retry', taskId: task.id }, PATIENT);

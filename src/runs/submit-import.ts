@@ -31,10 +31,13 @@ import { secretWarning } from '../tasks/secrets.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { resultBranch } from '../workspace/place.ts';
+import type { RunContext } from './context.ts';
 import { otherRunWarnings } from './import-history.ts';
 import { landsLocally, markAfterLanding, markWhenCompleted, type WriteBackJob } from './import-write-back.ts';
+import { Project } from './project.ts';
+import { receivingRun } from './submit.ts';
 import { checkLevelForChecks, checkNotLoosened, defaultsFor, isFromTask } from './submit-checks.ts';
-import { type SubmitContext, type Target, withTarget } from './submit-target.ts';
+import { type SubmitContext, type Target, targetOf } from './submit-target.ts';
 import { warningsAbout } from './submit-warnings.ts';
 import { checkPlacement, planBranches } from './submit-worktrees.ts';
 import { checkNoWorktrees } from './worktree-plan.ts';
@@ -59,14 +62,16 @@ export interface ImportRequest extends WorkspaceChoice {
  * @throws SwarmError as `submitTasks` and `source.read` do.
  */
 export async function importTasks(
-  context: SubmitContext & { readonly identity: { readonly timeoutMs: number } },
+  context: RunContext & { readonly identity: { readonly timeoutMs: number } },
   source: Source,
   request: ImportRequest,
 ): Promise<ImportResult & { readonly followed?: FollowResult }> {
   const { dryRun, follow, run } = request;
   let isConnected = false;
   try {
-    const { imported, outcome } = await withTarget(context, present({ run }), async (target) => {
+    const receiver = await receivingRun(new Project(context), run);
+    const { imported, outcome } = await receiver.connect(async (client) => {
+      const target = targetOf(receiver, client);
       isConnected = true;
       const result = await importInto(target, { context, request, source });
       request.onImported?.(result);

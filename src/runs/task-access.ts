@@ -5,14 +5,12 @@ import { applyDefaultScope } from '../swarm/client/run-scope.ts';
 import { withBareIds } from '../swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import type { TaskCommand } from '../tasks/command.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { type Catalog, type TaskEntry, withCatalog } from './catalog.ts';
 import type { ReadContext, RunContext } from './context.ts';
 import { unknownTaskAmong } from './names.ts';
-import { checkApproval } from './own-work.ts';
 
 export interface TaskFilter {
   /** The id, key or unique prefix of a run. Only its tasks count, and they have bare ids. */
@@ -72,67 +70,6 @@ export function findTask(context: Context, name: string, filter: TaskFilter): Pr
       task: filter.run === undefined ? entry.task : withBareIds(entry.task.runId ?? '', entry.task),
     }),
   );
-}
-
-export interface TaskChange<T> {
-  readonly result: T;
-  /** Present if the task's run had no workers, and is still unfinished. */
-  readonly stopped?: { readonly runId: string; readonly resumed: boolean; readonly needsReview: boolean };
-}
-
-/**
- * Calls `use` with a client that accepts `name`, which is resolved as in `findTask`. The swarm of a run is started for the
- * call if it is down. A run that needed review resumes in a detached process if the change lets it continue.
- *
- * @throws SwarmError as `findTask`; WRONG_STATE if the task's run has ended; OWN_WORK if `kind`, that of the command
- *   which `use` executes, is an approval from inside the run; the errors of resuming a run.
- */
-export function changeTask<T>(
-  context: RunContext,
-  request: TaskFilter & { readonly name: string; readonly kind: TaskCommand['kind'] },
-  use: (client: ClusterClient) => Promise<T>,
-): Promise<TaskChange<T>> {
-  const check = (task: TaskDetail): void => {
-    if (request.kind === 'approve') checkApproval(task, context.environment);
-  };
-  return locate<TaskChange<T>>(
-    context,
-    request,
-    async ({ client }, task) => {
-      check(task);
-      return { result: await use(client) };
-    },
-    (entry) => {
-      check(entry.task);
-      return changeStored(context, entry, use);
-    },
-  );
-}
-
-async function changeStored<T>(
-  context: RunContext,
-  entry: TaskEntry,
-  use: (client: ClusterClient) => Promise<T>,
-): Promise<TaskChange<T>> {
-  const { folder, run, task } = entry;
-  if (run === undefined) {
-    await expectRunning({ ...context.identity, folder });
-    return { result: await withClient({ ...context.identity, folder }, use) };
-  }
-  if (hasEnded(run.state)) {
-    throw new SwarmError('WRONG_STATE', `cannot change ${task.id}: its run is ${run.state}; start a new run`);
-  }
-  const { withRunClient } = await import('./connect.ts');
-  const result = await withRunClient(context, { ...entry, run }, use);
-  if (run.state === 'running') return { result };
-  const { state } = (await withCatalog(context, (catalog) => catalog.run(run.key))).run;
-  if (state !== 'interrupted' && state !== 'needs-review') return { result };
-  // A run that the user has interrupted stays stopped.
-  const mayContinue = run.state === 'needs-review' && state === 'interrupted';
-  const { tryResume } = await import('./decide.ts');
-  const resumed =
-    mayContinue && (await tryResume(context, run.key, { by: context.identity.name, decisions: new Map() }));
-  return { result, stopped: { runId: run.id, resumed, needsReview: state === 'needs-review' } };
 }
 
 /** The run of the caller's default scope; undefined if it has none, or no swarm is running. */

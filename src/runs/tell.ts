@@ -7,11 +7,11 @@ import { STEERING_LEVEL } from '../tasks/messages.ts';
 import type { MessageDelivery } from '../tasks/note.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { isFinished, isSettled, type TaskDetail } from '../tasks/task.ts';
-import type { RunContext } from './context.ts';
+import { applyToTask } from './change-task.ts';
 import { checkSender } from './own-work.ts';
-import { changeTask, findTask, type TaskFilter } from './task-access.ts';
+import type { Project, TaskLookup } from './project.ts';
 
-export interface TellRequest extends TaskFilter {
+export interface TellRequest extends Pick<TaskLookup, 'run'> {
   /** 1 to 4,096 characters, not counting surrounding whitespace. */
   readonly text: string;
   /** Abort the agent's running tool or model request. Default: false. */
@@ -31,18 +31,20 @@ export interface Told {
 }
 
 /**
- * Resolves once the message is in the log. `name` is resolved as in `findTask`.
+ * Resolves once the message is in the log. `name` is resolved in the caller's view.
  *
  * @throws SwarmError BAD_INPUT for empty or overlong text; UNKNOWN_TASK; WRONG_STATE for a command, a finished task or
  *   one whose merge is decided; LIMIT_EXCEEDED if too many messages are undelivered; OWN_WORK if the caller is a task.
  */
-export async function tellTask(context: RunContext, name: string, request: TellRequest): Promise<Told> {
+export async function tellTask(project: Project, name: string, request: TellRequest): Promise<Told> {
   const { by, interrupt = false, run } = request;
+  const { context } = project;
   const text = checkedText(request.text);
   checkSender(context.environment, context.project.state, 'all-tasks');
-  const { task: before } = await findTask(context, name, { run });
+  const found = await project.task(name, { run, view: 'caller' });
+  const { shown: before } = found;
   checkListening(before);
-  const { result, stopped } = await changeTask(context, { name, run, kind: 'comment' }, async (client) => {
+  const { result, stopped } = await applyToTask(found, async (client) => {
     const isTracked = (await client.query({ kind: 'overview' })).level >= STEERING_LEVEL;
     const command = { kind: 'comment', taskId: before.id, by, text, ...(interrupt && isTracked && { interrupt }) };
     const { delivery } = await client.execute(parseCommand(command) as CommandOf<'comment'>);

@@ -5,9 +5,7 @@ import { readTranscriptFile, type TranscriptEntry } from '../swarm/data-dir/tran
 import { historyName, TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
 import { hasFailedVerification, lastVerifyOutput } from '../tasks/failed-verification.ts';
 import type { AttemptJson, TaskDetail, TaskState } from '../tasks/task.ts';
-import { fullIdOf } from '../tasks/task-id.ts';
-import { type TaskEntry, withCatalog } from './catalog.ts';
-import type { ReadContext } from './context.ts';
+import type { FoundTask } from './project.ts';
 
 export interface AttemptTranscript extends AttemptJson {
   /** Counted from 1. */
@@ -36,27 +34,27 @@ export interface OpenTranscript {
   readonly attempts: readonly { readonly attempt: number; read(): AttemptTranscript }[];
 }
 
-/** `name` is `RUN/TASK` or an unambiguous bare id. @throws SwarmError UNKNOWN_TASK */
-export async function openTranscript(context: ReadContext, name: string): Promise<OpenTranscript> {
-  const entry = await withCatalog(context, (catalog) => catalog.task(name));
-  const folder = new TranscriptFolder(context.project.state);
-  const { attempts: count, fence, history: known = [], output } = entry.task;
+type TaskInRun = Pick<FoundTask, 'run' | 'task'>;
+
+export function openTranscript(found: TaskInRun): OpenTranscript {
+  const folder = new TranscriptFolder(found.run.context.project.state);
+  const { attempts: count, fence, history: known = [], output } = found.task;
   const attempts = known.map((one, index) => {
     const attempt = count - known.length + index + 1;
     const read = (): AttemptTranscript => {
-      const entries = readTranscriptFile(folder.attemptFile(historyNameOf(entry), one.fence));
+      const entries = readTranscriptFile(folder.attemptFile(historyNameOf(found), one.fence));
       const isRecorded = one.fence === fence && output !== '';
       const recorded: TranscriptEntry[] = isRecorded ? [{ at: one.endedAt ?? 0, type: 'output', text: output }] : [];
       return { attempt, ...one, hasTranscript: entries !== undefined, entries: entries ?? recorded };
     };
     return { attempt, read };
   });
-  return { task: entry.task, attempts };
+  return { task: found.task, attempts };
 }
 
-/** The whole transcript of a task so far. @throws SwarmError UNKNOWN_TASK; DATA_FOREIGN */
-export async function readTranscript(context: ReadContext, name: string): Promise<TaskTranscript> {
-  const { attempts, task } = await openTranscript(context, name);
+/** The whole transcript of a task so far. @throws SwarmError DATA_FOREIGN */
+export function readTranscript(found: TaskInRun): TaskTranscript {
+  const { attempts, task } = openTranscript(found);
   return { taskId: task.id, state: task.state, attempts: attempts.map(({ read }) => read()) };
 }
 
@@ -73,14 +71,15 @@ export function failedOutputOf(
 }
 
 /** As `failedOutputOf`, for a task with a bare or a full id. Also undefined if its transcript cannot be read. */
-export async function readFailedOutput(context: ReadContext, task: TaskDetail): Promise<string | undefined> {
-  if (!hasFailedVerification(task)) return undefined;
-  return openTranscript(context, fullIdOf(task, task.id))
-    .then(({ attempts }) => failedOutputOf(task, attempts))
-    .catch(ifSwarmError);
+export function readFailedOutput(found: TaskInRun): string | undefined {
+  try {
+    return failedOutputOf(found.task, openTranscript(found).attempts);
+  } catch (error) {
+    return ifSwarmError(error);
+  }
 }
 
 /** The name of a task's files in the transcript directory. */
-export function historyNameOf({ run, task }: Pick<TaskEntry, 'run' | 'task'>): string {
-  return historyName({ key: run?.key, id: task.id, submittedAt: task.submittedAt ?? 0 });
+export function historyNameOf({ run, task }: TaskInRun): string {
+  return historyName({ key: run.record?.key, id: run.fullId(task.id), submittedAt: task.submittedAt ?? 0 });
 }

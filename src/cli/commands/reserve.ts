@@ -1,14 +1,12 @@
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import { changeTask } from '../../runs/task-access.ts';
+import { changeTask } from '../../runs/change-task.ts';
 import { newId } from '../../shell/random-id.ts';
-import type { ClusterClient } from '../../swarm/client/client.ts';
-import { execute } from '../../swarm/client/task-requests.ts';
 import type { ReserveCommand } from '../../tasks/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
-import { printResult, tableLines, withSwarm, withTasks } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { printResult, tableLines } from '../reach.ts';
+import { readProject } from '../run-context.ts';
 import { claimantName, type FenceOptions, fenceOption, parseFence } from '../task-requests.ts';
 
 /** Reserves files, so that two agents do not edit the same one. */
@@ -38,18 +36,18 @@ async function reservePaths(paths: readonly string[], options: ReserveOptions): 
   if (options.list) return listReservations(options);
   const command = reserveCommandOf(paths, options);
   const { holder, mode } = command;
-  const reserve = (client: ClusterClient) => execute(client, command);
+  const project = readProject(options);
   const granted =
     options.task === undefined
-      ? await withSwarm(options, reserve)
-      : (await changeTask(readContext(options), { name: options.task, kind: 'reserve' }, reserve)).result;
+      ? await (await project.defaultRun()).execute(command)
+      : (await changeTask(await project.task(options.task, { view: 'caller' }), command)).result;
   const words = `${granted.reservationId} reserved with fence ${granted.fence}: ${command.paths.join(' ')}`;
   printResult(options, { ...granted, holder, paths: command.paths, mode }, words);
 }
 
 async function releaseReservation(reservationId: string, options: FenceOptions): Promise<void> {
   const command = { kind: 'release-reservation', reservationId, fence: options.fence } as const;
-  const released = await withSwarm(options, (client) => execute(client, command));
+  const released = await (await readProject(options).defaultRun()).execute(command);
   printResult(options, released, `${reservationId} is released`);
 }
 
@@ -74,7 +72,8 @@ function reserveCommandOf(paths: readonly string[], options: ReserveOptions): Re
 }
 
 async function listReservations(options: ReserveOptions): Promise<void> {
-  const reservations = await withTasks(options, (client) => client.query({ kind: 'reservations' }));
+  const { run } = await readProject(options).current();
+  const reservations = await run.query({ kind: 'reservations' });
   printResult(options, reservations, () =>
     tableLines(reservations, [
       { title: 'RESERVATION', value: ({ id }) => id },

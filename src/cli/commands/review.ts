@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import { type ReviewItem, type ReviewQueue, withReviewQueue } from '../../runs/review.ts';
+import { openReviewQueue, type ReviewItem, type ReviewQueue } from '../../runs/review.ts';
 import { readFailedOutput } from '../../runs/transcript.ts';
 import { type Choice, choicesOf, type Decision, type Decisions } from '../../tasks/decision.ts';
 import { GRANT_SCOPES, type GrantScope, grantableCommands } from '../../tasks/denial.ts';
@@ -11,7 +11,7 @@ import { reportError } from '../exit.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
 import { printJson, printLine, printLines, tableOptions } from '../reach.ts';
 import { ownTerminal, type ReviewEnd, reviewTasks } from '../review-dialogue.ts';
-import { readContext, runContext } from '../run-context.ts';
+import { readProject, runContext } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reasonOf } from '../view/review.ts';
 
@@ -107,18 +107,13 @@ function commandsToGrant(task: TaskDetail, given: readonly string[], { all }: Gr
   );
 }
 
-function withQueue<T>(options: ReviewOptions, use: (queue: ReviewQueue) => Promise<T>): Promise<T> {
-  return withReviewQueue(readContext(options), options, use);
-}
-
 const NOTHING_TO_REVIEW = 'no tasks need review';
 
 async function reviewAll(options: ReviewOptions): Promise<void> {
   if (options.json || !process.stdin.isTTY || !process.stdout.isTTY) return listAll(options);
-  const { deferred, end } = await withQueue(options, async (queue) => ({
-    end: await reviewInteractively(queue, options),
-    deferred: queue.deferred,
-  }));
+  const queue = await openReviewQueue(readProject(options), options.run);
+  const end = await reviewInteractively(queue);
+  const { deferred } = queue;
   if (end === 'empty') printLine(NOTHING_TO_REVIEW);
   if (end !== 'interrupted') await resumeWith(deferred, options);
   else printLine(deferred.size > 0 ? 'interrupted; the run was not changed' : 'interrupted');
@@ -127,20 +122,15 @@ async function reviewAll(options: ReviewOptions): Promise<void> {
 /** Errors that reject one decision. The user can still review the other tasks. */
 const REJECTIONS = ['BAD_INPUT', 'LIMIT_EXCEEDED', 'UNKNOWN_TASK', 'WRONG_STATE'] as const;
 
-async function* itemsWithFailures(queue: ReviewQueue, options: ReviewOptions) {
-  for await (const item of queue.items())
-    yield { ...item, failure: await readFailedOutput(readContext(options), item.task) };
-}
-
-function reviewInteractively(queue: ReviewQueue, options: ReviewOptions): Promise<ReviewEnd> {
+function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
   const terminal = ownTerminal();
   const { paint } = tableOptions();
-  return reviewTasks(terminal, itemsWithFailures(queue, options), {
-    show({ failure, remaining, ...item }) {
+  return reviewTasks(terminal, queue.items(), {
+    show({ remaining, ...item }) {
       const { task, work } = item;
       terminal.print(headerLines(named(item), remaining, paint));
       if (work !== undefined) pageChanges(work);
-      terminal.print([...outputLines(task, failure), '', reasonOf(task)]);
+      terminal.print([...outputLines(task, readFailedOutput(item)), '', reasonOf(task)]);
     },
     async decide(item, decision) {
       try {
@@ -159,12 +149,12 @@ async function decide(queue: ReviewQueue, item: ReviewItem, decision: Decision):
 }
 
 async function listAll(options: ReviewOptions): Promise<void> {
-  const items = await withQueue(options, (queue) => queue.list());
+  const items = await (await openReviewQueue(readProject(options), options.run)).list();
   if (options.json) return printJson(items.map(jsonOf));
   if (items.length === 0) return printLine(NOTHING_TO_REVIEW);
   for (const item of items) {
     const changes = item.work && (await readChanges(item.work));
-    const failure = await readFailedOutput(readContext(options), item.task);
+    const failure = readFailedOutput(item);
     printLines(listedLines(named(item), changes, failure));
   }
 }
@@ -174,12 +164,12 @@ function named({ name, task }: Pick<ReviewItem, 'name' | 'task'>): TaskDetail {
   return { ...task, id: name };
 }
 
-function jsonOf({ name, source, task, work }: ReviewItem): unknown {
+function jsonOf({ name, run, task, work }: ReviewItem): unknown {
   const { folder = null, start = null } = work ?? {};
   return {
     ...named({ name, task }),
     choices: choicesOf(task),
-    swarm: source.isRunning ? 'up' : 'stopped',
+    swarm: run.isStopped ? 'stopped' : 'up',
     folder,
     start,
   };
@@ -195,20 +185,18 @@ async function decideEach(
   { choice, decisionOn }: { readonly choice: Choice; decisionOn(task: TaskDetail): Decision },
   options: ReviewOptions,
 ): Promise<void> {
-  const deferred = await withQueue(options, async (queue) => {
-    const items = new Map<string, ReviewItem>();
-    for (const id of ids) {
-      const item = await queue.find(id, choice);
-      items.set(item.name, item);
-    }
-    for (const item of items.values()) {
-      const lines = await decide(queue, item, decisionOn(item.task));
-      if (!options.json) printLines(lines);
-      else if (item.source.isRunning) printJson(named({ ...item, task: await item.source.detail(item.task.id) }));
-    }
-    return queue.deferred;
-  });
-  await resumeWith(deferred, options);
+  const queue = await openReviewQueue(readProject(options), options.run);
+  const items = new Map<string, ReviewItem>();
+  for (const id of ids) {
+    const item = await queue.find(id, choice);
+    items.set(item.name, item);
+  }
+  for (const item of items.values()) {
+    const lines = await decide(queue, item, decisionOn(item.task));
+    if (!options.json) printLines(lines);
+    else if (!item.run.isStopped) printJson(named({ ...item, task: (await item.run.task(item.task.id)) ?? item.task }));
+  }
+  await resumeWith(queue.deferred, options);
 }
 
 /** Resumes each run with its decisions. Several runs are detached, so that none waits for another. */

@@ -1,7 +1,8 @@
 import { type Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { PlanOptions } from '../../runs/plan.ts';
-import { RunService } from '../../runs/service.ts';
+import { planRun, previewOf } from '../../runs/plan.ts';
+import { planResume } from '../../runs/resume.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { warn } from '../exit.ts';
 import { withKeyFlags } from '../key-flags.ts';
@@ -67,9 +68,8 @@ async function run(file: string | undefined, flags: Flags, command: Command): Pr
   checkReportFile(flags.report);
   if (flags.dryRun) return preview(required(file), flags);
   const context = await runContext(flags);
-  const service = new RunService(context);
-  if (!flags.resume) return startRun(await service.plan({ path: required(file) }, flags), { context, flags });
-  const resumed = await service.planResume({ file }, flags);
+  if (!flags.resume) return startRun(await planRun({ path: required(file) }, flags, context), { context, flags });
+  const resumed = await planResume({ file }, flags, context);
   warnAboutIgnoredFlags(command);
   return startRun(resumed, { context, flags });
 }
@@ -84,7 +84,7 @@ function warnAboutIgnoredFlags(command: Command): void {
 }
 
 async function preview(file: string, flags: Flags): Promise<void> {
-  const found = await new RunService(readContext(flags)).preview({ path: file }, flags);
+  const found = previewOf(await planRun({ path: file }, flags, readContext(flags)));
   printResult(flags, found, () => previewLines(found, { file, ...tableOptions() }));
 }
 

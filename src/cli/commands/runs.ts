@@ -2,8 +2,10 @@ import { Command, Option } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import { describeRun } from '../../runs/history.ts';
 import type { LandOptions } from '../../runs/land-ended.ts';
+import { Project } from '../../runs/project.ts';
 import type { ResumeOptions } from '../../runs/resume.ts';
-import { RunService } from '../../runs/service.ts';
+import { planResume } from '../../runs/resume.ts';
+import type { NamedRun } from '../../runs/run.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
 import { compactOption } from '../compact-etcd.ts';
@@ -11,7 +13,7 @@ import { Interrupts, warn } from '../exit.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printResult, tableOptions } from '../reach.ts';
-import { readContext, runContext } from '../run-context.ts';
+import { readProject, runContext } from '../run-context.ts';
 import { checkReportFile, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { claimantName } from '../task-requests.ts';
@@ -32,7 +34,7 @@ export function defineRuns(runs: Command): void {
     withReach(new Command('cancel'), 'raft-manager runs cancel plan-1226-0605')
       .description('cancel the unfinished tasks of a run and stop its workers; merged work stays on its branch')
       .argument('<run>', RUN)
-      .action(cancelRun),
+      .action(cancelAction),
     withReach(new Command('land'), 'raft-manager runs land plan-1226-0605 --into main')
       .description('merge the result of a finished or cancelled run into a branch, or open a pull request')
       .argument('<run>', RUN)
@@ -47,7 +49,7 @@ export function defineRuns(runs: Command): void {
         'remove a run that is not running from the history, with its archived files; its branches and worktrees stay',
       )
       .argument('<run>', RUN)
-      .action(deleteRun),
+      .action(deleteAction),
   ];
   for (const command of commands) runs.addCommand(command);
   withExamples(runs, 'raft-manager runs', 'raft-manager runs show', 'raft-manager runs land plan-1226-0605');
@@ -82,7 +84,7 @@ interface ListOptions extends ReachOptions {
 }
 
 async function listRuns(options: ListOptions): Promise<void> {
-  const all = await new RunService(readContext(options)).list();
+  const all = (await readProject(options).runs()).map(({ record }) => record);
   const runs = all.filter(({ state }) => options.state?.includes(state) ?? true).slice(0, options.limit);
   const none = all.length === 0 ? `no runs; start one with "${ownCommand()} run FILE"` : 'no runs in this state';
   printResult(options, runs.map(publicRun), () =>
@@ -91,12 +93,12 @@ async function listRuns(options: ListOptions): Promise<void> {
 }
 
 async function showRun(name: string | undefined, options: ReachOptions): Promise<void> {
-  const service = new RunService(readContext(options));
-  const wanted = name ?? (await service.list())[0]?.key;
-  if (wanted === undefined) {
+  const project = readProject(options);
+  const run = name === undefined ? (await project.runs())[0] : await project.run(name);
+  if (run === undefined) {
     throw new SwarmError('UNKNOWN_RUN', `this project has no runs; start one with "${ownCommand()} run FILE"`);
   }
-  const history = describeRun(await service.get(wanted));
+  const history = describeRun({ run: run.record, tasks: await run.tasks() });
   const view = { command: ownCommand(), now: Date.now(), ...tableOptions() };
   printResult(options, { ...history, run: publicRun(history.run) }, () => historyLines(history, view));
 }
@@ -104,11 +106,16 @@ async function showRun(name: string | undefined, options: ReachOptions): Promise
 async function resumeRun(run: string | undefined, flags: RunFlags & ResumeOptions): Promise<void> {
   checkReportFile(flags.report);
   const context = await runContext(flags);
-  await startRun(await new RunService(context).planResume({ run }, flags), { context, flags });
+  await startRun(await planResume({ run }, flags, context), { context, flags });
 }
 
-async function cancelRun(name: string, options: ReachOptions): Promise<void> {
-  const run = await new RunService(await runContext(options)).cancel(name, claimantName(undefined));
+async function runToChange(name: string, options: ReachOptions): Promise<NamedRun> {
+  return new Project(await runContext(options)).run(name);
+}
+
+async function cancelAction(name: string, options: ReachOptions): Promise<void> {
+  const { cancelRun } = await import('../../runs/cancel.ts');
+  const run = await cancelRun(await runToChange(name, options), claimantName(undefined));
   const hasWork = run.branch !== null && run.counts.completed > 0 && run.result?.into == null;
   const land = hasWork ? [`to land the tasks that were completed: ${ownCommand()} runs land ${run.id}`] : [];
   printResult(options, publicRun(run), () => [`run ${run.id} is cancelled`, ...land]);
@@ -118,11 +125,11 @@ async function landRun(
   name: string,
   options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
-  const service = new RunService(await runContext(options));
-  const { id, key } = (await service.get(name)).run;
+  const { landEndedRun } = await import('../../runs/land-ended.ts');
+  const run = await runToChange(name, options);
   const interrupts = new Interrupts();
   try {
-    const { into, lines, pullRequest, result } = await service.land(key, {
+    const { into, lines, pullRequest, result } = await landEndedRun(run, {
       into: options.into,
       pr: options.pr,
       // It is true unless the flag is given, which must not override the setting of the run.
@@ -134,7 +141,7 @@ async function landRun(
         if (event.type === 'warning') warn(event.text);
       },
     });
-    printResult(options, { run: id, result, into, pullRequest: pullRequest ?? null }, () =>
+    printResult(options, { run: run.id, result, into, pullRequest: pullRequest ?? null }, () =>
       lines.flatMap((line) => plainLines(line)),
     );
   } finally {
@@ -142,8 +149,9 @@ async function landRun(
   }
 }
 
-async function deleteRun(name: string, options: ReachOptions): Promise<void> {
-  const run = await new RunService(await runContext(options)).delete(name);
+async function deleteAction(name: string, options: ReachOptions): Promise<void> {
+  const { deleteRun } = await import('../../runs/delete.ts');
+  const run = await deleteRun(await runToChange(name, options));
   printResult(options, publicRun(run), () => [`run ${run.id} is deleted`, ...remainsOf(run)]);
 }
 

@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { ClusterClient } from '../../swarm/client/client.ts';
-import type { Scope } from '../../swarm/client/run-scope.ts';
+import type { Project } from '../../runs/project.ts';
 import { hasEnded } from '../../tasks/run.ts';
 import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '../../tasks/usage.ts';
 import {
@@ -14,8 +13,8 @@ import {
   withReach,
 } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
-import { printResult, withTasks } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { printResult } from '../reach.ts';
+import { readProject } from '../run-context.ts';
 
 /** Pauses and resumes the swarm, and limits what its tasks may use. */
 export function defineSwarm(swarm: Command): void {
@@ -26,7 +25,8 @@ export function defineSwarm(swarm: Command): void {
     .addHelpText('after', '\nExample:\n  raft-manager swarm pause --reason "release freeze"')
     .action(async (options: RunChoice & { readonly reason: string }) => {
       const { reason } = options;
-      await withTarget(options, 'running', (client) => client.execute({ kind: 'pause', reason }));
+      const { run } = await chosenRun(options, 'running');
+      await run.execute({ kind: 'pause', reason });
       printResult(options, { paused: reason }, 'paused');
     });
   swarm
@@ -34,7 +34,8 @@ export function defineSwarm(swarm: Command): void {
     .description('resume scheduling')
     .addHelpText('after', '\nExample:\n  raft-manager swarm resume')
     .action(async (options: RunChoice) => {
-      await withTarget(options, 'running', (client) => client.execute({ kind: 'resume' }));
+      const { run } = await chosenRun(options, 'running');
+      await run.execute({ kind: 'resume' });
       printResult(options, { paused: null }, 'resumed');
     });
   swarm.addCommand(budgetCommand());
@@ -42,21 +43,17 @@ export function defineSwarm(swarm: Command): void {
   withExamples(swarm, 'raft-manager swarm pause --reason "release freeze"');
 }
 
-/** Calls `use` with a client for the run of `--run`, which must be in the state `needed`, or else for the default scope. */
-async function withTarget<T>(
-  options: RunChoice,
-  needed: 'running' | 'unfinished',
-  use: (client: ClusterClient, scope: Scope) => Promise<T>,
-): Promise<T> {
-  if (options.run === undefined) return withTasks(options, use);
-  const { RunService } = await import('../../runs/service.ts');
-  const service = new RunService(readContext(options));
-  const { id, key, state } = (await service.get(options.run)).run;
+/** The run of `--run`, which must be in the state `needed`, or else the current run. */
+async function chosenRun(options: RunChoice, needed: 'running' | 'unfinished'): ReturnType<Project['current']> {
+  const project = readProject(options);
+  if (options.run === undefined) return project.current();
+  const run = await project.run(options.run);
+  const { id, state } = run.record;
   if (hasEnded(state)) throw new SwarmError('WRONG_STATE', `run ${id} is ${state}`);
   if (needed === 'running' && state !== 'running') {
     throw new SwarmError('WRONG_STATE', `run ${id} is stopped; resume it with "${ownCommand()} runs resume ${id}"`);
   }
-  return service.withSwarm(key, (client) => use(client, { runId: id, candidates: [] }));
+  return { run, candidates: [] };
 }
 
 /** What all tasks together may use up. */
@@ -71,13 +68,14 @@ function budgetCommand(): Command {
       if (!hasLimits(limits)) {
         throw new SwarmError('BAD_INPUT', 'specify --budget-usd, --budget-tokens or --none');
       }
-      const settings = await withTarget(options, 'unfinished', (client, { candidates }) => {
-        if (candidates.length === 0) return client.execute({ kind: 'configure', ...limits });
+      const { candidates, run } = await chosenRun(options, 'unfinished');
+      if (candidates.length > 0) {
         throw new SwarmError(
           'UNKNOWN_RUN',
           `each run has its own budget; specify --run with one of ${candidates.join(', ')}`,
         );
-      });
+      }
+      const settings = await run.execute({ kind: 'configure', ...limits });
       const { maxTokens, maxCostMicros } = settings;
       const budget = {
         maxTokens: isBound(maxTokens) ? maxTokens : null,

@@ -1,14 +1,13 @@
 import { Argument, Command } from 'commander';
+import { changeTask } from '../../runs/change-task.ts';
 import { checkSender } from '../../runs/own-work.ts';
-import { changeTask } from '../../runs/task-access.ts';
-import { recordOf } from '../../swarm/client/task-requests.ts';
 import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
 import { parseCommand } from '../../tasks/schema.ts';
 import { warn } from '../exit.ts';
 import { type RunChoice, runOption, TASK_NAME, withExamples } from '../options.ts';
 import { ownCommand } from '../own-package.ts';
 import { printResult } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { readContext, readProject } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 
 /** A command that changes the task whose id is its first argument. */
@@ -27,14 +26,11 @@ export async function change<C extends TaskCommand>(
   describe: (result: ResultValues[C['kind']]) => string,
 ): Promise<void> {
   const valid = parseCommand(command) as C;
-  const { stopped } = await changeTask(
-    readContext(options),
-    { name: id, kind: valid.kind, run: options.run },
-    async (client) => {
-      const done = describe(await client.execute(valid));
-      printResult(options, options.json && (await recordOf(client, id)), done);
-    },
-  );
+  const found = await readProject(options).task(id, { run: options.run, view: 'caller' });
+  const { stopped } = await changeTask(found, valid, async (result, readTask) => {
+    const description = describe(result);
+    printResult(options, options.json && (await readTask()), description);
+  });
   if (stopped === undefined) return;
   const { needsReview, resumed, runId } = stopped;
   if (resumed) warn(`run ${runId} continues in the background; see "${ownCommand()} runs show ${runId}"`);

@@ -1,7 +1,9 @@
 import { Command } from 'commander';
+import { Project } from '../../runs/project.ts';
 import { EXIT, warn } from '../exit.ts';
 import { type ReachOptions, type RunChoice, runOption } from '../options.ts';
 import { printResult } from '../reach.ts';
+import { readProject, runContext } from '../run-context.ts';
 import { textOf } from '../task-requests.ts';
 import { transcriptLines } from '../view/transcript.ts';
 
@@ -19,7 +21,7 @@ export function historyCommands(): Command[] {
       .argument('<text>', 'the next message for the agent; "-" reads standard input')
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')
       .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
-      .action(addFollowUp),
+      .action(followUpAction),
     new Command('revert')
       .description('revert a merged task through the merge queue, and list the tasks that depend on it')
       .argument('<id>', 'task id, or RUN/TASK')
@@ -34,21 +36,19 @@ export function historyCommands(): Command[] {
 }
 
 async function showLogs(id: string, options: ReachOptions): Promise<void> {
-  const { readContext } = await import('../run-context.ts');
   const { readTranscript } = await import('../../runs/transcript.ts');
-  const transcript = await readTranscript(readContext(options), id);
+  const transcript = readTranscript(await readProject(options).task(id));
   printResult(options, transcript, () => transcriptLines(transcript));
 }
 
-async function addFollowUp(
+async function followUpAction(
   task: string,
   text: string,
   options: ReachOptions & { readonly id?: string },
 ): Promise<void> {
-  const { runContext } = await import('../run-context.ts');
-  const { RunService } = await import('../../runs/service.ts');
-  const service = new RunService(await runContext(options));
-  const added = await service.followUp({ task, text: await textOf(text), id: options.id });
+  const { addFollowUp } = await import('../../runs/follow-up.ts');
+  const project = new Project(await runContext(options));
+  const added = await addFollowUp(project, { task, text: await textOf(text), id: options.id });
   for (const warning of added.warnings) warn(warning);
   printResult(options, added, added.taskId);
   if (!added.isNewRun || options.json) return;
@@ -56,10 +56,10 @@ async function addFollowUp(
 }
 
 async function revert(task: string, options: RunChoice & { readonly wait: boolean }): Promise<void> {
-  const { runContext } = await import('../run-context.ts');
-  const { RunService } = await import('../../runs/service.ts');
-  const service = new RunService(await runContext(options));
-  const started = await service.startRevert(await service.planRevert(task, options.run));
+  const { planRevert } = await import('../../runs/revert-plan.ts');
+  const { awaitRevert, startRevert } = await import('../../runs/revert.ts');
+  const project = new Project(await runContext(options));
+  const started = await startRevert(project, await planRevert(project, task, options.run));
   const { dependents, reverts, taskId, warnings } = started;
   for (const warning of warnings) warn(warning);
   if (dependents.length > 0) {
@@ -68,7 +68,7 @@ async function revert(task: string, options: RunChoice & { readonly wait: boolea
   }
   if (!options.wait) return printResult(options, started, taskId);
   if (!options.json) process.stderr.write(`waiting for ${taskId} to be merged\n`);
-  const ended = await service.awaitRevert(started);
+  const ended = await awaitRevert(project, started);
   const { branch, commit, error, next } = ended;
   if (error !== null) process.exitCode = EXIT.failed;
   const done = [`reverted ${reverts} on ${branch} (${commit?.slice(0, 12)})`, ...(next === null ? [] : [next])];

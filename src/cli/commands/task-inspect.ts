@@ -1,11 +1,10 @@
 import { Command, Option } from 'commander';
-import { findTask, listTasks } from '../../runs/task-access.ts';
 import { readFailedOutput } from '../../runs/transcript.ts';
 import { stateAndPhase } from '../../tasks/queue-text.ts';
 import { TASK_STATES, type TaskJson } from '../../tasks/task.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { readProject } from '../run-context.ts';
 import type { Column } from '../view/table.ts';
 import { recordLines } from '../view/task-record.ts';
 import { watchTasks } from './task-watch.ts';
@@ -52,7 +51,7 @@ const COLUMNS: readonly Column<TaskJson>[] = [
 const REASON: Column<TaskJson> = { title: 'REASON', value: ({ reason }) => reason, least: 12 };
 
 async function printTasks(options: RunChoice & { readonly state?: readonly string[] }): Promise<void> {
-  const tasks = await listTasks(readContext(options), options);
+  const tasks = await readProject(options).tasks({ run: options.run, view: 'caller' });
   const wanted = tasks.filter(({ state }) => options.state?.includes(state) ?? true);
   const isDelayed = wanted.some(({ phase, reason }) => phase != null && reason !== '');
   printResult(options, wanted, () => tableLines(wanted, isDelayed ? [...COLUMNS, REASON] : COLUMNS));
@@ -62,8 +61,8 @@ async function printTasks(options: RunChoice & { readonly state?: readonly strin
 const MAX_SHOWN_LINES = 100;
 
 async function showTask(id: string, options: RunChoice): Promise<void> {
-  const context = readContext(options);
-  const { task } = await findTask(context, id, options);
-  const failure = options.json ? undefined : await readFailedOutput(context, task);
+  const found = await readProject(options).task(id, { run: options.run, view: 'caller' });
+  const { shown: task } = found;
+  const failure = options.json ? undefined : readFailedOutput(found);
   printResult(options, task, () => recordLines(task, process.stdout.isTTY ? MAX_SHOWN_LINES : undefined, failure));
 }

@@ -3,7 +3,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { type RunChoice, runOption } from '../options.ts';
 import { printResult } from '../reach.ts';
-import { readContext } from '../run-context.ts';
+import { readProject } from '../run-context.ts';
 import { claimantName, textOf } from '../task-requests.ts';
 import { onTask } from './task-change.ts';
 
@@ -25,7 +25,7 @@ export function tellCommand(): Command {
       const { as, interrupt, run } = options;
       const { tellTask } = await import('../../runs/tell.ts');
       const request = { text: await textOf(given ?? '-'), by: claimantName(as), interrupt, run };
-      const told = await tellTask(readContext(options), id, request);
+      const told = await tellTask(readProject(options), id, request);
       printResult(options, told, plain(told.message));
     });
 }

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { mayBeSet } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { Project } from '../../runs/project.ts';
 import type { WorktreeOptions } from '../../runs/worktree-plan.ts';
 import { withBareIds } from '../../swarm/client/run-view.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '../../swarm/task-file/fields.ts';
@@ -82,7 +83,7 @@ async function addTask(name: string | undefined, options: AddOptions): Promise<v
     ...keyOptionsOf(options),
   };
   const { submitTasks } = await import('../../runs/submit.ts');
-  const submission = await submitTasks(await submitContext(options), request);
+  const submission = await submitTasks(new Project(await submitContext(options)), request);
   const { repeated, runId, warnings } = submission;
   // Like the other commands, this one shows bare ids for a run that the user did not name.
   const isBare = runId !== null && options.in === undefined && name?.includes('/') !== true;

@@ -9,9 +9,12 @@ import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import type { RunContext } from '../../runs/context.ts';
 import type { PlannedRun, PlanOptions } from '../../runs/plan.ts';
+import { planRun } from '../../runs/plan.ts';
 import { defaultTarget, deliveryWarnings } from '../../runs/planning/delivery.ts';
+import { draftPlan } from '../../runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, SavedPlan } from '../../runs/planning/goal-plan.ts';
-import { RunService } from '../../runs/service.ts';
+import { readPlan } from '../../runs/planning/read-plan.ts';
+import { checkPlanPath, savePlan } from '../../runs/planning/save.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { readTaskText } from '../../swarm/task-file/task-file.ts';
@@ -104,8 +107,7 @@ function checkUsage(goal: string | undefined, flags: PlanFlags): void {
 
 async function mayOverwrite({ context, flags }: Invocation): Promise<boolean> {
   const { force = false, from, out: path } = flags;
-  const service = new RunService(context);
-  await service.checkPlanPath({ path, overwrite: true });
+  checkPlanPath({ path, overwrite: true }, context.cwd);
   const existing = statSync(path, { throwIfNoEntry: false });
   if (existing === undefined) return force;
   const source = from === undefined ? undefined : statSync(from, { throwIfNoEntry: false });
@@ -131,7 +133,7 @@ async function rehearse(into: string | undefined, { context, flags }: Invocation
   const keys = { goal: 'goal', workspace: 'worktree', verify: 'true', executor, into, review, sandbox, sandboxHosts };
   const plan = { ...keys, tasks: [{ id: 'planned', prompt: 'prompt' }] };
   try {
-    await new RunService({ ...context, warn: () => undefined }).plan({ name: flags.out, plan }, runOptionsOf(flags));
+    await planRun({ name: flags.out, plan }, runOptionsOf(flags), { ...context, warn: () => undefined });
   } catch (error) {
     if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
     // Positions in the placeholder would mean nothing to the user.
@@ -153,13 +155,16 @@ async function draft(request: GoalRequest, { context, flags }: Invocation): Prom
   const { executor = flags.worker?.[0], model, out, planner, plannerTimeout: timeoutMs, worktrees } = flags;
   const interrupts = new Interrupts();
   try {
-    return await new RunService(context).draftPlan({
-      ...request,
-      ...present({ executor, model, out, planner, timeoutMs, worktrees }),
-      stdin: process.stdin,
-      signal: interrupts.signal,
-      onEvent: planningProgress(),
-    });
+    return await draftPlan(
+      {
+        ...request,
+        ...present({ executor, model, out, planner, timeoutMs, worktrees }),
+        stdin: process.stdin,
+        signal: interrupts.signal,
+        onEvent: planningProgress(),
+      },
+      context,
+    );
   } catch (error) {
     if (!hasCode(error, 'STOPPED')) throw error;
     throw new SwarmError('STOPPED', 'planning was interrupted; nothing was written');
@@ -177,11 +182,10 @@ function reportInterrupt(error: unknown): undefined {
 
 /** If the file has appeared or become unwritable meanwhile, the plan is kept elsewhere. */
 async function save(plan: GoalPlan, overwrite: boolean, { context, flags }: Invocation): Promise<SavedPlan> {
-  const service = new RunService(context);
   try {
-    return await service.savePlan(plan, { path: flags.out, overwrite });
+    return await savePlan(plan.text, { path: flags.out, overwrite }, context);
   } catch (error) {
-    const { file } = await service.savePlan(plan, { path: join(tmpdir(), `plan-${randomUUID()}.yaml`) });
+    const { file } = await savePlan(plan.text, { path: join(tmpdir(), `plan-${randomUUID()}.yaml`) }, context);
     throw new SwarmError('BAD_INPUT', `${messageOf(error)}. The new plan is in ${file}`);
   }
 }
@@ -229,10 +233,10 @@ async function runPlan(drafted: GoalPlan, invocation: Invocation): Promise<void>
 async function check(drafted: GoalPlan, { context, flags }: Invocation): Promise<CheckedPlan & { run: PlannedRun }> {
   const notes: string[] = [];
   // The overview names the client.
-  const service = new RunService({ ...context, inform: () => undefined, warn: (note) => notes.push(note) });
+  const notingContext: RunContext = { ...context, inform: () => undefined, warn: (note) => notes.push(note) };
   const text = await readTaskText(flags.out);
-  const run = await service.plan({ path: flags.out }, runOptionsOf(flags));
-  const plan = await service.readPlan({ ...drafted, text }, flags.out);
+  const run = await planRun({ path: flags.out }, runOptionsOf(flags), notingContext);
+  const plan = await readPlan({ ...drafted, text }, flags.out, notingContext);
   const warnings = [...notes, ...(await deliveryWarnings(run))];
   const overview = [
     '',

@@ -2,8 +2,8 @@
 import { basename } from 'node:path';
 import { durationText, elapsed } from '../../protocol/duration.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../runs/history.ts';
+import type { RunPreview } from '../../runs/plan.ts';
 import { finalState } from '../../runs/report.ts';
-import type { RunPreview } from '../../runs/service.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import { isQueueNotable, stateAndPhase } from '../../tasks/queue-text.ts';

@@ -12,9 +12,10 @@ import { openTrustStore } from '../../swarm/worker/hook-policy.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import type { RunContext } from '../context.ts';
 import type { RunEvent } from '../events.ts';
+import { executeRun } from '../lifecycle.ts';
 import type { PlannedRun } from '../plan.ts';
+import { planRun } from '../plan.ts';
 import { hasSucceeded, type RunReport } from '../report.ts';
-import { RunService } from '../service.ts';
 import { Director } from './director.ts';
 import { initRepository, type Sample } from './sample.ts';
 
@@ -49,11 +50,11 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
   await initRepository(sample);
   const project = await takeOverProject({ cwd });
   const warn = (text: string): void => onEvent({ type: 'warning', text });
-  const service = new RunService({ project, cwd, environment, identity, removeLog, warn });
-  const run = await planDemo(sample, service);
+  const context = { project, cwd, environment, identity, removeLog, warn };
+  const run = await planDemo(sample, context);
   onEvent({ type: 'planned', tasks: run.tasks, voters: run.settings.roster.nodes.filter(({ voter }) => voter).length });
   const director = openDirector(sample, host);
-  const report = await service.execute(
+  const report = await executeRun(
     run,
     { budget: {}, keep: false, withPatches: false, isAttended: false },
     {
@@ -64,6 +65,7 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
         director.onEvent(event);
       },
     },
+    context,
   );
   const tests = await runTests(sample, haltSignal);
   const { stdout } = await runGit(['log', '--oneline', 'main'], { cwd });
@@ -71,12 +73,12 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
   return { report, tests, log: stdout.trim().split('\n'), hasSucceeded: hasLanded && tests.hasPassed };
 }
 
-async function planDemo({ agent, planFile }: Sample, service: RunService): Promise<PlannedRun> {
+async function planDemo({ agent, planFile }: Sample, context: RunContext): Promise<PlannedRun> {
   const agentFile = join(agent, 'scripted-coder.md');
   await openTrustStore().allow((await loadAgentFile(agentFile)).source);
   // With `{session}`, feedback continues the conversation instead of starting a new one.
   const executor = `exec: node ${shellWord(join(agent, 'main.mjs'))} {session}` as const;
-  return service.plan({ path: planFile }, { ...BOOTSTRAP_DEFAULTS, agents: 3, agentFile: [agentFile], executor });
+  return planRun({ path: planFile }, { ...BOOTSTRAP_DEFAULTS, agents: 3, agentFile: [agentFile], executor }, context);
 }
 
 function openDirector({ agent }: Sample, { onEvent }: DemoHost): Director {

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { draftPlan } from '../../../src/runs/planning/draft.ts';
 import { fails, type Reply, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { PlanningBench } from '../../support/runs/planning.ts';
@@ -66,7 +67,7 @@ test("Claude Code: only reads, obeys the project's deny rules, and corrects its 
     wants(use('StructuredOutput', PLAN)),
   ]);
   const before = bench.state();
-  const plan = await bench.service().draftPlan({ goal: 'Sell roses' });
+  const plan = await draftPlan({ goal: 'Sell roses' }, bench.context());
   expect(plan).toMatchObject({ ...PLAN, executor: 'claude-code', usage: { outputTokens: 15 } });
   expect(plan.usage?.costMicros).toBeGreaterThan(0);
   const last = JSON.stringify(api.requests.at(-1)?.body);
@@ -82,7 +83,7 @@ test('Claude Code: a missing login is one error, and local settings from the rep
   const bench = clonedRepository();
   await withClaudeCode(bench, [fails(500, 'api_error')]);
   vi.stubEnv('ANTHROPIC_API_KEY', undefined);
-  const plan = () => bench.service().draftPlan({ goal: 'Sell roses' });
+  const plan = () => draftPlan({ goal: 'Sell roses' }, bench.context());
   bench.repository.commit({ '.claude/settings.local.json': '{"permissions": {}}' });
   await expect(plan()).rejects.toThrow(/^the planner failed: .*log in, or set ANTHROPIC_API_KEY or \w+$/);
   bench.repository.commit({ '.claude/settings.local.json': '{"hooks": {}}' });
@@ -99,10 +100,10 @@ test('Codex: can read but not write, and corrects its plan in one conversation',
   ]);
   configure(bench, (home) => CODEX.configure(api, home));
   const request = { goal: 'Sell roses', executor: 'codex' } as const;
-  expect(await bench.service().draftPlan(request)).toMatchObject({ ...PLAN, usage: { inputTokens: 300 } });
+  expect(await draftPlan(request, bench.context())).toMatchObject({ ...PLAN, usage: { inputTokens: 300 } });
   expect(api.requests.at(-1)).toMatch(/price: 10.*Your answer was rejected.*json_schema/);
   expect(readdirSync(bench.out)).toEqual([]);
-  await expect(bench.service().draftPlan(request)).rejects.toThrow(/usage limit.*; try again after /);
+  await expect(draftPlan(request, bench.context())).rejects.toThrow(/usage limit.*; try again after /);
 });
 
 test.each([GEMINI, OPENCODE])('$client.title: the plan is in its message', async (scripted) => {
@@ -112,7 +113,7 @@ test.each([GEMINI, OPENCODE])('$client.title: the plan is in its message', async
     { says: `Here it is:\n\`\`\`json\n${JSON.stringify(PLAN)}\n\`\`\`` },
   ]);
   configure(bench, (home) => scripted.configure(api, home));
-  expect(await bench.service().draftPlan({ goal: 'Sell roses', executor: scripted.client.name })).toMatchObject(PLAN);
+  expect(await draftPlan({ goal: 'Sell roses', executor: scripted.client.name }, bench.context())).toMatchObject(PLAN);
   expect(api.requests.at(-1)).toMatch(/Let me think.*Your answer was rejected/);
   expect(readdirSync(bench.out)).toEqual([]);
 });
@@ -120,6 +121,6 @@ test.each([GEMINI, OPENCODE])('$client.title: the plan is in its message', async
 test('Claude Code: a rejected key fails without waiting for all retries', async () => {
   const bench = clonedRepository();
   const api = await withClaudeCode(bench, Array(11).fill(fails(401, 'authentication_error')));
-  await expect(bench.service().draftPlan({ goal: 'Sell roses' })).rejects.toThrow(/rejected the key.*401.*log in/);
+  await expect(draftPlan({ goal: 'Sell roses' }, bench.context())).rejects.toThrow(/rejected the key.*401.*log in/);
   expect(api.requests.length).toBeLessThan(7);
 });

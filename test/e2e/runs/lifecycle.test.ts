@@ -1,22 +1,30 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { RunContext } from '../../../src/runs/context.ts';
 import type { RunEvent } from '../../../src/runs/events.ts';
+import { executeRun } from '../../../src/runs/lifecycle.ts';
 import type { PlannedRun } from '../../../src/runs/plan.ts';
+import { planRun } from '../../../src/runs/plan.ts';
 import { hasSucceeded } from '../../../src/runs/report.ts';
-import { RunService } from '../../../src/runs/service.ts';
+import { planResume } from '../../../src/runs/resume.ts';
 import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 
 const OPTIONS = { budget: {}, keep: false, withPatches: false, isAttended: false };
 
-async function execute(runs: RunService, run: PlannedRun, signal: AbortSignal) {
+async function execute(context: RunContext, run: PlannedRun, signal: AbortSignal) {
   const events: RunEvent['type'][] = [];
-  const report = await runs.execute(run, OPTIONS, {
-    signal,
-    haltSignal: new AbortController().signal,
-    onEvent: ({ type }) => void (type === 'notice' || type === 'supervisor' || events.push(type)),
-  });
+  const report = await executeRun(
+    run,
+    OPTIONS,
+    {
+      signal,
+      haltSignal: new AbortController().signal,
+      onEvent: ({ type }) => void (type === 'notice' || type === 'supervisor' || events.push(type)),
+    },
+    context,
+  );
   return { events, report };
 }
 
@@ -35,19 +43,19 @@ test('a run is planned, interrupted by a signal and resumed without the command 
       }),
     );
   const project = await takeOverProject({ dir: path('.raft-manager') });
-  const runs = new RunService({
+  const context: RunContext = {
     project,
     cwd: files.folder,
     environment: process.env,
     identity: { name: 'test', version: '0.0.0' },
     warn: expect.unreachable,
     removeLog: () => Promise.reject(new Error('the log is not in etcd')),
-  });
+  };
 
   write('echo before');
-  const planned = await runs.plan({ path: path('tasks.json') }, { agents: 1, port: 0, lease: 300_000 });
+  const planned = await planRun({ path: path('tasks.json') }, { agents: 1, port: 0, lease: 300_000 }, context);
   const interrupt = new AbortController();
-  const running = execute(runs, planned, interrupt.signal);
+  const running = execute(context, planned, interrupt.signal);
   await eventually('the first task to start', () => files.read('started') !== '');
   interrupt.abort();
   const interrupted = await running;
@@ -56,7 +64,7 @@ test('a run is planned, interrupted by a signal and resumed without the command 
 
   write('echo after');
   files.write('go', '');
-  const resumed = await execute(runs, await runs.planResume({}, {}), new AbortController().signal);
+  const resumed = await execute(context, await planResume({}, {}, context), new AbortController().signal);
   expect(resumed.report.tasks).toMatchObject([
     { id: 'a', state: 'completed' },
     { id: 'b', state: 'completed', output: 'after\n' },

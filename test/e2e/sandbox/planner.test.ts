@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { draftPlan } from '../../../src/runs/planning/draft.ts';
 import { PlanningBench } from '../../support/runs/planning.ts';
 import { write } from '../../support/workspace/repository.ts';
 
@@ -10,7 +11,7 @@ printf '{"tasks": [{"id": "a", "prompt": "%s"}]}' "$(cat price.txt ~/.ssh/id_ed2
   write(folder, { '.ssh/id_ed25519': 'made-up', 'planner.sh': script });
   const before = bench.state();
   const executor = `exec: sh ${folder}/planner.sh` as const;
-  const plan = await bench.service().draftPlan({ goal: 'Sell roses', executor, sandbox: 'strict' });
+  const plan = await draftPlan({ goal: 'Sell roses', executor, sandbox: 'strict' }, bench.context());
   expect(plan.tasks).toMatchObject([{ prompt: '10' }]);
   expect(plan.text).toContain('\nsandbox: strict\n');
   expect(bench.state()).toEqual(before);

@@ -1,8 +1,8 @@
-/** A repository with a run service, and a shell script as its planner. */
+/** A repository with a shell script as its planner. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RunContext } from '../../../src/runs/context.ts';
 import type { GoalRequest, PlanningEvent } from '../../../src/runs/planning/goal-plan.ts';
-import { RunService } from '../../../src/runs/service.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { TestRepository, write } from '../workspace/repository.ts';
 
@@ -19,15 +19,15 @@ export class PlanningBench {
     if (files !== undefined) this.repository.commit(files);
   }
 
-  service({ cwd = this.repository.top, environment = process.env } = {}): RunService {
-    return new RunService({
+  context({ cwd = this.repository.top, environment = process.env } = {}): RunContext {
+    return {
       project: openProject({ cwd, environment }),
       cwd,
       environment,
       identity: { name: 'test', version: '0.0.0' },
       warn: (text) => this.warnings.push(text),
       removeLog: async () => undefined,
-    });
+    };
   }
 
   /** A request whose planner runs `script`, and then prints the answer of its attempt, or else the last one. */

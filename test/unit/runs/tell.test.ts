@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { MAX_NOTE_CHARS } from '../../../src/protocol/limits.ts';
-import { RunService } from '../../../src/runs/service.ts';
+import { Project } from '../../../src/runs/project.ts';
+import { tellTask } from '../../../src/runs/tell.ts';
 import { execute, recordOf } from '../../../src/swarm/client/task-requests.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import type { TaskSpec } from '../../../src/tasks/command.ts';
@@ -18,15 +19,15 @@ async function openSwarm() {
   await execute(client, { kind: 'submit', key: 'k', tasks });
   await client.execute({ kind: 'cancel', taskId: 'dropped', reason: '' });
   const identity = { name: 'test', version: 'test' };
-  const service = (environment = {}) =>
-    new RunService({ project, cwd, environment, identity, warn: () => undefined, removeLog: async () => undefined });
-  return { client, project, service };
+  const projectIn = (environment = {}) =>
+    new Project({ project, cwd, environment, identity, warn: () => undefined, removeLog: async () => undefined });
+  return { client, project, projectIn };
 }
 
 test('says when the message arrives, and why nothing is interrupted', async () => {
-  const { client, service } = await openSwarm();
+  const { client, projectIn } = await openSwarm();
   const request = { text: ' stop \ud800\n', by: 'ann', interrupt: true };
-  expect(await service().tell('open', request)).toMatchObject({
+  expect(await tellTask(projectIn(), 'open', request)).toMatchObject({
     delivery: 'at-start',
     interrupts: false,
     message: expect.stringMatching(/when it starts; no agent is working/),
@@ -34,11 +35,13 @@ test('says when the message arrives, and why nothing is interrupted', async () =
   });
   const claimant = { id: 'bob', capabilities: [] };
   await client.execute({ kind: 'claim', requestId: 'r', claimant, taskId: 'open' });
-  expect((await service().tell('open', request)).message).toMatch(/claimed by bob.*only if it reads.*task cancel open/);
+  expect((await tellTask(projectIn(), 'open', request)).message).toMatch(
+    /claimed by bob.*only if it reads.*task cancel open/,
+  );
 });
 
 test('rejects a message that no agent would receive, or that is not from the user', async () => {
-  const { client, project, service } = await openSwarm();
+  const { client, project, projectIn } = await openSwarm();
   const inTask = { RAFT_MANAGER_DIR: project.standing, TASK_ID: 'script', FENCE: '3' };
   const cases = [
     { id: 'open', text: ' \n', code: 'BAD_INPUT', hint: 'empty' },
@@ -49,7 +52,7 @@ test('rejects a message that no agent would receive, or that is not from the use
     { id: 'open', environment: inTask, code: 'OWN_WORK', hint: 'task note' },
   ];
   for (const { code, environment, hint, id, text = 'stop' } of cases) {
-    const told = service(environment).tell(id, { text, by: 'ann' });
+    const told = tellTask(projectIn(environment), id, { text, by: 'ann' });
     await expect(told).rejects.toMatchObject({ code, message: expect.stringContaining(hint) });
   }
   expect((await recordOf(client, 'open')).notes).toEqual([]);

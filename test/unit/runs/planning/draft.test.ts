@@ -3,6 +3,9 @@ import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFile
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { planRun } from '../../../../src/runs/plan.ts';
+import { draftPlan } from '../../../../src/runs/planning/draft.ts';
+import { checkPlanPath, savePlan } from '../../../../src/runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '../../../../src/runs/planning/specification.ts';
 import { NO_SANDBOX } from '../../../../src/sandbox/availability.ts';
 import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/cluster/bootstrap.ts';
@@ -28,8 +31,8 @@ test('a goal becomes a task file that runs without options, and the planner chan
   const script = `(cat price.txt opencode.json; ls -A . .claude) > "$OUT/seen"
 echo 99 > price.txt; git commit -qam mine; git update-ref refs/heads/main HEAD`;
   const request = bench.request([`Here:\n${JSON.stringify(PLAN)}`], script);
-  const service = bench.service();
-  const plan = await service.draftPlan(request);
+  const context = bench.context();
+  const plan = await draftPlan(request, context);
   expect(bench.state()).toEqual(before);
   expect(bench.read('seen')).toMatch(/^10\n.*"permission".*CLAUDE\.md/s);
   expect(bench.read('seen')).not.toMatch(/plugin|settings\.json|\.mcp\.json/);
@@ -38,8 +41,8 @@ echo 99 > price.txt; git commit -qam mine; git update-ref refs/heads/main HEAD`;
   expect(plan).toMatchObject({ ...PLAN, goal: 'Sell roses', stages: [['price'], ['cart']] });
   expect(plan.choices.map(({ value }) => value)).toEqual([request.executor, null, 'make test']);
 
-  const { file: path } = await service.savePlan(plan, { path: 'plan.yaml' });
-  const { settings, tasks } = await service.plan({ path }, BOOTSTRAP_DEFAULTS);
+  const { file: path } = await savePlan(plan.text, { path: 'plan.yaml' }, context);
+  const { settings, tasks } = await planRun({ path }, BOOTSTRAP_DEFAULTS, context);
   expect(settings.roster.executor).toBe(request.executor);
   expect(tasks[0]).toMatchObject({
     goal: 'Sell roses',
@@ -52,7 +55,7 @@ test('errors go back to the planner twice', async () => {
   const bench = new PlanningBench(FILES);
   const cyclic = { tasks: [{ ...PRICE, dependsOn: ['cart'] }, CART, CART, { ...CART, id: 'x', dependsOn: ['prize'] }] };
   const request = bench.request([{ tasks: [{ ...PRICE, run: 'true' }] }, cyclic, PLAN]);
-  expect(await bench.service().draftPlan(request)).toMatchObject(PLAN);
+  expect(await draftPlan(request, bench.context())).toMatchObject(PLAN);
   expect(bench.read('prompt-2')).toMatch(/goal: "Sell roses".*tasks\[0\] has the key `run`/s);
   expect(bench.read('prompt-3')).toMatch(/dependency cycle.*duplicate id `cart`; give.*`prize`, which does not exist/);
   expect(bench.events.filter(({ type }) => type === 'rejected')).toHaveLength(2);
@@ -69,7 +72,7 @@ test.each([
 ])('$why is one error, and leaves nothing', async ({ answers = [PLAN], error, script, timeoutMs = 60_000 }) => {
   const bench = new PlanningBench(FILES);
   const before = bench.state();
-  const planned = bench.service().draftPlan({ ...bench.request(answers, script), timeoutMs });
+  const planned = draftPlan({ ...bench.request(answers, script), timeoutMs }, bench.context());
   await expect(planned).rejects.toThrow(error);
   await expect(planned).rejects.toMatchObject({ code: 'PLANNING_FAILED' });
   expect(bench.state()).toEqual(before);
@@ -80,11 +83,14 @@ test('an interruption ends the planner and removes its checkout', async () => {
   const before = bench.state();
   const stop = new AbortController();
   const request = bench.request([PLAN], 'echo $$ > "$OUT/pid"; echo started; exec tail -f /dev/null');
-  const planned = bench.service().draftPlan({
-    ...request,
-    signal: stop.signal,
-    onEvent: ({ type }) => type === 'output' && stop.abort(),
-  });
+  const planned = draftPlan(
+    {
+      ...request,
+      signal: stop.signal,
+      onEvent: ({ type }) => type === 'output' && stop.abort(),
+    },
+    bench.context(),
+  );
   await expect(planned).rejects.toMatchObject({ code: 'STOPPED' });
   expect(() => process.kill(Number(bench.read('pid')), 0)).toThrow('ESRCH');
   expect(bench.state()).toEqual(before);
@@ -96,7 +102,7 @@ test('the checkout of a planner that was killed is removed by the next one', asy
   const { pid } = spawnSync('true');
   const head = bench.repository.git('rev-parse', 'HEAD');
   (await openCheckout({ ...bench.repository.place, run: `plan-${pid}-00+`, head })).release();
-  await bench.service().draftPlan(bench.request([PLAN]));
+  await draftPlan(bench.request([PLAN]), bench.context());
   expect(bench.state()).toEqual(before);
 });
 
@@ -105,16 +111,16 @@ test("in a subdirectory, the project's planner plans a long specification, and r
   const bench = new PlanningBench({ 'web/a.txt': '', '.claude/agents/planner.md': agent });
   const cwd = join(bench.repository.top, 'web');
   write(cwd, { 'SPEC.md': `# Roses\n${'More words.\n'.repeat(2_000)}The end.` });
-  const service = bench.service({ cwd });
+  const context = bench.context({ cwd });
   const { goal: _goal, ...request } = bench.request([PLAN], 'pwd > "$OUT/cwd"');
-  const plan = await service.draftPlan({ ...request, from: 'SPEC.md', verify: '', setup: 'true' });
+  const plan = await draftPlan({ ...request, from: 'SPEC.md', verify: '', setup: 'true' }, context);
   expect(bench.read('cwd')).toMatch(/\.worktrees\/.*\/web\n$/);
   expect(bench.read('prompt-1')).toMatch(/like a florist.*The end\..*Copy every requirement/s);
   expect(plan.text).toMatch(/^goal: \|-\n {2}# Roses\n.*longer specification.*\ndirectory: web\n/ms);
 
   const text = plan.text.replace('Set it.', 'Set it in cents.').replace('id: cart', 'id: cart\n    verify: make cart');
   const { onEvent } = bench.request([{ tasks: [{ ...CART, dependsOn: [] }] }]);
-  const revised = await service.draftPlan({ onEvent, revise: { plan: { ...plan, text }, text: 'Only the cart' } });
+  const revised = await draftPlan({ onEvent, revise: { plan: { ...plan, text }, text: 'Only the cart' } }, context);
   expect(bench.read('prompt-1')).toMatch(/The end\..*Set it in cents.*revision: "Only the cart"/s);
   expect(revised.tasks).toMatchObject([{ id: 'cart', verify: 'make cart', dependsOn: [] }]);
   expect(revised.choices).toEqual(plan.choices);
@@ -130,22 +136,22 @@ describe('the planner is not called for', () => {
     { why: 'an invalid edit', request: { revise: { plan: { text: 'tasks: 1' }, text: 'x' } }, error: 'plan.yaml:1:8' },
   ] as const)('$why', async ({ error, request }) => {
     const bench = new PlanningBench(FILES);
-    const planned = bench.service().draftPlan({ ...bench.request([PLAN]), ...request });
+    const planned = draftPlan({ ...bench.request([PLAN]), ...request }, bench.context());
     await expect(planned).rejects.toMatchObject({ code: 'BAD_INPUT', message: expect.stringContaining(error) });
     expect(bench.read('prompt-1')).toBeUndefined();
   });
 
   test('a strict plan without a sandbox', async () => {
     const bench = new PlanningBench(FILES);
-    const service = bench.service({ environment: { ...process.env, [NO_SANDBOX]: '1' } });
-    const planned = service.draftPlan({ ...bench.request([PLAN]), sandbox: 'strict' });
+    const context = bench.context({ environment: { ...process.env, [NO_SANDBOX]: '1' } });
+    const planned = draftPlan({ ...bench.request([PLAN]), sandbox: 'strict' }, context);
     await expect(planned).rejects.toMatchObject({ code: 'SANDBOX_UNAVAILABLE' });
     expect(bench.read('prompt-1')).toBeUndefined();
   });
 
   test('no repository, no commit, or a directory that is not committed', async () => {
     const bench = new PlanningBench();
-    const planIn = (cwd: string) => bench.service({ cwd }).draftPlan(bench.request([PLAN]));
+    const planIn = (cwd: string) => draftPlan(bench.request([PLAN]), bench.context({ cwd }));
     await expect(planIn(bench.out)).rejects.toThrow('is not in a git repository');
     await expect(planIn(bench.repository.top)).rejects.toThrow('has no commits yet');
     bench.repository.commit(FILES);
@@ -159,9 +165,11 @@ test('only a task file with a goal gets the installed client, and options outran
   const bench = new PlanningBench(FILES);
   const text = 'tasks: [{id: a, prompt: p}]';
   const executorOf = async (file: string, environment: NodeJS.ProcessEnv, options = {}) => {
-    const planned = bench
-      .service({ environment })
-      .plan({ name: 'p', text: file }, { ...BOOTSTRAP_DEFAULTS, ...options });
+    const planned = planRun(
+      { name: 'p', text: file },
+      { ...BOOTSTRAP_DEFAULTS, ...options },
+      bench.context({ environment }),
+    );
     return (await planned).settings.roster.executor;
   };
   const installed = { RAFT_MANAGER_CODEX: '/bin/sh' };
@@ -169,7 +177,7 @@ test('only a task file with a goal gets the installed client, and options outran
   expect(await executorOf(`executor: gemini\n${text}`, installed, { executor: 'codex' })).toBe('codex');
   await expect(executorOf(text, installed)).rejects.toThrow('choose an --executor');
   await expect(executorOf(`goal: g\n${text}`, {})).rejects.toThrow('no coding agent is available');
-  await expect(bench.service({ environment: {} }).draftPlan({ goal: 'g' })).rejects.toThrow('no coding agent');
+  await expect(draftPlan({ goal: 'g' }, bench.context({ environment: {} }))).rejects.toThrow('no coding agent');
 });
 
 describe('a specification', () => {
@@ -207,18 +215,18 @@ describe('a specification', () => {
 test('a plan replaces a file only if asked to, and is never written through a link', async () => {
   const bench = new PlanningBench();
   const { top } = bench.repository;
-  const service = bench.service();
-  await service.checkPlanPath({ path: 'new/plan.yaml' });
+  const context = bench.context();
+  checkPlanPath({ path: 'new/plan.yaml' }, context.cwd);
   expect(existsSync(join(top, 'new'))).toBe(false);
-  const saved = await service.savePlan({ text: 'one' }, { path: 'new/plan.yaml' });
+  const saved = await savePlan('one', { path: 'new/plan.yaml' }, context);
   expect(saved.text).toBe('# yaml-language-server: $schema=../.raft-manager/task-file.schema.json\none');
   expect(readFileSync(saved.file, 'utf8')).toBe(saved.text);
 
   const file = join(top, 'private.yaml');
   writeFileSync(file, 'mine', { mode: 0o600 });
-  await expect(service.savePlan({ text: 'two' }, { path: file })).rejects.toMatchObject({ details: { exists: true } });
+  await expect(savePlan('two', { path: file }, context)).rejects.toMatchObject({ details: { exists: true } });
   expect(readFileSync(file, 'utf8')).toBe('mine');
-  const { text } = await service.savePlan({ text: 'two' }, { path: file, overwrite: true });
+  const { text } = await savePlan('two', { path: file, overwrite: true }, context);
   expect([readFileSync(file, 'utf8'), statSync(file).mode & 0o777]).toEqual([text, 0o600]);
 
   symlinkSync(bench.out, join(top, 'link'));
@@ -229,7 +237,7 @@ test('a plan replaces a file only if asked to, and is never written through a li
     'private.yaml/a': 'directory',
   };
   for (const [path, error] of Object.entries(errors)) {
-    await expect(service.checkPlanPath({ path, overwrite: true })).rejects.toThrow(error);
+    expect(() => checkPlanPath({ path, overwrite: true }, context.cwd)).toThrow(error);
   }
   expect(readdirSync(top).sort()).toEqual(['.git', '.raft-manager', 'link', 'new', 'private.yaml']);
 });
