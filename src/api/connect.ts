@@ -1,10 +1,12 @@
+import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { type ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
-import { applyDefaultScope, type Scope } from '../swarm/client/run-scope.ts';
-import type { TaskClient } from '../swarm/client/run-view.ts';
+import { Project } from '../runs/project.ts';
+import type { NamedRun, Run } from '../runs/run.ts';
+import { ClusterClient } from '../swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { openProject, type ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
 import { parseCommand } from '../tasks/schema.ts';
@@ -41,69 +43,67 @@ export async function connectSwarm(options: ConnectOptions = {}): Promise<Swarm>
 type Handlers = Pick<ConnectOptions, 'onNotice' | 'onRelinked'>;
 
 export interface Connection {
+  /** Sends commands and queries to `run`. */
   readonly swarm: Swarm;
-  /** The same connection, not scoped to a run. */
-  readonly client: TaskClient;
-  readonly identity: ClientIdentity;
-  readonly project: ProjectFolder;
-  readonly folder: SwarmFolder;
-  readonly scope: Scope;
+  /** See `Project.current`. They are fixed when the connection opens. */
+  readonly run: Run;
+  readonly candidates: readonly string[];
+  /** The project as the swarm sees it: in the swarm's repository, and with `run` as its current run. */
+  projectOfSwarm(): Project;
   /** Opens another connection with the same view, even if other runs have started since. */
-  reopen(handlers: Handlers): Promise<Swarm>;
+  reopen(handlers: Handlers): Promise<Pick<Swarm, 'close'>>;
 }
 
 export async function openConnection(
   project: ProjectFolder,
-  { name, run, ...handlers }: Omit<ConnectOptions, 'dir'> & { readonly name: string },
+  { name, onNotice, onRelinked, run: runName }: Omit<ConnectOptions, 'dir'> & { readonly name: string },
 ): Promise<Connection> {
   const identity = { name, version: 'library' };
-  const folder = run === undefined ? findSwarmOrJoined(project) : await swarmOfRun(project, run, identity);
-  const { onNotice, onRelinked } = handlers;
-  let scope: Scope | undefined;
+  const warn = (text: string): void => process.emitWarning(text);
+  const context = { cwd: process.cwd(), environment: process.env, identity, project, removeLog, warn };
+  const named = runName === undefined ? undefined : await new Project(context).run(runName);
+  const folder = named === undefined ? findSwarmOrJoined(project) : runningSwarmOf(named);
+  let isScoped = false;
   const client = new ClusterClient({
     ...identity,
     folder,
     // Until the run is chosen, notices have other runs and full ids.
-    ...present({ onNotice: onNotice && ((notice: Notice) => scope && onNotice(notice)), onRelinked }),
+    ...present({ onNotice: onNotice && ((notice: Notice) => isScoped && onNotice(notice)), onRelinked }),
   });
+  const link = { folder, client: client.unscoped, ...(named && { scope: { runId: named.record.id, candidates: [] } }) };
   try {
     await client.watch();
-    scope = await applyDefaultScope(client, { environment: process.env, folder, run });
+    const { candidates, run } = await new Project(context, link).current();
+    if (run.id !== null) client.scopeTo(run.id);
+    isScoped = true;
+    return {
+      swarm: swarmOf(client, run, candidates),
+      run,
+      candidates,
+      projectOfSwarm() {
+        const location = { cwd: loadRoster(folder).workspace, project: openProject({ dir: folder.root }) };
+        return new Project({ ...context, ...location }, { ...link, scope: { runId: run.record?.id, candidates } });
+      },
+      async reopen(handlers) {
+        const other = new ClusterClient({ ...identity, folder, ...present(handlers) });
+        if (run.id !== null) other.scopeTo(run.id);
+        await other.watch();
+        return other;
+      },
+    };
   } catch (error) {
     await client.close();
     throw error;
   }
-  const chosen = scope;
-  const reopen: Connection['reopen'] = async (others) => {
-    const other = new ClusterClient({ ...identity, folder, ...present(others) });
-    if (chosen.runId !== undefined) other.scopeTo(chosen.runId);
-    await other.watch();
-    return validating(other, chosen);
-  };
-  return {
-    swarm: validating(client, chosen),
-    client: client.unscoped,
-    identity,
-    project,
-    folder,
-    scope: chosen,
-    reopen,
-  };
 }
 
 /** A run may have a separate swarm. */
-async function swarmOfRun(project: ProjectFolder, name: string, identity: ClientIdentity): Promise<SwarmFolder> {
-  const { withCatalog } = await import('../runs/catalog.ts');
-  const context = { identity, project, warn: (text: string) => process.emitWarning(text) };
-  const { folder, kind, run } = await withCatalog(context, (catalog) => catalog.run(name));
+function runningSwarmOf({ folder, kind, record: { id, state } }: NamedRun): SwarmFolder {
   if (kind !== 'archive' && isUp(folder)) return folder;
-  throw new SwarmError(
-    'NOT_RUNNING',
-    `run ${run.id} is ${run.state}, and its swarm is not running; use openRun instead`,
-  );
+  throw new SwarmError('NOT_RUNNING', `run ${id} is ${state}, and its swarm is not running; use openRun instead`);
 }
 
-function validating(client: ClusterClient, { candidates }: Scope): Swarm {
+function swarmOf(client: Pick<Swarm, 'ask' | 'close'>, run: Run, candidates: readonly string[]): Swarm {
   return {
     execute(command, limits) {
       const parsed = parseCommand(command);
@@ -111,9 +111,9 @@ function validating(client: ClusterClient, { candidates }: Scope): Swarm {
       if (candidates.length > 0 && parsed.kind === 'submit' && parsed.tasks.some(({ id }) => id === bareId(id))) {
         throw severalRuns(candidates);
       }
-      return client.execute(parsed as typeof command, limits);
+      return run.connect((tasks) => tasks.execute(parsed as typeof command, limits));
     },
-    query: (query, limits) => client.query(query, limits),
+    query: (query, limits) => run.query(query, limits),
     ask: (kind, body, timeoutMs) => client.ask(kind, body, timeoutMs),
     close: () => client.close(),
   };

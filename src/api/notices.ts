@@ -13,14 +13,14 @@ export type SwarmEvent = Exclude<Notice, { readonly type: 'restored' }> | { read
 type Listener = (event: SwarmEvent) => void;
 
 /** Opens a connection that receives all notices. */
-type OpenWatch = (handlers: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>) => Promise<Swarm>;
+type OpenWatch = (handlers: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>) => Promise<Pick<Swarm, 'close'>>;
 
 /** Shares one watch connection among all listeners of a client. The first listener opens it. */
 export class Notices {
   readonly #open: OpenWatch;
   readonly #listeners = new Set<Listener>();
   readonly #queues = new Set<EventQueue>();
-  #connection: Promise<Swarm> | undefined;
+  #connection: Promise<Pick<Swarm, 'close'>> | undefined;
 
   constructor(open: OpenWatch) {
     this.#open = open;
@@ -43,7 +43,7 @@ export class Notices {
   }
 
   /** Resolves when the node has confirmed the watch, so that no event is missed. */
-  async #connect(): Promise<Swarm> {
+  async #connect(): Promise<Pick<Swarm, 'close'>> {
     let watched: () => void = () => undefined;
     const isWatched = new Promise<void>((resolve) => {
       watched = resolve;

@@ -4,11 +4,13 @@ import { isId, type Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import { completeClaim, openClaim } from '../runs/claim.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
+import { renewClaim } from '../runs/leases.ts';
+import { Project } from '../runs/project.ts';
+import type { Run } from '../runs/run.ts';
 import type { Told } from '../runs/tell.ts';
 import { newId } from '../shell/random-id.ts';
 import { NO_TASK_NOW } from '../swarm/client/retry.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import type { ResultValues, TaskCommand, TaskFence } from '../tasks/command.ts';
@@ -47,7 +49,7 @@ export class SwarmClient implements Swarm {
   /** The name under which this client claims tasks and reserves paths. */
   readonly name: string;
   readonly #swarm: Swarm;
-  readonly #folder: SwarmFolder;
+  readonly #run: Run;
   readonly #connection: Connection;
   readonly #capabilities: readonly string[];
   readonly #notices: Notices;
@@ -57,14 +59,14 @@ export class SwarmClient implements Swarm {
   readonly #closing = new AbortController();
 
   private constructor(name: string, connection: Connection, capabilities: readonly string[]) {
-    const { folder, reopen, swarm } = connection;
+    const { reopen, run, swarm } = connection;
     this.name = name;
     this.#swarm = swarm;
-    this.#folder = folder;
+    this.#run = run;
     this.#connection = connection;
     this.#capabilities = capabilities;
     this.#notices = new Notices(reopen);
-    this.#keeper = new LeaseKeeper(swarm, this.#notices);
+    this.#keeper = new LeaseKeeper(run, this.#notices);
   }
 
   /** @throws SwarmError NOT_RUNNING if the swarm is not running; UNKNOWN_RUN; BAD_INPUT if the name is invalid. */
@@ -113,7 +115,7 @@ export class SwarmClient implements Swarm {
   }
 
   get #claimContext(): ClaimContext {
-    return { swarm: this.#swarm, folder: this.#folder, environment: process.env, signal: this.#closing.signal };
+    return { swarm: this.#run, folder: this.#run.folder, environment: process.env, signal: this.#closing.signal };
   }
 
   /**
@@ -187,8 +189,7 @@ export class SwarmClient implements Swarm {
 
   /** Extends a claim by one lease period. `work` does this automatically. @throws SwarmError STALE_FENCE */
   async renew(claim: TaskFence): Promise<void> {
-    const { stale } = await this.execute({ kind: 'renew', tasks: [fenceOf(claim)], reservations: [] });
-    for (const { why } of stale) throw new SwarmError('STALE_FENCE', why);
+    await renewClaim(this.#run, claim);
   }
 
   /** Adds a note of up to 4 KiB to a task, and renews the claim. @throws SwarmError STALE_FENCE */
@@ -209,8 +210,8 @@ export class SwarmClient implements Swarm {
    */
   async tell(taskId: string, text: string, options: TellOptions = {}): Promise<Told> {
     this.#throwIfOver(undefined);
-    const { tellThrough } = await import('./tell.ts');
-    return tellThrough(this.#connection, { taskId, text, options });
+    const { tellInRun } = await import('./tell.ts');
+    return tellInRun(new Project(this.#run.context), this.#run.id, { taskId, text, options });
   }
 
   /**
@@ -291,7 +292,7 @@ export class SwarmClient implements Swarm {
 
   /** Returns the nodes, the leader and the log state, like `raft-manager status --json`. Does not require a quorum. */
   async status(): Promise<SwarmStatus> {
-    const status = await fetchClusterStatus(this.#folder, 'library', STATUS_TIMEOUT_MS);
+    const status = await fetchClusterStatus(this.#run.folder, 'library', STATUS_TIMEOUT_MS);
     return { ...status, overview: status.quorum ? await this.query({ kind: 'overview' }) : null };
   }
 

@@ -5,11 +5,13 @@ import type { Submission } from '../runs/add.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import type { WorkerChoice } from '../runs/delegated-plan.ts';
 import type { DelegatedRuns } from '../runs/delegation.ts';
+import { releaseLeases } from '../runs/leases.ts';
 import { isInsideTask } from '../runs/own-work.ts';
+import { Project } from '../runs/project.ts';
+import type { Run } from '../runs/run.ts';
 import type { RunContext, RunService } from '../runs/service.ts';
 import type { SubmitRequest } from '../runs/submit.ts';
 import { holdLines } from '../swarm/client/account-holds.ts';
-import { chooseScope } from '../swarm/client/run-scope.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import { listSubagents, sessionFolder, sessionHolder } from '../swarm/data-dir/claude-session.ts';
@@ -19,8 +21,7 @@ import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import { compareNodes, type Verdict } from '../swarm/server/auditor.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
 import type { ResultValues, TaskCommand } from '../tasks/command.ts';
-import { parseCommand } from '../tasks/schema.ts';
-import type { SwarmEvent, SwarmLink } from './swarm-link.ts';
+import type { LinkedSwarm, SwarmEvent, SwarmLink } from './swarm-link.ts';
 
 /** The client that started this server. */
 export interface Caller {
@@ -62,6 +63,7 @@ const VERIFY_TIMEOUT_MS: Millis = 10_000;
 export class Session {
   readonly capabilities: readonly string[];
   readonly #options: SessionOptions;
+  readonly #runByLink = new WeakMap<LinkedSwarm, Run>();
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -90,36 +92,47 @@ export class Session {
    * OUTCOME_UNKNOWN
    */
   async execute<C extends TaskCommand>(command: C, options?: ExecuteOptions): Promise<ResultValues[C['kind']]> {
-    const checked = parseCommand(command) as C;
-    const { client } = await this.#options.link.linked();
-    return client.execute(checked, options);
+    return (await this.#run()).execute(command, options);
   }
 
   async query<Q extends Query>(query: Q): Promise<Answers[Q['kind']]> {
-    const { client } = await this.#options.link.linked();
-    return client.query(query);
+    return (await this.#run()).query(query);
+  }
+
+  /** The run of the calling task, or else the default run, which also accepts the full ids of other runs. */
+  async #run(): Promise<Run> {
+    const linked = await this.#options.link.linked();
+    const known = this.#runByLink.get(linked);
+    if (known !== undefined) return known;
+    const project = this.#projectOf(linked);
+    const { runId } = linked.client;
+    const run = await (runId === undefined ? project.defaultRun() : project.run(runId));
+    this.#runByLink.set(linked, run);
+    return run;
+  }
+
+  #projectOf({ client: { runId, unscoped }, folder }: LinkedSwarm): Project {
+    const scope = runId === undefined ? {} : { scope: { runId, candidates: [] } };
+    return new Project(this.#context(), { client: unscoped, folder, ...scope });
   }
 
   /** Adds tasks; see `submitTasks`. A worker adds them only to its own run, whose budget it must not leave. */
   async submit(request: SubmitRequest & { readonly tasks: readonly InlineTask[] }): Promise<Submission> {
-    const [{ checkAgentVariables }, { submitTasks }, { Project }] = await Promise.all([
+    const [{ checkAgentVariables }, { submitTasks }] = await Promise.all([
       import('../runs/delegated-plan.ts'),
       import('../runs/submit.ts'),
-      import('../runs/project.ts'),
     ]);
     checkAgentVariables(request.tasks);
     const { RAFT_MANAGER_RUN: ownRun } = this.#options.caller.environment;
     if (this.isWorker && request.run !== undefined && request.run !== ownRun) {
       throw new SwarmError('BAD_INPUT', 'run: a task can add tasks only to its own run; omit run');
     }
-    const { client, folder } = await this.#options.link.linked();
-    return submitTasks(new Project(this.#context(), { client, folder }), request);
+    return submitTasks(this.#projectOf(await this.#options.link.linked()), request);
   }
 
   /** The run that calls without one are about: the caller's own, or that of a separate swarm. */
-  async defaultRun(): Promise<string | undefined> {
-    const { client, folder } = await this.#options.link.linked();
-    return (await chooseScope(client, { environment: this.#options.caller.environment, folder })).runId;
+  async currentRun(): Promise<Run> {
+    return (await this.#projectOf(await this.#options.link.linked()).current()).run;
   }
 
   /** Runs can be read after an operator has stopped the swarm. */
@@ -209,20 +222,8 @@ export class Session {
   async giveBack(timeoutMs: Millis): Promise<void> {
     const holder = this.name;
     if (holder === undefined) return;
-    const { client } = await this.#options.link.linked();
-    const query = { kind: 'brief', holders: [holder], capabilities: [], since: null } as const;
-    const { held, reservations } = await client.query(query, { timeoutMs });
-    const reason = `${holder} ended its session`;
-    const ours = reservations.filter((one) => one.holder === holder);
-    // Leases that expired meanwhile are refused, which is harmless.
-    await Promise.allSettled([
-      ...held.map(({ id, fence }) => {
-        return client.execute({ kind: 'release', taskId: id, fence, reason }, { timeoutMs });
-      }),
-      ...ours.map(({ id, fence }) => {
-        return client.execute({ kind: 'release-reservation', reservationId: id, fence }, { timeoutMs });
-      }),
-    ]);
+    const run = await this.#projectOf(await this.#options.link.linked()).defaultRun();
+    await releaseLeases(run, { holders: [holder], reason: `${holder} ended its session` }, { timeoutMs });
   }
 }
 

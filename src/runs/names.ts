@@ -2,6 +2,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
+import { splitTaskId } from '../tasks/task-id.ts';
 import { ambiguousTask } from '../tasks/task-lookup.ts';
 
 const MAX_LISTED = 10;
@@ -32,4 +33,11 @@ export function unknownTaskAmong(name: string, tasks: readonly TaskJson[]): Swar
   const listed = candidates.slice(0, MAX_LISTED).join(', ') + (candidates.length > MAX_LISTED ? ', …' : '');
   const known = candidates.length === 0 ? '' : ` (tasks: ${listed})`;
   return new SwarmError('UNKNOWN_TASK', `task ${name} does not exist; see "raft-manager task list"${known}`);
+}
+
+/** @throws SwarmError UNKNOWN_TASK if `name` is the full id of a task in another run. */
+export function fullIdInRun(runId: string, name: string): string {
+  const { run = runId, task } = splitTaskId(name);
+  if (run !== runId) throw new SwarmError('UNKNOWN_TASK', `task ${name} is not in run ${runId}`);
+  return `${runId}/${task}`;
 }

@@ -1,5 +1,5 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
-import { hasCode, SwarmError } from '../protocol/errors.ts';
+import { hasCode } from '../protocol/errors.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
@@ -10,7 +10,7 @@ import { bareId, qualifiedId, splitTaskId } from '../tasks/task-id.ts';
 import { Catalog } from './catalog.ts';
 import type { StartContext } from './detach.ts';
 import { SwarmLog } from './log-reader.ts';
-import { ambiguousTaskAmong, bestMatches, unknownTaskAmong } from './names.ts';
+import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from './names.ts';
 import { type NamedRun, Run } from './run.ts';
 
 /** A connection to the project's swarm that the caller holds and closes. */
@@ -61,6 +61,8 @@ export class Project {
 
   /** `name`: an id, a key or the start of an id. @throws SwarmError UNKNOWN_RUN with the candidates. */
   async run(name: string): Promise<NamedRun> {
+    // The caller may be a task that cannot see the files of its swarm.
+    if (name === this.#connection?.scope?.runId) return (await this.current()).run as NamedRun;
     const { log, run } = await this.#catalog.run(name);
     return new Run(this.context, log, run);
   }
@@ -134,8 +136,7 @@ export class Project {
     const task = isInRun ? await run.log.task(fullId) : null;
     if (task !== null) return foundIn(run, task);
     if (view === 'caller') throw unknownTaskAmong(fullId, await run.log.tasks(runId));
-    if (isInRun) throw unknownTaskAmong(fullId, await this.tasks());
-    throw new SwarmError('UNKNOWN_TASK', `task ${name} is not in run ${runId}`);
+    throw unknownTaskAmong(fullIdInRun(runId, name), await this.tasks());
   }
 
   async #taskInCatalog(catalog: Catalog, name: string): Promise<FoundTask> {

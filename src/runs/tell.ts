@@ -1,6 +1,7 @@
 /** Sends a user's message to the agent of a task, and says when the agent receives it. */
 import { SwarmError } from '../protocol/errors.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { withBareIds } from '../swarm/client/run-view.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
 import type { CommandOf } from '../tasks/command.ts';
 import { STEERING_LEVEL } from '../tasks/messages.ts';
@@ -8,6 +9,7 @@ import type { MessageDelivery } from '../tasks/note.ts';
 import { parseCommand } from '../tasks/schema.ts';
 import { isFinished, isSettled, type TaskDetail } from '../tasks/task.ts';
 import { applyToTask } from './change-task.ts';
+import { fullIdInRun } from './names.ts';
 import { checkSender } from './own-work.ts';
 import type { Project, TaskLookup } from './project.ts';
 
@@ -60,6 +62,16 @@ export async function tellTask(project: Project, name: string, request: TellRequ
     ...(interrupt && !interrupts ? [notInterruptedText(task, delivery)] : []),
   ];
   return { task, delivery, interrupts, message: parts.join('; ') };
+}
+
+/** Like `tellTask`, for a caller that sees only one run. The task is returned with bare ids. */
+export async function tellTaskOfRun(
+  project: Project,
+  { name, runId }: { readonly name: string; readonly runId: string },
+  request: TellRequest,
+): Promise<Told> {
+  const told = await tellTask(project, fullIdInRun(runId, name), request);
+  return { ...told, task: withBareIds(runId, told.task) };
 }
 
 const OLD_SWARM = `the swarm is below log level ${STEERING_LEVEL}, so it cannot deliver messages sooner or record their delivery until all members are upgraded`;

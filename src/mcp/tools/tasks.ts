@@ -4,13 +4,13 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { completeClaim, type OpenedClaim, openClaim, worktreeHint } from '../../runs/claim.ts';
 import type { ClaimContext } from '../../runs/claim-worktree.ts';
+import { renewClaim } from '../../runs/leases.ts';
 import { lastPlainLine } from '../../shell/plain-text.ts';
-import { withBareIds } from '../../swarm/client/run-view.ts';
 import type { TaskFence } from '../../tasks/command.ts';
 import { stateAndPhase } from '../../tasks/queue-text.ts';
 import { TASK_STATES, type TaskDetail, type TaskJson } from '../../tasks/task.ts';
 import { asData } from '../../tasks/text.ts';
-import { LEASE_MS, type Session } from '../session.ts';
+import { LEASE_MS } from '../session.ts';
 import { type Call, defineTool, fenceSchema, type Tool, taskIdSchema } from '../tool.ts';
 import { claimWhenReady, NOT_ASKED, tryClaim } from './waiting.ts';
 
@@ -48,7 +48,7 @@ export const taskTools: readonly Tool[] = [
       const capabilities = [...new Set([...session.capabilities, ...(wanted.capabilities ?? [])])];
       const requestId = wanted.requestId ?? randomUUID();
       const { taskId: named } = wanted;
-      const runId = named === undefined ? await session.defaultRun() : undefined;
+      const runId = named === undefined ? (await session.currentRun()).record?.id : undefined;
       const scope = present({ runId, taskId: named });
       const asked = { claimant: { id, capabilities }, requestId, leaseMs: LEASE_MS, ...scope };
       const claim = (): Promise<TaskFence> => session.execute({ kind: 'claim', ...asked });
@@ -97,9 +97,7 @@ export const taskTools: readonly Tool[] = [
         const task = (await session.query({ kind: 'task', id })) ?? (await (await session.runs()).service.task(id));
         return { data: { tasks: [detailOf(task)], total: 1 }, text: detailText(task) };
       }
-      const runId = await session.defaultRun();
-      const found = await session.query({ kind: 'tasks', ...present({ runId }) });
-      const all = runId === undefined ? found : withBareIds(runId, found);
+      const all = await (await session.currentRun()).query({ kind: 'tasks' });
       const wanted = state === undefined ? all : all.filter((task) => state.includes(task.state));
       const shown = wanted.slice(-limit);
       const lines = shown.map(lineOf).join('; ') || 'no tasks';
@@ -241,7 +239,8 @@ async function applyUpdate(update: Update, call: Call): Promise<string> {
       await session.execute({ kind: 'note', ...held, text });
       return 'running';
     case 'renew':
-      return renew(held, session);
+      await renewClaim(session, held);
+      return 'running';
     case 'complete':
       await completeClaim(await contextOf(call), held, { output: text });
       return 'completed';
@@ -254,12 +253,6 @@ async function applyUpdate(update: Update, call: Call): Promise<string> {
       return (await session.execute({ kind: 'fail', ...failed })).state;
     }
   }
-}
-
-async function renew(held: TaskFence, session: Session): Promise<string> {
-  const { stale } = await session.execute({ kind: 'renew', tasks: [held], reservations: [] });
-  for (const { why } of stale) throw new SwarmError('STALE_FENCE', why);
-  return 'running';
 }
 
 /** @throws SwarmError BAD_INPUT */

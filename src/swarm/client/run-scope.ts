@@ -52,8 +52,6 @@ export function runOfTask(folder: SwarmFolder, environment: NodeJS.ProcessEnv): 
 export interface ScopeRequest {
   /** The data directory that `client` is connected to. */
   readonly folder: SwarmFolder;
-  /** The run that the user named. */
-  readonly run?: string | undefined;
   readonly environment: NodeJS.ProcessEnv;
 }
 
@@ -65,10 +63,8 @@ export interface Scope {
 }
 
 /**
- * Scopes `client` to the named run, else to the run of the calling task, else to the only active run of a swarm that a run
+ * Scopes `client` to the run of the calling task, else to the only active run of a swarm that a run
  * has started.
- *
- * @throws SwarmError UNKNOWN_RUN
  */
 export async function applyDefaultScope(client: ClusterClient, request: ScopeRequest): Promise<Scope> {
   const scope = await chooseScope(client, request);
@@ -77,11 +73,7 @@ export async function applyDefaultScope(client: ClusterClient, request: ScopeReq
 }
 
 /** The scope that `applyDefaultScope` would apply. */
-export async function chooseScope(
-  client: Pick<Swarm, 'query'>,
-  { environment, folder, run }: ScopeRequest,
-): Promise<Scope> {
-  if (run !== undefined) return { runId: findRun(await queryRuns(client), run).id, candidates: [] };
+export async function chooseScope(client: Pick<Swarm, 'query'>, { environment, folder }: ScopeRequest): Promise<Scope> {
   const own = runOfTask(folder, environment);
   if (own !== undefined) return { runId: own, candidates: [] };
   const isPrivate = dirname(folder.root).endsWith('/runs');
