@@ -33,7 +33,7 @@ export async function decideTask(
   decision: Decision,
   by: string,
 ): Promise<Decided> {
-  checkReviewer(task, decision.choice, run.context.environment);
+  checkMayDecide(task, decision.choice, run.context.environment);
   if (run.record !== undefined && hasEnded(run.record.state)) {
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.record.state}`);
   }
@@ -58,7 +58,7 @@ export async function decideOrChangeTask(found: FoundTask, decision: Decision, b
 }
 
 /** @throws SwarmError OWN_WORK if the caller is a task that would accept its own work, answer for the user or extend its permissions. */
-export function checkReviewer(task: TaskJson, choice: Choice, environment: Environment): void {
+export function checkMayDecide(task: TaskJson, choice: Choice, environment: Environment): void {
   if (choice === 'approve') checkApproval(task, environment);
   if (choice === 'answer') checkAnswer(task, environment);
   if (choice === 'grant') checkOutsideTask(environment);

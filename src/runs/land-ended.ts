@@ -13,7 +13,7 @@ import { hasLandedIn } from '../workspace/later-base.ts';
 import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
-import { Lander, type Landing } from './landing.ts';
+import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
 import { takeRunLock } from './lock.ts';
 import { checkOutsideRun } from './own-work.ts';
@@ -62,12 +62,7 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   try {
     const landing = await landWithAgent(run, options);
     if (landing.into !== null || landing.pullRequest !== undefined) return landing;
-    // The cause comes first, and then the notices that precede it in a report.
-    const cause = Math.max(
-      0,
-      landing.lines.findIndex((line) => line.startsWith('merged ')),
-    );
-    const lines = [...landing.lines.slice(cause), ...landing.lines.slice(0, cause)];
+    const lines = withOutcomeFirst(landing);
     // The error code follows the last line, which must therefore not be a command to copy.
     if (landing.record !== undefined) lines.push(`the work stays on ${landing.result}`);
     throw new SwarmError('WRONG_STATE', `run ${id} did not land: ${lines.join('\n')}`);

@@ -374,3 +374,9 @@ function cleanUpWarning(error: unknown): string[] {
   ifSwarmError(error);
   return [plain(`warning: cannot clean up: ${messageOf(error)}; run "raft-manager worktrees clean"`)];
 }
+
+/** The lines of a landing for an error: its outcome, and then the notices that precede that in a report. */
+export function withOutcomeFirst({ lines }: Landing): string[] {
+  const outcomeAt = lines.findIndex((line) => line.startsWith('merged '));
+  return outcomeAt === -1 ? [...lines] : [...lines.slice(outcomeAt), ...lines.slice(0, outcomeAt)];
+}

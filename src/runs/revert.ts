@@ -12,6 +12,7 @@ import type { FoundTask, Project } from './project.ts';
 import type { PlannedRevert } from './revert-plan.ts';
 import type { Applied } from './run.ts';
 import { receivingRun } from './submit.ts';
+import { warningsAfterResume } from './submit-warnings.ts';
 import { waitForRun } from './wait.ts';
 import { untilStopped } from './watch.ts';
 
@@ -62,7 +63,7 @@ function warningsAfter(
   run: RunJson | undefined,
 ): readonly string[] {
   if (stopped !== undefined) {
-    const others = warnings.filter((warning) => !warning.startsWith(`run ${stopped.runId} is not running`));
+    const others = warningsAfterResume(warnings, stopped.runId);
     return [...others, `run ${stopped.runId} was resumed for the revert; its queued tasks continue too`];
   }
   const isPaused = run?.state === 'running' && run.paused !== null;

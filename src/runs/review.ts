@@ -8,7 +8,7 @@ import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { findRepository } from '../workspace/check.ts';
 import { findWork, type ShownWork } from '../workspace/task-work.ts';
-import { checkChoice, checkGrant, checkReviewer, decideTask } from './decide.ts';
+import { checkChoice, checkGrant, checkMayDecide, decideTask } from './decide.ts';
 import { ambiguousTaskAmong, bestMatches } from './names.ts';
 import type { Project } from './project.ts';
 import type { Run } from './run.ts';
@@ -83,7 +83,7 @@ export class ReviewQueue {
       throw ambiguousTaskAmong(name, matches.map(({ fullId }) => fullId).toReversed());
     }
     const item = await withWork(await this.#itemOf(found, pending));
-    checkReviewer(item.task, choice, this.#project.context.environment);
+    checkMayDecide(item.task, choice, this.#project.context.environment);
     checkChoice(item.task, choice);
     return item;
   }
@@ -95,7 +95,7 @@ export class ReviewQueue {
    * @throws SwarmError BAD_INPUT, LIMIT_EXCEEDED, OWN_WORK, UNKNOWN_TASK or WRONG_STATE if the decision is rejected.
    */
   async decide({ run, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
-    checkReviewer(task, decision.choice, this.#project.context.environment);
+    checkMayDecide(task, decision.choice, this.#project.context.environment);
     checkGrant(task, decision);
     parseCommand(commandFor(task.id, decision, by));
     const dependents = dependentsOf(task.id, await run.tasks());

@@ -42,7 +42,7 @@ export async function warningsAbout(
   const stopped =
     run === undefined || run.state === 'running'
       ? []
-      : `run ${run.id} is not running. To resume it, ${howToResume(run, context)}`;
+      : `${stoppedText(run.id)}. To resume it, ${howToResume(run, context)}`;
   // The tasks are in the log, so a swarm that has become unreachable must not fail the submission.
   const stranded = (await findStranded(tasks, target, context).catch(ifSwarmError)) ?? [];
   const reasons = await Promise.all(stranded.slice(0, MAX_WARNINGS).map((group) => warningOf(group, target, context)));
@@ -206,4 +206,13 @@ function commandLine({ cwd, environment, project }: SubmitContext, words: readon
   const dir =
     usual.state === project.state && usual.named === project.named ? [] : ['--dir', project.named ?? project.state];
   return ['raft-manager', ...words, ...dir].map(shellWord).join(' ');
+}
+
+function stoppedText(runId: string): string {
+  return `run ${runId} is not running`;
+}
+
+/** The results of `warningsAbout` that still apply once the run has been resumed. */
+export function warningsAfterResume(warnings: readonly string[], runId: string): readonly string[] {
+  return warnings.filter((warning) => !warning.startsWith(stoppedText(runId)));
 }
