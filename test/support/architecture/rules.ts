@@ -1,3 +1,4 @@
+import { wordingViolations } from './error-wording.ts';
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
 
 /** The layers of `src/`, lowest first. Imports point down, and never to another folder of the same layer. */
@@ -131,6 +132,7 @@ export function violations(files: FileMap): readonly string[] {
       ...superclassViolations(source),
       ...fileWriteViolations(source),
       ...processStartViolations(source),
+      ...wordingViolations(source.syntax),
     ]),
     ...cycles(sources),
   ].sort();

@@ -13,6 +13,7 @@ interface Found {
 export interface Source {
   readonly path: string;
   readonly lines: number;
+  readonly syntax: ts.SourceFile;
   /** Every module this file names: static, re-exported, dynamic, and in `import('x')` types. */
   readonly imports: readonly Found[];
   /** Every value that a static import binds, as `module#name`; `module#*` for the module as a whole. */
@@ -57,7 +58,7 @@ export function readSource(path: string, text: string): Source {
   };
   visit(file);
 
-  return { path, lines: lineCount(text), imports, imported, names, members, keywords, superclasses };
+  return { path, lines: lineCount(text), syntax: file, imports, imported, names, members, keywords, superclasses };
 }
 
 function importedBy({ importClause, moduleSpecifier }: ts.ImportDeclaration): readonly string[] {

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
 import { decidedLines, listedLines } from '../../../src/cli/view/review.ts';
-import { checkChoice, checkGrant, checkReviewer } from '../../../src/runs/decide.ts';
+import { checkChoice, checkGrant, checkMayDecide } from '../../../src/runs/decide.ts';
 import type { Decision } from '../../../src/tasks/decision.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
@@ -70,5 +70,5 @@ test.each([
   { why: 'an agent of another run', environment: { RAFT_MANAGER_WORK: 'mark', RAFT_MANAGER_RUN: 'other' } },
   { why: 'a command task', environment: { FENCE: '1', RAFT_MANAGER_DIR: '/d', TASK_ID: 'helper' } },
 ])('$why cannot grant a command', ({ environment }) => {
-  expect(() => checkReviewer(DENIED, 'grant', environment)).toThrow('a task cannot grant commands');
+  expect(() => checkMayDecide(DENIED, 'grant', environment)).toThrow('a task cannot grant commands');
 });

@@ -1,0 +1,72 @@
+/** The rule that no module recognizes an error by its wording. It goes by names, not by types. */
+import ts from 'typescript';
+
+const ERROR_TEXT = /^(message|reason|error|warning|messageOf|lineOf|String\(error\))$/;
+const SEARCHES = /^(endsWith|includes|indexOf|match|matchAll|replace|replaceAll|search|split|startsWith)$/;
+
+/** Files in which this name holds a text that they may read. */
+const EXCEPTIONS: Readonly<Record<string, string>> = {
+  // They write the text themselves.
+  'src/protocol/reasons.ts': 'reason',
+  'src/tasks/submission-gate.ts': 'reason',
+  // They classify the errors of the program or library that they call.
+  'src/agents/yaml-causes.ts': 'message',
+  'src/etcd/gateway.ts': 'reason',
+  'src/executors/agent-cli/codex/client.ts': 'message',
+  'src/executors/agent-cli/opencode/client.ts': 'error',
+  'src/integrations/import/github.ts': 'message',
+  'src/shell/parent-shell.ts': 'message',
+  // The message of a commit or of a reflog entry.
+  'src/workspace/catch-up.ts': 'message',
+  'src/workspace/closing-keywords.ts': 'message',
+  'src/workspace/left-behind.ts': 'message',
+  'src/workspace/lineage.ts': 'message',
+  'src/workspace/local-commits.ts': 'message',
+  'src/workspace/reconcile.ts': 'message',
+  'src/workspace/reflog.ts': 'message',
+  'src/workspace/revert.ts': 'message',
+};
+
+/** The places that search the text of an error for words. A constant that its writer exports is not reported. */
+export function wordingViolations(file: ts.SourceFile): readonly string[] {
+  const found: string[] = [];
+  const visit = (node: ts.Node): void => {
+    const [text, pattern] = operandsOf(node);
+    const name = text === undefined ? '' : nameOf(text);
+    const isExempt = EXCEPTIONS[file.fileName] === name && text?.getText() !== 'error.message';
+    if (ERROR_TEXT.test(name) && !isExempt && pattern !== undefined && hasWords(pattern, file)) {
+      const line = file.getLineAndCharacterOfPosition(node.getStart()).line + 1;
+      found.push(`${file.fileName}:${line}: ${name}: matches the wording of an error; use its kind, code or details`);
+    }
+    ts.forEachChild(node, visit);
+  };
+  visit(file);
+  return found;
+}
+
+/** Of a search in a text, or its comparison with a phrase. */
+function operandsOf(node: ts.Node): readonly [text?: ts.Expression | undefined, pattern?: ts.Expression | undefined] {
+  if (ts.isBinaryExpression(node) && /^[!=]==$/.test(node.operatorToken.getText())) {
+    return ts.isStringLiteralLike(node.right) && node.right.text.includes(' ') ? [node.left, node.right] : [];
+  }
+  if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return [];
+  const { expression: receiver, name } = node.expression;
+  if (name.text === 'test' || name.text === 'exec') return [node.arguments[0], receiver];
+  return SEARCHES.test(name.text) ? [receiver, node.arguments[0]] : [];
+}
+
+/** `message` of `(error.message ?? '').trim()`, and `messageOf` of `messageOf(error)`. */
+function nameOf(node: ts.Expression): string {
+  if (ts.isParenthesizedExpression(node)) return nameOf(node.expression);
+  if (ts.isBinaryExpression(node)) return nameOf(node.left);
+  if (ts.isPropertyAccessExpression(node)) return node.name.text;
+  if (!ts.isCallExpression(node) || node.expression.getText() === 'String') return node.getText();
+  return nameOf(ts.isPropertyAccessExpression(node.expression) ? node.expression.expression : node.expression);
+}
+
+function hasWords(pattern: ts.Expression, file: ts.SourceFile): boolean {
+  if (!ts.isIdentifier(pattern)) return /['"`/].*[a-z]{3}/is.test(pattern.getText());
+  const constants = file.statements.filter(ts.isVariableStatement).flatMap((one) => one.declarationList.declarations);
+  const value = constants.find(({ name }) => name.getText() === pattern.text)?.initializer;
+  return value !== undefined && hasWords(value, file);
+}
