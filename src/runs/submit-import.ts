@@ -10,7 +10,7 @@ import {
   sharedCheckoutWarning,
 } from '../integrations/import/import-work.ts';
 import { tasksFrom } from '../integrations/import/own-tasks.ts';
-import { type Placement, planImport } from '../integrations/import/plan.ts';
+import { importedFieldsOf, type Placement, planImport } from '../integrations/import/plan.ts';
 import type { Source } from '../integrations/import/sources.ts';
 import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
@@ -26,7 +26,6 @@ import {
 } from '../swarm/task-file/fields.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
 import { hasEnded } from '../tasks/run.ts';
-import { sandboxSpecOf } from '../tasks/sandbox.ts';
 import { secretWarning } from '../tasks/secrets.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
@@ -144,7 +143,7 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
   }
   const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
   // Only new tasks are checked: the directory of completed ones may be gone.
-  const isChecked = placement.ofNew !== undefined || placement.sandboxOfNew?.sandbox === 'strict';
+  const isChecked = placement.ofNew !== undefined || placement.fieldsOfNew?.sandbox === 'strict';
   const checked = isChecked ? (await planForSwarm(client, parsed, placement)).added : [];
   const placed = await checkPlacement(target, context, checked);
   if (isFromTask(context)) {
@@ -199,16 +198,16 @@ async function placementOf(
   const given = { ...pickFields(STEP_KEYS, request), ...merging };
   const checks = pickFields(CHECK_KEYS, request);
   if (workspace !== 'worktree') checkNoWorktrees({ ...given, ...checks });
-  const givenSandbox = sandboxSpecOf(request);
-  const sandboxOfNew = { ...sandboxSpecOf(previous ?? {}), ...sandboxSpecOf(defaults), ...givenSandbox };
-  await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenSandbox }]);
+  const givenFields = importedFieldsOf(request);
+  const fieldsOfNew = { ...importedFieldsOf(previous ?? {}), ...importedFieldsOf(defaults), ...givenFields };
+  await checkLevelForChecks(target, [{ ...checkSpecOf(checks), ...givenFields }]);
   const branches =
     workspace === 'worktree'
       ? await planBranches(target, {
           ...context,
           merging,
           tasks: [],
-          ...present({ dryRun: request.dryRun, sandbox: sandboxOfNew.sandbox }),
+          ...present({ dryRun: request.dryRun, sandbox: fieldsOfNew.sandbox }),
         })
       : undefined;
   const ofNew = branches && worktreeSpec(branches.place, worktreeStepsOf(keys));
@@ -217,5 +216,5 @@ async function placementOf(
     if (own !== undefined) return withChecks({ ...own, ...given }, checks);
     return request.workspace === 'worktree' ? ofNew : undefined;
   };
-  return { placement: { ofNew, ofKnown, sandboxOfNew, givenSandbox }, isChosen, notes: branches?.notes ?? [] };
+  return { placement: { ofNew, ofKnown, fieldsOfNew, givenFields }, isChosen, notes: branches?.notes ?? [] };
 }

@@ -1,7 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '../../protocol/present.ts';
+import {
+  type CheckKey,
+  type Fields,
+  type FileKey,
+  KEYS,
+  pickFields,
+  SHARED_KEYS,
+  type StepKey,
+  type TaskKey,
+} from '../../swarm/task-file/fields.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
-import { type SandboxSpec, sandboxSpecOf } from '../../tasks/sandbox.ts';
 import { waitsForSubmission } from '../../tasks/submission-gate.ts';
 import { isFinished, type TaskDetail } from '../../tasks/task.ts';
 import { microsOf } from '../../tasks/usage.ts';
@@ -16,6 +25,18 @@ export type KnownWork = Pick<
   | ('timeoutMs' | 'model' | 'maxTurns' | 'maxTokens' | 'maxCostUsd' | 'worktree')
   | ('files' | 'goal' | 'sandbox' | 'sandboxHosts')
 >;
+
+type ImportedKey = Exclude<FileKey & TaskKey, CheckKey | StepKey | 'goal' | 'retries' | 'workspace'>;
+type ImportedFields = Fields<ImportedKey>;
+
+const IMPORTED_KEYS = SHARED_KEYS.filter(
+  (key): key is ImportedKey => !KEYS[key].worktree && !['goal', 'retries', 'workspace'].includes(key),
+);
+
+/** The defaults that an import stores in its tasks, outside their worktrees. */
+export function importedFieldsOf(source: ImportedFields): ImportedFields {
+  return pickFields(IMPORTED_KEYS, source);
+}
 
 /** What an import changes. */
 export interface ImportPlan {
@@ -44,10 +65,10 @@ export interface Placement {
   readonly ofNew: WorktreeSpec | undefined;
   /** For an existing task. A different result makes it a changed one. */
   ofKnown(worktree: WorktreeSpec | undefined): WorktreeSpec | undefined;
-  /** The sandbox of new tasks. */
-  readonly sandboxOfNew?: SandboxSpec;
-  /** Replaces the sandbox of existing tasks. */
-  readonly givenSandbox?: SandboxSpec;
+  /** What new tasks get besides a worktree, such as their sandbox. */
+  readonly fieldsOfNew?: ImportedFields;
+  /** Replace those of existing tasks. */
+  readonly givenFields?: ImportedFields;
 }
 
 const UNCHANGED: Placement = { ofNew: undefined, ofKnown: (worktree) => worktree };
@@ -61,7 +82,7 @@ export function planImport(
   parsed: ParsedSource,
   tasks: readonly KnownTask[],
   details: ReadonlyMap<string, KnownWork>,
-  { givenSandbox, ofKnown, ofNew, sandboxOfNew }: Placement = UNCHANGED,
+  { givenFields, ofKnown, ofNew, fieldsOfNew }: Placement = UNCHANGED,
 ): ImportPlan {
   const { done, leftOut, origin } = parsed;
   const own = ownTasks(parsed, tasks);
@@ -89,7 +110,7 @@ export function planImport(
   const changed = current
     .flatMap(({ item, work }) => {
       if (work === undefined) return [];
-      const placed = { ...work, ...givenSandbox, worktree: ofKnown(work.worktree ?? undefined) ?? null };
+      const placed = { ...work, ...givenFields, worktree: ofKnown(work.worktree ?? undefined) ?? null };
       return isSame(item, work) && isDeepStrictEqual(placed, work) ? [] : [{ item, work: placed }];
     })
     // Placeholders go last: revising one opens its gate, and other tasks behind the gate may still lack their text.
@@ -97,7 +118,7 @@ export function planImport(
   const open = openKeys(parsed);
   const blockers = new Set(tasks.flatMap(({ dependsOn = [], state }) => (state === 'blocked' ? dependsOn : [])));
   return {
-    added: added.map((item) => ({ ...taskOf(item), ...present({ worktree: ofNew }), ...sandboxOfNew })),
+    added: added.map((item) => ({ ...taskOf(item), ...present({ worktree: ofNew }), ...fieldsOfNew })),
     changed: changed.map(({ item, work }) => ({ ...taskOf(item), ...preservedFields(work) })),
     current: current.map(({ item }) => taskOf(item)),
     reordered: current.filter(({ item }) => item.after.some((key) => addedKeys.has(key))).map(({ task }) => task.id),
@@ -196,7 +217,7 @@ function isPlaceholder({ reason }: KnownWork): boolean {
 function preservedFields(work: KnownWork) {
   const { dependsOn, maxCostUsd, maxTokens, maxTurns, model, requires, timeoutMs, worktree } = work;
   return present({
-    ...sandboxSpecOf(work),
+    ...importedFieldsOf(work),
     goal: work.goal,
     files: work.files,
     dependsOn,
