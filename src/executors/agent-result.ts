@@ -68,8 +68,8 @@ export function endingOf(answer: Answer, { answerSchema, consultation }: Asked):
   const { commitMessage, reason, status } = report;
   const message = withProse(report.summary, answer.text);
   const summary = clip(status === 'done' ? report.summary || message : reason || message, MAX_NOTE_CHARS);
-  const testChanges = clip(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
-  const result: AgentResult = { status, summary, ...present({ testChanges }) };
+  const testsNote = clip(report.testChanges, MAX_NOTE_CHARS) || readFinalMessage(message).result?.testChanges;
+  const result: AgentResult = { status, summary, ...present({ testChanges: testsNote }) };
   const label = status === 'done' || reason === '' ? '' : `${LABELS[status]}: ${reason}`;
   const output = [message === reason && label !== '' ? '' : message, label].join('\n\n').trim();
   return { output, result, ...present({ commitMessage: commitMessage || undefined }) };

@@ -103,8 +103,8 @@ function resultOf(closing: readonly Section[], body: string): AgentResult | unde
   const summary = status === 'done' ? [body, own].join('\n\n').trim() : own || body;
   if (status === 'no-change' && !/[\p{L}\p{N}]/u.test(summary)) return undefined;
   const tests = closing.findLast(({ marker }) => marker === 'TESTS');
-  const testChanges = (tests && clip(textOf(tests), MAX_NOTE_CHARS)) || undefined;
-  return { status, summary: clip(summary, MAX_NOTE_CHARS), ...present({ testChanges }) };
+  const testsNote = (tests && clip(textOf(tests), MAX_NOTE_CHARS)) || undefined;
+  return { status, summary: clip(summary, MAX_NOTE_CHARS), ...present({ testChanges: testsNote }) };
 }
 
 function doubtOf(lines: readonly Line[], sections: readonly Section[]): FinalMessage['doubt'] {

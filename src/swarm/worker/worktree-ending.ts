@@ -40,8 +40,8 @@ export function resultOfCommit(
 ): AgentResult | undefined {
   if (latest === undefined) return earlier;
   const summary = latest.status === 'done' ? latest.summary || earlier?.summary : earlier?.summary;
-  const testChanges = latest.testChanges ?? earlier?.testChanges;
-  return { status: 'done', summary: summary ?? latest.summary, ...present({ testChanges }) };
+  const testsNote = latest.testChanges ?? earlier?.testChanges;
+  return { status: 'done', summary: summary ?? latest.summary, ...present({ testChanges: testsNote }) };
 }
 
 /** Whether the worktree may have partial work, which only its agent can declare done. */
