@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { InlineTask } from '../../../../src/swarm/task-file/inline-tasks.ts';
+import { admitTasks } from '../../../../src/swarm/task-file/admit.ts';
+import { type InlineTask, planInput } from '../../../../src/swarm/task-file/inline-tasks.ts';
 import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
 import { readInlineTasks } from './task-files.ts';
 
@@ -62,4 +63,30 @@ test('a file may depend on known tasks, which are also suggested', () => {
   const read = (id: string) => parseTaskFile('f', `tasks: [{id: b, run: x, dependsOn: [${id}]}]`, { known: ['build'] });
   expect(read('build').tasks[0]?.dependsOn).toEqual(['build']);
   expect(() => read('biuld')).toThrow('depends on `biuld`, which does not exist; did you mean `build`?');
+});
+
+test('many blank titles, which programs may submit, cost no task its dependencies', () => {
+  const tasks = Array.from({ length: 60 }, () => ({ title: '', run: 'x', dependsOn: ['build'] }));
+  expect(readInlineTasks(tasks, {}).at(-1)?.spec.dependsOn).toEqual(['build']);
+});
+
+test.each([
+  { why: 'on one line', layout: {}, indent: 0 },
+  { why: 'indented', layout: { layout: 'indented' }, indent: 1 },
+] as const)('the problems of a plan object have the positions of its JSON, $why', ({ indent, layout }) => {
+  const tasks = [
+    { id: 'a', title: '"\n', env: {}, files: ['a', '..'], run: null },
+    { id: 'a', cmd: 'x' },
+  ];
+  const plan = { tasks, batch: 0 };
+  const errorOf = (read: () => unknown): string => {
+    try {
+      return `accepted ${read()}`;
+    } catch (error) {
+      return String(error);
+    }
+  };
+  const expected = errorOf(() => parseTaskFile('p', JSON.stringify(plan, null, indent)));
+  expect(expected).toContain('duplicate id');
+  expect(errorOf(() => admitTasks(planInput({ name: 'p', plan, ...layout })))).toBe(expected);
 });
