@@ -118,7 +118,7 @@ describe('the workers of a run', () => {
   ])('by default, for $why', async ({ executor, isInWorktree, plan }) => {
     const { folder, project } = openPlayground();
     const source = sourceOf(plan, folder);
-    expect('text' in source && JSON.parse(source.text).workspace === 'worktree').toBe(isInWorktree);
+    expect('plan' in source && 'workspace' in source.plan && source.plan.workspace === 'worktree').toBe(isInWorktree);
     expect((await withPromptExecutor(optionsOf(plan, project, {}), source)).executor).toBe(executor);
   });
 
