@@ -5,15 +5,17 @@ import { swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { saveRunCosts, storedRunCosts } from '../swarm/data-dir/run-costs.ts';
-import { readArchive, runFolderOf } from '../swarm/data-dir/run-folder.ts';
+import { keyOfRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { RunJson } from '../tasks/run.ts';
 import { type Spending, spendingOfSwarm } from '../tasks/spending.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
+import { archiveLog } from './archive-log.ts';
 import type { ReadContext } from './context.ts';
 import type { SwarmCosts } from './cost-rows.ts';
-import { archiveLog, type RunLog, SwarmLog } from './log-reader.ts';
+import { SwarmLog } from './log-reader.ts';
 import type { NamedRun } from './run.ts';
+import type { LogReader } from './run-log.ts';
 
 export interface ProjectCosts {
   readonly costs: readonly SwarmCosts[];
@@ -57,8 +59,8 @@ function distinctLogs(folders: readonly SwarmFolder[]): readonly SwarmFolder[] {
 }
 
 async function readArchived(folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
-  const archive = readArchive(folder);
-  return archive === undefined ? [] : readLog(archiveLog(archive), archive.run.key);
+  const archive = archiveLog(folder);
+  return archive === undefined ? [] : readLog(archive, keyOfRun(folder));
 }
 
 async function readSwarm(context: ReadContext, folder: SwarmFolder): Promise<readonly SwarmCosts[]> {
@@ -67,7 +69,7 @@ async function readSwarm(context: ReadContext, folder: SwarmFolder): Promise<rea
 }
 
 /** `name`: that of the swarm, for tasks without a run. Totals are read first, so that they never exceed their tasks. */
-async function readLog(log: RunLog, name: string): Promise<readonly SwarmCosts[]> {
+async function readLog(log: LogReader, name: string): Promise<readonly SwarmCosts[]> {
   const total = await log.defaultRunUsage();
   const runs = await log.runs();
   const byRun = new Map<string | null, TaskJson[]>();

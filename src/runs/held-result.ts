@@ -25,7 +25,8 @@ import {
 import { type BranchEdit, findBranchEdit } from '../workspace/result-edit.ts';
 import type { RunListener } from './events.ts';
 import type { ResultWork } from './result-work.ts';
-import { type HeadChange, type HeldQueue, lastMerged, type RunStore } from './run-store.ts';
+import type { HeadChange, HeldQueue } from './run-log.ts';
+import { lastMerged, type RunStore } from './run-store.ts';
 import { type Verdict, verifyCommit } from './verify-commit.ts';
 
 export interface ResultOptions {

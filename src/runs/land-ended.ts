@@ -11,6 +11,7 @@ import { hasTaskCommits } from '../workspace/base-commits.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '../workspace/branches.ts';
 import { hasLandedIn } from '../workspace/later-base.ts';
 import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
+import { archiveLog } from './archive-log.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';
 import { Lander, type Landing, withOutcomeFirst } from './landing.ts';
@@ -19,7 +20,7 @@ import { takeRunLock } from './lock.ts';
 import { checkOutsideRun } from './own-work.ts';
 import type { PlannedRun } from './plan.ts';
 import type { NamedRun } from './run.ts';
-import { archiveStore, lastMerged, logStore, type RunStore } from './run-store.ts';
+import { lastMerged, logStore, type RunStore, storeOf } from './run-store.ts';
 import { worktreesOf } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';
 import { findPullRequestTarget } from './worktree-plan.ts';
@@ -100,9 +101,11 @@ async function landWithAgent(ended: NamedRun, options: LandOptions): Promise<Lan
   return { ...landed, lines: [`run ${run.id} reconciled the result with ${run.result.into}`, ...landed.lines] };
 }
 
-function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
-  if (run.kind === 'archive') return use(archiveStore(run.folder));
-  return run.connect((client) => use(logStore(client, run.record.id)));
+async function withStore<T>(run: NamedRun, use: (store: RunStore) => Promise<T>): Promise<T> {
+  if (run.kind !== 'archive') return run.connect((client) => use(logStore(client, run.record.id)));
+  const archive = archiveLog(run.folder);
+  if (archive === undefined) throw new SwarmError('UNKNOWN_RUN', `the run in ${run.folder.root} was deleted`);
+  return use(storeOf(archive, run.record.id));
 }
 
 async function landOnce(context: RunContext, store: RunStore, options: LandOptions): Promise<Attempt> {

@@ -4,76 +4,33 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { ClusterClient, expectRunning } from '../swarm/client/client.ts';
-import { queryRuns } from '../swarm/client/run-scope.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
 import { isUp, runFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { hasUnfinishedSwarm, hostOf, keyOfRun, type RunArchive, readArchive } from '../swarm/data-dir/run-folder.ts';
+import { hasUnfinishedSwarm, hostOf, keyOfRun } from '../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import { findDetail, findTask } from '../swarm/server/queries.ts';
 import type { TaskSpec } from '../tasks/command.ts';
-import { TaskMachine } from '../tasks/machine.ts';
 import type { RunJson } from '../tasks/run.ts';
-import { type TaskDetail, type TaskJson, toJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { NO_USAGE, type Usage } from '../tasks/usage.ts';
+import { archiveLog } from './archive-log.ts';
 import type { ReadContext } from './context.ts';
-import { adoptInMemory, adoptionOf } from './released-run.ts';
+import { type LogReader, liveLog } from './run-log.ts';
 import { SharedResource } from './shared-resource.ts';
 
-/** Task ids in results are full ids. */
-export interface RunLog {
-  /** Newest first. Default: all runs. */
-  runs(runId?: string): Promise<readonly RunJson[]>;
-  /** Default: all tasks. */
-  tasks(runId?: string): Promise<readonly TaskJson[]>;
-  /** @throws SwarmError UNKNOWN_TASK if a bare id is ambiguous. */
-  task(name: string): Promise<TaskDetail | null>;
-  spec(id: string): Promise<TaskSpec | null>;
-  /** The usage of tasks without a run, including those that the log no longer keeps. */
-  defaultRunUsage(): Promise<Usage>;
-}
-
-function machineLog(machine: TaskMachine): RunLog {
-  return {
-    runs: async (runId) => machine.describeRuns(runId).toReversed(),
-    tasks: async (runId) => (runId === undefined ? [...machine.tasks.values()] : machine.tasksOfRun(runId)).map(toJson),
-    task: async (name) => findDetail(machine, name),
-    spec: async (id) => findTask(machine, id)?.spec ?? null,
-    defaultRunUsage: async () => machine.defaultRunUsage,
-  };
-}
-
-export function archiveLog({ run, tasks }: RunArchive): RunLog {
-  const find = (name: string): RunArchive['tasks'][number] | undefined =>
-    tasks.find(({ spec }) => spec.id === name || bareId(spec.id) === name);
-  return {
-    runs: async () => [run],
-    tasks: async () => tasks.map(({ detail }) => detail),
-    task: async (name) => find(name)?.detail ?? null,
-    spec: async (id) => find(id)?.spec ?? null,
-    defaultRunUsage: async () => NO_USAGE,
-  };
-}
-
-function liveLog(client: TaskClient): RunLog {
-  return {
-    runs: (runId) => (runId === undefined ? queryRuns(client) : client.query({ kind: 'runs', runId })),
-    tasks: (runId) => client.query(runId === undefined ? { kind: 'tasks' } : { kind: 'tasks', runId }),
-    task: (id) => client.query({ kind: 'task', id }),
-    spec: (id) => client.query({ kind: 'spec', id }),
-    async defaultRunUsage() {
-      const { usage, defaultRunUsage = usage } = await client.query({ kind: 'overview' });
-      return defaultRunUsage;
-    },
-  };
-}
+/** In the directory of a run that uses the project's swarm, or that was deleted. */
+const NO_LOG: LogReader = {
+  runs: async () => [],
+  tasks: async () => [],
+  task: async () => null,
+  spec: async () => null,
+  defaultRunUsage: async () => NO_USAGE,
+};
 
 const POLL_MS: Millis = 100;
 
 /** The log of a swarm that may start, stop or be replaced by an archive at any time. */
-export class SwarmLog implements RunLog {
+export class SwarmLog implements LogReader {
   readonly folder: SwarmFolder;
   /** It is reached only through its running swarm, whose processes and files the caller may be unable to see. */
   readonly isLive: boolean;
@@ -152,7 +109,7 @@ export class SwarmLog implements RunLog {
     return isUp(this.folder) ? 'up' : 'down';
   }
 
-  async #read<T>(read: (log: RunLog) => Promise<T>): Promise<T> {
+  async #read<T>(read: (log: LogReader) => Promise<T>): Promise<T> {
     if (this.isLive) return this.withClient((client) => read(liveLog(client)));
     for (;;) {
       const state = this.#state;
@@ -168,7 +125,7 @@ export class SwarmLog implements RunLog {
   }
 
   /** A client would wait for its whole timeout for a swarm that has stopped. */
-  async #whileUp<T>(read: (log: RunLog) => Promise<T>): Promise<T> {
+  async #whileUp<T>(read: (log: LogReader) => Promise<T>): Promise<T> {
     let poll: NodeJS.Timeout | undefined;
     const stopped = new Promise<never>((_, reject) => {
       poll = setInterval(() => {
@@ -180,24 +137,10 @@ export class SwarmLog implements RunLog {
       .finally(() => clearInterval(poll));
   }
 
-  async #readStored(): Promise<RunLog> {
-    const { folder } = this;
-    if (this.kind === 'archive') {
-      const archive = readArchive(folder);
-      return archive === undefined ? machineLog(new TaskMachine()) : archiveLog(archive);
-    }
-    const { createdAt, engine } = loadRoster(folder);
-    const adoption = adoptionOf(this.#context.project, folder);
-    if (engine !== undefined && adoption === undefined) {
-      const archive = readArchive(folder);
-      if (archive !== undefined) return archiveLog(archive);
-      const message = `the log of the swarm in ${folder.root} is in etcd; start the swarm to read it`;
-      throw new SwarmError('NOT_RUNNING', message);
-    }
-    const { readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
-    const machine = (engine === undefined ? await readStoppedSwarm(folder) : undefined) ?? new TaskMachine();
-    if (adoption !== undefined) adoptInMemory(machine, adoption, Date.parse(createdAt));
-    return machineLog(machine);
+  async #readStored(): Promise<LogReader> {
+    if (this.kind === 'archive') return archiveLog(this.folder) ?? NO_LOG;
+    const { readStoppedLog } = await import('./stopped-log.ts');
+    return readStoppedLog(this.#context.project, this.folder);
   }
 }
 

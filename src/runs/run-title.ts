@@ -1,5 +1,5 @@
 /** Titles for the runs that a follow-up or a revert has started. They inherit their goal, which does not tell them apart. */
-import type { RunLog } from './log-reader.ts';
+import type { RunLog } from './run-log.ts';
 
 /** Null for any other run; undefined while the run has no tasks. */
 export async function runTitleOf(
