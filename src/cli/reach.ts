@@ -1,5 +1,4 @@
 import type { ClientIdentity, ClientOptions, ClusterClient } from '../swarm/client/client.ts';
-import type { Scope } from '../swarm/client/run-scope.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
@@ -32,21 +31,6 @@ export async function folderOfSwarm({ dir }: PlaceOptions): Promise<SwarmFolder>
 /** Runs `work` with a client of the swarm whose commands and queries time out after `--timeout`. */
 export async function withSwarm<T>(options: ReachOptions, work: (client: ClusterClient) => Promise<T>): Promise<T> {
   return withClient({ folder: await reachableFolder(options), timeoutMs: options.timeout }, work);
-}
-
-/**
- * Like `withSwarm`, for commands on tasks. Inside a task of a run, or while a run is alone in the swarm that it started, the
- * client sees only that run, with bare task ids.
- */
-export async function withTasks<T>(
-  options: ReachOptions,
-  work: (client: ClusterClient, scope: Scope) => Promise<T>,
-): Promise<T> {
-  const folder = await reachableFolder(options);
-  const { applyDefaultScope } = await import('../swarm/client/run-scope.ts');
-  return withClient({ folder, timeoutMs: options.timeout }, async (client) =>
-    work(client, await applyDefaultScope(client, { folder, environment: process.env })),
-  );
 }
 
 /** Runs `work` with a client, and closes the client afterwards. */

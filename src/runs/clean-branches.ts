@@ -6,7 +6,7 @@ import { isSettled, type TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../workspace/clean-up.ts';
 import { taskBranch } from '../workspace/place.ts';
-import { type Catalog, withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 
 const MAX_LISTED = 10;
@@ -22,7 +22,7 @@ export async function cleanRuns(
   repository: string,
   { force = false, run: name }: Omit<CleanOptions, 'active' | 'resumable' | 'unfinished'>,
 ): Promise<Cleaned> {
-  const { active, resumable, runs, unfinished } = await withCatalog(context, readRuns);
+  const { active, resumable, runs, unfinished } = await readRuns(new Catalog(context));
   const run = name === undefined ? undefined : resolveName(name, runs, await runsWithLeftovers(repository));
   if (force && run !== name) {
     throw new SwarmError('BAD_INPUT', `--force discards unmerged work and requires the full name: --run ${run}`);
@@ -37,7 +37,7 @@ interface RunsInLogs extends Required<Pick<CleanOptions, 'active' | 'resumable' 
 async function readRuns(catalog: Catalog): Promise<RunsInLogs> {
   const runs = (await catalog.runs()).map(({ run }) => run);
   const unfinished = new Set(runs.filter(({ state }) => !hasEnded(state)).map(({ id }) => id));
-  const log = catalog.sources.find(({ kind }) => kind === 'project')?.log;
+  const log = catalog.logs().find(({ kind }) => kind === 'project');
   const active = new Set<string>();
   const resumable = new Set<string>();
   for (const task of await catalog.tasks()) {

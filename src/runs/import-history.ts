@@ -4,7 +4,7 @@ import { namesText } from '../tasks/evidence-text.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isFinished, type TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
-import { withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import { effectiveRevertOf } from './revert-task.ts';
 import type { SubmitContext } from './submit-target.ts';
 
@@ -17,10 +17,8 @@ export async function otherRunWarnings(
   ownRunId?: string,
 ): Promise<readonly string[]> {
   if (specs.length === 0) return [];
-  const history = await withCatalog({ ...context, warn: () => undefined }, async (catalog) => ({
-    runs: (await catalog.runs()).map(({ run }) => run),
-    tasks: await catalog.tasks(),
-  }));
+  const catalog = new Catalog({ ...context, warn: () => undefined });
+  const history = { runs: (await catalog.runs()).map(({ run }) => run), tasks: await catalog.tasks() };
   return warningsIn(history, new Set(specs.map(({ source }) => source)), ownRunId);
 }
 

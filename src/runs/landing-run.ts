@@ -7,7 +7,7 @@ import { newRunKey } from '../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { microsOf, tokensOf } from '../tasks/usage.ts';
 import { findBranchEdit } from '../workspace/result-edit.ts';
-import { withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { RunEvent, RunListener } from './events.ts';
 import type { Mismatch } from './landing-blocker.ts';
@@ -36,7 +36,7 @@ export async function planLandingRun(
   const { pullRequest: _pullRequest, ...place } = worktrees;
   const edit = await findBranchEdit({ ...place, run: run.id }, { base: head, head, remote: place.remote });
   const base = edit?.tip ?? head;
-  const others = await withCatalog(context, (catalog) => catalog.runs());
+  const others = await new Catalog(context).runs();
   const open = others.find(({ run: one }) => one.base === base && one.into === mismatch.into && !hasEnded(one.state));
   if (open !== undefined)
     return `run ${open.run.id} continues this result and is ${open.run.state}; finish or cancel it`;

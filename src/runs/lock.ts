@@ -4,7 +4,7 @@ import { isCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { lockRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '../swarm/data-dir/state-folder.ts';
-import { withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 import { stillRunning } from './resume.ts';
 
@@ -27,7 +27,7 @@ export async function takeRunLock(context: ReadContext, key: string): Promise<()
       // The last host may be removing the directory.
       if (!isCode(error, 'DATA_LOCKED', 'ENOENT') || performance.now() > deadline) throw error;
     }
-    const { run } = await withCatalog(context, (catalog) => catalog.run(key));
+    const { run } = await new Catalog(context).run(key);
     if (run.state === 'running') throw stillRunning(run);
   }
 }

@@ -5,7 +5,7 @@ import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
 import type { Authorship } from '../workspace/base-commits.ts';
-import { withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 import { isLandingTask } from './landing-task.ts';
 import type { RunStore } from './run-store.ts';
@@ -54,7 +54,7 @@ export async function continuedRuns(context: ReadContext, run: RunJson): Promise
   // Releases before 0.4.0 did not store them.
   const isContinued = ({ base, createdAt, queue, result }: RunJson): boolean =>
     createdAt < run.createdAt && base !== run.base && queue?.head === run.base && result?.into == null;
-  const earlier = (await withCatalog(context, (catalog) => catalog.runs())).find((entry) => isContinued(entry.run));
+  const earlier = (await new Catalog(context).runs()).find((entry) => isContinued(entry.run));
   return earlier === undefined ? [] : [...(await continuedRuns(context, earlier.run)), earlier.run.id];
 }
 
@@ -81,10 +81,8 @@ async function doneTasks(run: RunJson, tasks: readonly TaskJson[], log: Pick<Run
 }
 
 /** Latest first. */
-function continuedTasks(context: ReadContext, ids: readonly string[]): Promise<readonly DoneTask[]> {
-  return withCatalog(context, async (catalog) => {
-    const entries = (await catalog.runs()).filter(({ run }) => ids.includes(run.id));
-    const done = entries.map(async ({ log, run }) => doneTasks(run, await log.tasks(run.id), log));
-    return (await Promise.all(done)).flat();
-  });
+async function continuedTasks(context: ReadContext, ids: readonly string[]): Promise<readonly DoneTask[]> {
+  const entries = (await new Catalog(context).runs()).filter(({ run }) => ids.includes(run.id));
+  const done = entries.map(async ({ log, run }) => doneTasks(run, await log.tasks(run.id), log));
+  return (await Promise.all(done)).flat();
 }

@@ -18,7 +18,7 @@ import { checkVariables, checkWork, inWorktrees, readTaskFile } from '../swarm/t
 import type { TaskSpec } from '../tasks/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../tasks/sandbox.ts';
-import { type Catalog, type RunEntry, withCatalog } from './catalog.ts';
+import { Catalog, type RunEntry } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 import { checkReviews } from './review-preflight.ts';
@@ -48,7 +48,7 @@ export async function planResume(
   context: RunContext,
 ): Promise<PlannedRun> {
   const { environment, project } = context;
-  const { folder, run } = await withCatalog(context, (catalog) => findStopped(catalog, which, context));
+  const { log, run } = await findStopped(new Catalog(context), which, context);
   const stored = withPrePush(settingsOf(project, run), options);
   const settings = options.pr ? await withPullRequest(stored, run) : stored;
   const { roster } = settings;
@@ -57,7 +57,7 @@ export async function planResume(
   const planned: PlannedRun = {
     key: run.key,
     name: run.id,
-    resumedIn: folder.root,
+    resumedIn: log.folder.root,
     ...(run.endedAt === null && { staleFence: run.fence }),
     settings,
     tasks: readRunOrder(runFolderOf(project, run.key))?.tasks ?? [],

@@ -12,7 +12,7 @@ import { waitsForSubmission } from '../tasks/submission-gate.ts';
 import { limitsOf, type UsageLimits } from '../tasks/usage.ts';
 import { runsWithBranches } from '../workspace/branches.ts';
 import { pushResult } from '../workspace/remote.ts';
-import { withCatalog } from './catalog.ts';
+import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
 import { encodeSettings } from './settings.ts';
@@ -60,7 +60,7 @@ export async function recordStart(
 export async function takenNames(run: PlannedRun, swarmRoot: string, context: RunContext): Promise<readonly string[]> {
   if (run.resumedIn !== undefined) return [];
   const { worktrees } = run.settings;
-  const inOtherLogs = await withCatalog(context, (catalog) => catalog.namesOutside(swarmRoot));
+  const inOtherLogs = await new Catalog(context).namesOutside(swarmRoot);
   const inGit = worktrees === undefined ? [] : await runsWithBranches(worktrees);
   return [...inOtherLogs, ...inGit].filter((name) => name.startsWith(run.name));
 }

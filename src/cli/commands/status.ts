@@ -2,10 +2,9 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
-import { withCatalog } from '../../runs/catalog.ts';
+import { Project } from '../../runs/project.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
-import { applyDefaultScope } from '../../swarm/client/run-scope.ts';
 import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -89,7 +88,7 @@ async function executeStatus(options: StatusOptions): Promise<void> {
 async function currentRuns(options: ReachOptions): Promise<readonly RunJson[] | undefined> {
   const read = async (): Promise<readonly RunJson[]> => {
     const context = { ...readContext(options), warn: () => undefined };
-    const runs = (await withCatalog(context, (catalog) => catalog.runs())).map(({ run }) => run);
+    const runs = (await new Project(context).runs()).map(({ record }) => record);
     const older = new Set(runs.filter(({ state }) => hasEnded(state)).slice(MAX_ENDED_SHOWN));
     return runs.filter((run) => !older.has(run));
   };
@@ -107,15 +106,17 @@ async function withEtcdChecked(status: ClusterStatus): Promise<ClusterStatus> {
 function askOne(
   folder: SwarmFolder,
   { quorum }: ClusterStatus,
-  { timeout }: StatusOptions,
+  options: StatusOptions,
 ): Promise<Pick<Look, 'overview' | 'blackboard' | 'runId'>> {
-  return withClient({ folder, timeoutMs: timeout }, async (client) => {
-    if (quorum) await applyDefaultScope(client, { folder, environment: process.env }).catch(ifSwarmError);
+  return withClient({ folder, timeoutMs: options.timeout }, async (client) => {
+    const project = new Project(readContext(options), { client, folder });
+    const current = quorum ? await project.current().catch(ifSwarmError) : undefined;
+    const run = current?.run ?? (await project.defaultRun());
     const [overview, blackboard] = await Promise.all([
-      quorum ? client.query({ kind: 'overview' }, { timeoutMs: timeout }).catch(ifSwarmError) : undefined,
+      quorum ? run.query({ kind: 'overview' }).catch(ifSwarmError) : undefined,
       crdt(client).blackboard({ timeoutMs: BLACKBOARD_TIMEOUT_MS }).catch(ifSwarmError),
     ]);
-    return { overview: overview && { ...UNTOLD, ...overview }, blackboard, runId: client.runId };
+    return { overview: overview && { ...UNTOLD, ...overview }, blackboard, runId: run.id ?? undefined };
   });
 }
 

@@ -4,14 +4,15 @@ import { Command } from 'commander';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClaimContext } from '../../runs/claim-worktree.ts';
+import type { Run } from '../../runs/run.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import type { ClusterClient } from '../../swarm/client/client.ts';
-import { execute, recordOf } from '../../swarm/client/task-requests.ts';
+import { recordOf } from '../../swarm/client/task-requests.ts';
 import type { ClaimCommand, ResultValues } from '../../tasks/command.ts';
 import type { TaskDetail } from '../../tasks/task.ts';
 import { Interrupts } from '../exit.ts';
 import { collect, parseInteger, parseTime, type ReachOptions } from '../options.ts';
-import { folderOfSwarm, printResult, withTasks } from '../reach.ts';
+import { printResult } from '../reach.ts';
+import { readProject } from '../run-context.ts';
 import { claimantName, type FenceOptions, fenceOption, textOf } from '../task-requests.ts';
 import { section, workLines } from '../view/task-record.ts';
 import { change, onTask } from './task-change.ts';
@@ -82,15 +83,15 @@ const CLAIM_POLL_MS = 200;
 async function claimTask(id: string | undefined, options: ClaimOptions): Promise<void> {
   const claimant = { id: claimantName(options.as), capabilities: options.capabilities ?? [] };
   const wanted = { claimant, ...present({ taskId: id, leaseMs: options.lease }) };
-  await withTasks(options, async (client) => {
+  await inCurrentRun(options, async (run) => {
     const { openClaim, worktreeHint } = await import('../../runs/claim.ts');
-    const { taskId, fence } = await claimWithin(client, wanted, options.wait ?? 0).catch(async (error: unknown) => {
+    const { taskId, fence } = await claimWithin(run, wanted, options.wait ?? 0).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOTHING_READY')) throw error;
-      const hint = await worktreeHint(client, claimant.capabilities);
+      const hint = await worktreeHint(run, claimant.capabilities);
       throw hint === undefined ? error : reworded(error, `${error.message}. ${hint}`);
     });
-    const record = await recordOf(client, taskId);
-    const { followUp, worktree } = await withClaimContext(client, options, (context) =>
+    const record = await recordOf(run, taskId);
+    const { followUp, worktree } = await withClaimContext(run, (context) =>
       openClaim(context, { taskId, fence }, record),
     );
     const opened = present({
@@ -108,19 +109,20 @@ async function claimTask(id: string | undefined, options: ClaimOptions): Promise
   });
 }
 
+/** All requests of `work` share one connection. */
+async function inCurrentRun(options: ReachOptions, work: (run: Run) => Promise<void>): Promise<void> {
+  const { run } = await readProject(options).current();
+  await run.keepOpen(() => work(run));
+}
+
 /** Ctrl-C stops `setup` and `verify`. Their output is shown on a terminal; scripts get its end in the error. */
-async function withClaimContext<T>(
-  swarm: ClusterClient,
-  options: ReachOptions,
-  use: (context: ClaimContext) => Promise<T>,
-): Promise<T> {
-  const folder = await folderOfSwarm(options);
+async function withClaimContext<T>(run: Run, use: (context: ClaimContext) => Promise<T>): Promise<T> {
   const interrupts = new Interrupts();
   const onOutput = (text: string): void => {
     if (process.stderr.isTTY) process.stderr.write(`${plainLines(text).join('\n')}${text.endsWith('\n') ? '\n' : ''}`);
   };
   try {
-    return await use({ swarm, folder, onOutput, environment: process.env, signal: interrupts.signal });
+    return await use({ swarm: run, folder: run.folder, onOutput, environment: process.env, signal: interrupts.signal });
   } finally {
     interrupts.close();
   }
@@ -128,14 +130,14 @@ async function withClaimContext<T>(
 
 /** Retries the claim until a task is ready or `waitMs` has elapsed. */
 async function claimWithin(
-  client: ClusterClient,
+  run: Run,
   wanted: Omit<ClaimCommand, 'kind' | 'requestId'>,
   waitMs: number,
 ): Promise<ResultValues['claim']> {
   const deadline = performance.now() + waitMs;
   for (;;) {
     try {
-      return await execute(client, { kind: 'claim', requestId: randomUUID(), ...wanted });
+      return await run.execute({ kind: 'claim', requestId: randomUUID(), ...wanted });
     } catch (error) {
       const mayBecomeReady = hasCode(error, 'NOTHING_READY', 'NOT_CLAIMABLE');
       if (!mayBecomeReady || performance.now() >= deadline) throw error;
@@ -162,10 +164,10 @@ interface EndOptions extends FenceOptions {
 async function completeTask(id: string, options: EndOptions): Promise<void> {
   const { claimedTask, completeClaim } = await import('../../runs/claim.ts');
   const result = await resultOf(options);
-  await withTasks(options, async (client) => {
+  await inCurrentRun(options, async (run) => {
     const claim = { taskId: id, fence: options.fence };
-    await withClaimContext(client, options, (context) => completeClaim(context, claim, result));
-    const record = await claimedTask(client, claim);
+    await withClaimContext(run, (context) => completeClaim(context, claim, result));
+    const record = await claimedTask(run, claim);
     printResult(options, record, `${id} is completed${mergeText(record)}`);
   });
 }

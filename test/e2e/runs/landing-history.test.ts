@@ -3,7 +3,7 @@ import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readContext } from '../../../src/cli/run-context.ts';
 import { runPlan } from '../../../src/index.ts';
-import { withCatalog } from '../../../src/runs/catalog.ts';
+import { Catalog } from '../../../src/runs/catalog.ts';
 import { continuedRuns } from '../../../src/runs/result-work.ts';
 import { GH_SCRIPT } from '../../support/github.ts';
 import { LandingProject, type LandingScripts } from '../../support/runs/landing.ts';
@@ -100,7 +100,7 @@ test('a run that continues a result lands the work of both, without the base of 
   const { run } = await story.show();
   // Release 0.3.0 did not store which run is continued.
   const context = readContext({ dir: story.project.state });
-  const stored = (await withCatalog(context, (catalog) => catalog.run(run.id))).run;
+  const stored = (await new Catalog(context).run(run.id)).run;
   const settings = stored.settings.replace('"continues"', '"unknown"');
   expect(await continuedRuns(context, { ...stored, settings })).toEqual([first.run]);
 
