@@ -38,8 +38,7 @@ export async function decideTask(
     throw new SwarmError('WRONG_STATE', `cannot ${decision.choice} ${task.id}: its run is ${run.record.state}`);
   }
   checkChoice(task, decision.choice);
-  checkGrant(task, decision);
-  parseCommand(commandFor(task.id, decision, by));
+  checkDecision(task, decision, by);
   const resumed = await applyReview(run, { by, decisions: new Map([[id, decision]]) });
   return { task: (await run.log.task(task.id)) ?? task, resumed };
 }
@@ -64,8 +63,13 @@ export function checkMayDecide(task: TaskJson, choice: Choice, environment: Envi
   if (choice === 'grant') checkOutsideTask(environment);
 }
 
-/** Checks a grant before its run is resumed for it. @throws SwarmError WRONG_STATE with the cause. */
-export function checkGrant(task: TaskJson, decision: Decision): void {
+/** Checks a decision before its run is resumed for it. @throws SwarmError WRONG_STATE with the cause; BAD_INPUT. */
+export function checkDecision(task: TaskJson, decision: Decision, by: string): void {
+  checkGrant(task, decision);
+  parseCommand(commandFor(task.id, decision, by));
+}
+
+function checkGrant(task: TaskJson, decision: Decision): void {
   if (decision.choice !== 'grant') return;
   if (decision.scope === 'run' && task.runId == null) {
     throw new SwarmError('WRONG_STATE', `${task.id} belongs to no run; grant the command for the task`);

@@ -2,13 +2,12 @@
 import { ifBadInput, ifCode, SwarmError } from '../protocol/errors.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { type Choice, commandFor, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
+import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
 import { isParkedFor } from '../tasks/denial.ts';
-import { parseCommand } from '../tasks/schema.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { findRepository } from '../workspace/check.ts';
 import { findWork, type ShownWork } from '../workspace/task-work.ts';
-import { checkChoice, checkGrant, checkMayDecide, decideTask } from './decide.ts';
+import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';
 import { ambiguousTaskAmong, bestMatches } from './names.ts';
 import type { Project } from './project.ts';
 import type { Run } from './run.ts';
@@ -96,8 +95,7 @@ export class ReviewQueue {
    */
   async decide({ run, task }: ReviewItem, decision: Decision, by: string): Promise<readonly string[]> {
     checkMayDecide(task, decision.choice, this.#project.context.environment);
-    checkGrant(task, decision);
-    parseCommand(commandFor(task.id, decision, by));
+    checkDecision(task, decision, by);
     const dependents = dependentsOf(task.id, await run.tasks());
     if (run.id === null) await decideTask({ id: task.id, run, task }, decision, by);
     else if (run.isStopped) this.deferred.set(run.id, (this.deferred.get(run.id) ?? new Map()).set(task.id, decision));
