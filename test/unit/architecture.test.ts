@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { copyViolations, violations } from '../support/architecture/rules.ts';
+import { LISTED_FILES } from '../support/architecture/run-access.ts';
 import type { FileMap } from '../support/architecture/source.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -41,6 +42,47 @@ function importing(from: string, target: string): FileMap {
 }
 
 const lines = (count: number) => '// line\n'.repeat(count);
+
+describe('one way to a run', () => {
+  test('names only files that exist', () => {
+    expect(LISTED_FILES.filter((path) => !existsSync(`${ROOT}/${path}`))).toEqual([]);
+  });
+
+  test('keeps the internals of Project and Run from surfaces', () => {
+    expect(violations(importing('src/runs/a.ts', 'src/runs/catalog.ts'))).toEqual([]);
+    expect(violations(importing('src/mcp/a.ts', 'src/runs/catalog.ts'))).toEqual([
+      expect.stringContaining('internal to Project and Run'),
+    ]);
+  });
+
+  const operator = 'src/cli/commands/log.ts';
+
+  test.each([
+    ['src/board/a.ts', 'findRun(runs, name);', 'internal to Project and Run'],
+    ['src/board/a.ts', 'run.log.tasks();', 'internal to Project and Run'],
+    ['src/api/a.ts', 'new ClusterClient(options);', 'only operator commands'],
+    ['src/cli/a.ts', 'withSwarm(options, work);', 'only operator commands'],
+    [operator, "withSwarm(options, (client) => client.query({ kind: 'tasks' }));", 'send it through Run'],
+    [operator, 'withSwarm(options, (client) => recordOf(client, id));', 'send it through Run'],
+    ['src/mcp/a.ts', "link.linked().client.execute({ kind: 'cancel-run' });", 'send it through Run'],
+    ['src/claude-code/a.ts', "session.withNode((node) => node.execute({ kind: 'claim' }));", 'send it through Run'],
+    ['src/board/a.ts', 'run.execute(commandFor(id, decision, by));', 'use decideTask'],
+    ['src/runs/a.ts', 'sendDecisions(client, review);', 'use decideTask'],
+    ['src/runs/a.ts', 'planResume(run);', 'use Run.apply'],
+    ['src/runs/a.ts', 'detach.startUnattended(planned);', 'use Run.apply'],
+    ['src/runs/a.ts', 'new ClusterClient({ folder, onNotice });', 'follow the log through'],
+  ])('rejects in %s: %s', (path, text, remedy) => {
+    expect(violations(alone(path, text))).toEqual([expect.stringContaining(remedy)]);
+  });
+
+  test.each([
+    [operator, "withSwarm(options, (client) => client.query({ kind: 'log' }));"],
+    ['src/cli/a.ts', "run.execute({ kind: 'cancel', taskId });"],
+    ['src/runs/run.ts', 'startUnattended(planResume(run));'],
+  ])('allows in %s: %s', (path, text) => {
+    expect(violations(alone(path, text))).toEqual([]);
+  });
+});
 
 describe('layers', () => {
   test.each([

@@ -1,4 +1,5 @@
 import { wordingViolations } from './error-wording.ts';
+import { runAccessViolations, secondPathViolations } from './run-access.ts';
 import { type FileMap, readSource, resolveImport, type Source } from './source.ts';
 
 /** The layers of `src/`, lowest first. Imports point down, and never to another folder of the same layer. */
@@ -128,6 +129,8 @@ export function violations(files: FileMap): readonly string[] {
       ...importViolations(source, paths),
       ...purityViolations(source),
       ...(layerOf(source.path) === SURFACE_LAYER ? surfaceViolations(source) : serviceViolations(source)),
+      ...(layerOf(source.path) === SURFACE_LAYER ? runAccessViolations(source) : []),
+      ...secondPathViolations(source),
       ...commandViolations(source),
       ...superclassViolations(source),
       ...fileWriteViolations(source),

@@ -1,0 +1,150 @@
+/** The rules that leave one way to a run: through `Project` and `Run`. They go by names, not by types. */
+import ts from 'typescript';
+import { resolveImport, type Source } from './source.ts';
+
+/** What `Project` and `Run` are made of. */
+const INTERNALS = [
+  'src/runs/catalog.ts',
+  'src/runs/connect.ts',
+  'src/runs/log-reader.ts',
+  'src/runs/names.ts',
+  'src/runs/run-store.ts',
+  'src/tasks/task-lookup.ts',
+];
+const INTERNAL_NAMES = ['applyDefaultScope', 'chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
+
+const OPENS_CLIENT = ['ClusterClient', 'openClientLink', 'withClient', 'withSwarm'];
+/** The clients of an MCP session and of a hook. */
+const BORROWS_CLIENT = ['.linked', '.siblings', '.withNode', 'withNode', 'NodeLink'];
+
+/** The files of surfaces that may open a cluster client. */
+const CLIENT_OWNERS = [
+  // They hand their connection to `Project`.
+  'src/api/connect.ts',
+  'src/mcp/swarm-link.ts',
+  // A hook has no time to load `Project`, and hands its link to the operations.
+  'src/claude-code/node-link.ts',
+  // Operator commands.
+  'src/cli/reach.ts',
+  'src/cli/commands/bench.ts',
+  'src/cli/commands/crdt.ts',
+  'src/cli/commands/log.ts',
+  'src/cli/commands/members.ts',
+  'src/cli/commands/quorum.ts',
+  'src/cli/commands/security.ts',
+  'src/cli/commands/security-access.ts',
+  'src/cli/commands/security-audit.ts',
+  'src/cli/commands/security-status.ts',
+  'src/cli/commands/snapshot.ts',
+  'src/cli/commands/status.ts',
+  'src/cli/commands/verify.ts',
+  'src/cli/commands/why-slow.ts',
+];
+
+/** The kinds of queries and commands that are about tasks and runs. */
+const TASK_REQUEST =
+  /^(runs|tasks?|spec|queue|submit|claim|renew|note|complete|fail|release|cancel|retry|revise|prioritize|comment|approve|grant|\w+-run)$/;
+
+/** Functions that only these files may call. */
+const RESTRICTED_CALLS: readonly { name: string; callers: readonly string[]; instead: string }[] = [
+  // `sendDecisions` sends them, after `decideTask` has checked them.
+  { name: 'commandFor', callers: ['src/runs/start.ts', 'src/runs/decide.ts'], instead: 'decideTask' },
+  { name: 'sendDecisions', callers: ['src/runs/start.ts', 'src/runs/decide.ts'], instead: 'decideTask' },
+  { name: 'startUnattended', callers: ['src/runs/run.ts'], instead: 'Run.apply or Run.add' },
+  {
+    name: 'planResume',
+    callers: [
+      'src/runs/run.ts',
+      // It only checks that the run could resume.
+      'src/runs/revert-plan.ts',
+      // The user asks to resume, and the surface chooses the host.
+      'src/api/run-handle.ts',
+      'src/board/run-actions.ts',
+      'src/cli/commands/review.ts',
+      'src/cli/commands/run.ts',
+      'src/cli/commands/runs.ts',
+      'src/runs/delegation.ts',
+    ],
+    instead: 'Run.apply with a resume policy',
+  },
+];
+
+/** The files that may subscribe a cluster client to the log. */
+const LOG_FOLLOWERS = [
+  'src/runs/watch.ts',
+  // It measures the notices of a swarm that has no runs.
+  'src/siblings/performance-benchmarker/temporary-swarm.ts',
+];
+
+/** Every file that the rules name. */
+export const LISTED_FILES: readonly string[] = [
+  ...INTERNALS,
+  ...CLIENT_OWNERS,
+  ...LOG_FOLLOWERS,
+  ...RESTRICTED_CALLS.flatMap(({ callers }) => callers),
+];
+
+/** The places where a file of a surface bypasses `Project` and `Run`. */
+export function runAccessViolations(source: Source): readonly string[] {
+  const { imports, members, names, path } = source;
+  const usesOf = (wanted: readonly string[]) => [...names, ...members].filter(({ name }) => wanted.includes(name));
+  const internals = imports.filter(({ name }) => INTERNALS.includes(resolveImport(path, name) ?? ''));
+  const clients = CLIENT_OWNERS.includes(path) ? [] : usesOf(OPENS_CLIENT);
+  const hasClient = usesOf([...OPENS_CLIENT, ...BORROWS_CLIENT]).length > 0;
+  const requests = hasClient ? [...search(source, taskRequestOf), ...usesOf(['recordOf'])] : [];
+  return [
+    ...report(path, [...internals, ...usesOf(INTERNAL_NAMES)], 'internal to Project and Run; use their methods'),
+    ...report(path, clients, 'only operator commands open a cluster client; use Project'),
+    ...report(path, requests, 'a request about tasks in a file with a cluster client; send it through Run'),
+  ];
+}
+
+/** The places in any layer that send a decision, resume a run or follow the log by themselves. */
+export function secondPathViolations(source: Source): readonly string[] {
+  const { path } = source;
+  const calls = search(source, (node) => (ts.isCallExpression(node) ? calleeOf(node) : undefined));
+  const followers = LOG_FOLLOWERS.includes(path) ? [] : search(source, subscriptionOf);
+  return [
+    ...RESTRICTED_CALLS.filter(({ callers }) => !callers.includes(path)).flatMap(({ instead, name }) =>
+      report(
+        path,
+        calls.filter((call) => call.name === name),
+        `use ${instead}`,
+      ),
+    ),
+    ...report(path, followers, `follow the log through ${LOG_FOLLOWERS[0]}`),
+  ];
+}
+
+type Places = Source['names'];
+
+function report(path: string, places: Places, problem: string): readonly string[] {
+  return places.map(({ line, name }) => `${path}:${line}: ${name}: ${problem}`);
+}
+
+/** The nodes for which `nameOf` returns a name. */
+function search({ syntax }: Source, nameOf: (node: ts.Node) => string | undefined): Places {
+  const places: Places[number][] = [];
+  const visit = (node: ts.Node): void => {
+    const name = nameOf(node);
+    if (name !== undefined) places.push({ name, line: syntax.getLineAndCharacterOfPosition(node.getStart()).line + 1 });
+    ts.forEachChild(node, visit);
+  };
+  visit(syntax);
+  return places;
+}
+
+function calleeOf({ expression }: ts.CallExpression | ts.NewExpression): string {
+  return (ts.isPropertyAccessExpression(expression) ? expression.name : expression).getText();
+}
+
+function taskRequestOf(node: ts.Node): string | undefined {
+  if (!ts.isPropertyAssignment(node) || node.name.getText() !== 'kind') return undefined;
+  return ts.isStringLiteral(node.initializer) && TASK_REQUEST.test(node.initializer.text) ? node.getText() : undefined;
+}
+
+function subscriptionOf(node: ts.Node): string | undefined {
+  if (!(ts.isCallExpression(node) || ts.isNewExpression(node)) || !OPENS_CLIENT.includes(calleeOf(node)))
+    return undefined;
+  return node.arguments?.[0]?.getText().match(/\bonNotice\b/)?.[0];
+}
