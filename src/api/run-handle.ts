@@ -3,6 +3,7 @@ import { cancelRun } from '../runs/cancel.ts';
 import { decideTask } from '../runs/decide.ts';
 import { deleteRun } from '../runs/delete.ts';
 import { landEndedRun } from '../runs/land-ended.ts';
+import { progressOf } from '../runs/progress.ts';
 import { planResume } from '../runs/resume.ts';
 import { awaitRevert, startRevert } from '../runs/revert.ts';
 import { planRevert } from '../runs/revert-plan.ts';
@@ -61,7 +62,7 @@ export class RunHandle implements Run {
   }
 
   async *events({ signal }: Options<'events'> = {}): AsyncGenerator<RunProgress, void, undefined> {
-    for await (const event of this.#hosting.service.watch(this.#key, signal)) {
+    for await (const event of progressOf(() => this.#run(), signal)) {
       yield event.type === 'run' ? { type: 'run', run: summaryOf(event.run) } : event;
     }
     if (signal?.aborted !== true) await this.#hosting.idle();
@@ -69,7 +70,7 @@ export class RunHandle implements Run {
 
   async result({ signal }: Options<'result'> = {}): Promise<RunOutcome> {
     for (;;) {
-      await this.#hosting.service.untilStopped(this.#key, signal);
+      await (await this.#run()).wait({ signal });
       signal?.throwIfAborted();
       await this.#hosting.idle();
       const status = await this.status();

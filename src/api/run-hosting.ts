@@ -10,7 +10,6 @@ import type { RunOptions } from '../runs/lifecycle.ts';
 import { executeRun } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
 import { Project } from '../runs/project.ts';
-import { RunService } from '../runs/service.ts';
 import { takeOverProject } from '../swarm/cluster/take-over.ts';
 import { EmbeddedInstances } from './embedded-instances.ts';
 import { resolveExecutor } from './executor.ts';
@@ -47,7 +46,6 @@ export async function openHosting(options: HostingOptions): Promise<Hosting> {
 export class Hosting {
   readonly context: RunContext;
   readonly project: Project;
-  readonly service: RunService;
   readonly #location: 'here' | 'detached';
   /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
   readonly #executions = new Set<Promise<void>>();
@@ -58,7 +56,6 @@ export class Hosting {
     this.#location = location;
     this.context = context;
     this.project = new Project({ ...context, resume: (run, options) => this.start(run, options) });
-    this.service = new RunService(context);
   }
 
   /** Applies to later starts. @throws SwarmError BAD_INPUT if they are detached. */

@@ -12,7 +12,7 @@ import { findRepository } from '../workspace/check.ts';
 import { OneTimeCode } from './guard.ts';
 import { BoardMetrics, type MeteredSwarm } from './metrics.ts';
 import { loadPage } from './page-files.ts';
-import { Project } from './project.ts';
+import { BoardRuns } from './project.ts';
 import { notRunning } from './run-view.ts';
 import { createWebServer } from './server.ts';
 
@@ -52,7 +52,7 @@ export async function serveBoard(options: ServeOptions): Promise<RunningBoard> {
   const folder = orElse(() => findSwarmOrJoined(context.project), ifCode('NOT_RUNNING'));
   const workspace = folder === undefined ? context.cwd : loadRoster(folder).workspace;
   const repository = await findRepository(workspace).catch(ifBadInput);
-  const runs: Project = new Project({
+  const runs: BoardRuns = new BoardRuns({
     context,
     onTrouble,
     repository,
@@ -112,7 +112,7 @@ async function isUnseen(folder: SwarmFolder, { identity }: RunContext): Promise<
   return responds === true && !isUp(folder);
 }
 
-async function meteredSwarm(runs: Project): Promise<MeteredSwarm> {
+async function meteredSwarm(runs: BoardRuns): Promise<MeteredSwarm> {
   await runs.find(undefined);
   const view = runs.metered;
   const { folder, live: swarm = { query: () => Promise.reject(notRunning()) } } = view;

@@ -2,11 +2,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { systemClock } from '../node/clock.ts';
 import { ifSwarmError, messageOf, orElse } from '../protocol/errors.ts';
-import { type LogSource, type RunEntry, withCatalog } from '../runs/catalog.ts';
 import type { RunContext } from '../runs/context.ts';
+import { Project } from '../runs/project.ts';
+import type { NamedRun, Run } from '../runs/run.ts';
 import { runTitleOf } from '../runs/run-title.ts';
 import { settingsOf } from '../runs/settings.ts';
-import { findRun } from '../swarm/client/run-scope.ts';
 import { isUp, loneRunOf, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { hostOf } from '../swarm/data-dir/run-folder.ts';
@@ -41,7 +41,7 @@ interface ProjectOptions {
   readonly repository: string | undefined;
   /** A swarm that responds although none of its processes is visible, as in a container that shares its directory. */
   readonly unseen: SwarmFolder | undefined;
-  /** Receives the notices of `Project.metered`. */
+  /** Receives the notices of `BoardRuns.metered`. */
   onNotice(notice: Notice): void;
   onTrouble(error: unknown): void;
 }
@@ -58,18 +58,19 @@ const LIST_MS = 5_000;
 /** A run that nobody displays is dropped from memory after this time. */
 const KEEP_MS = 60_000;
 
-export class Project implements ShownRuns {
+export class BoardRuns implements ShownRuns {
   readonly #options: ProjectOptions;
   readonly #default: RunView;
   readonly #views = new Map<string, { readonly view: RunView; usedAt: number }>();
   /** The pages that follow the board's default. */
   readonly #followers = new Set<Page>();
-  #entries: readonly RunEntry[] = [];
+  #runs: readonly NamedRun[] = [];
   /** The goal of each run, by key. */
   #goals: ReadonlyMap<string, string | undefined> = new Map();
   /** The result of `runTitleOf` for each run, by key. */
   #titles: ReadonlyMap<string, string | null | undefined> = new Map();
-  #sources: readonly LogSource[] = [];
+  /** One for each swarm. */
+  #defaultRuns: readonly Run[] = [];
   #listing: Listing | undefined;
   #shown: RunView;
   #pinned: string | undefined;
@@ -91,7 +92,7 @@ export class Project implements ShownRuns {
 
   /** Starts following. `run` is always shown by default. @throws SwarmError UNKNOWN_RUN */
   async start(run: string | undefined): Promise<void> {
-    if (run !== undefined) this.#pinned = (await withCatalog(this.#options.context, (all) => all.run(run))).run.id;
+    if (run !== undefined) this.#pinned = await this.#idOf(run);
     this.#tick();
   }
 
@@ -110,11 +111,11 @@ export class Project implements ShownRuns {
     await this.#update();
     if (name === undefined) return this.#shown;
     if (name === DEFAULT_RUN) return this.#default;
-    if (!this.#entries.some(({ run }) => run.id === name)) await this.refresh();
-    const runs = this.#entries.map(({ run }) => run);
+    const isListed = (): boolean => this.#runs.some(({ id }) => id === name);
+    if (!isListed()) await this.refresh();
     // An outdated list cannot tell that a run does not exist.
-    if (this.#failure !== undefined && !runs.some(({ id }) => id === name)) throw this.#failure;
-    const view = this.#viewOf(findRun(runs, name).id);
+    if (this.#failure !== undefined && !isListed()) throw this.#failure;
+    const view = this.#viewOf(isListed() ? name : await this.#idOf(name));
     const isLoaded = view.board.foot.runs.length > 0;
     if (!isLoaded) await this.refresh();
     return view;
@@ -166,7 +167,7 @@ export class Project implements ShownRuns {
       }
     });
     const isWatched = this.#all().some(({ board }) => board.isInUse);
-    const mayChange = this.#failure !== undefined || this.#sources.some(({ folder }) => this.#isUp(folder));
+    const mayChange = this.#failure !== undefined || this.#defaultRuns.some(({ folder }) => this.#isUp(folder));
     for (const view of this.#all()) if (view.folder !== undefined && !this.#isUp(view.folder)) view.disconnect();
     void this.#update();
     if (isWatched && mayChange && now - this.#listedAt >= LIST_MS) void this.refresh();
@@ -176,25 +177,28 @@ export class Project implements ShownRuns {
     }
   }
 
-  #list(): Promise<void> {
-    return withCatalog(this.#options.context, async (catalog) => {
-      this.#sources = catalog.sources;
-      const entries = await catalog.runs();
-      const titles = new Map<string, string | null | undefined>();
-      for (const { log, run } of entries) {
-        const known = this.#titles.get(run.key);
-        titles.set(run.key, known === undefined ? await runTitleOf(log, run.id).catch(ifSwarmError) : known);
-      }
-      this.#entries = entries;
-      this.#titles = titles;
-    });
+  async #idOf(name: string): Promise<string> {
+    return (await new Project(this.#options.context).run(name)).record.id;
+  }
+
+  async #list(): Promise<void> {
+    const project = new Project(this.#options.context);
+    this.#defaultRuns = project.defaultRuns();
+    const runs = await project.runs();
+    const titles = new Map<string, string | null | undefined>();
+    for (const run of runs) {
+      const known = this.#titles.get(run.record.key);
+      titles.set(run.record.key, known === undefined ? await runTitleOf(run).catch(ifSwarmError) : known);
+    }
+    this.#runs = runs;
+    this.#titles = titles;
   }
 
   async #show(): Promise<void> {
     if (this.#isClosed) return;
     const home = this.#defaultPlace();
-    const runs = this.#entries.map(({ run }) => run);
-    const listing = { runs, isServing: home.folder !== undefined && home.isUp && isServing(home.folder) };
+    const runs = this.#runs.map(({ record }) => record);
+    const listing = { runs, isServing: home.run !== undefined && home.isUp && isServing(home.run.folder) };
     const previous = this.#listing && { ...this.#listing, shown: this.#shown.runId };
     const id = runs.find((run) => run.id === this.#pinned)?.id ?? chooseRun(listing, previous);
     const shown = id === null ? this.#default : this.#viewOf(id);
@@ -204,10 +208,10 @@ export class Project implements ShownRuns {
     this.#listing = listing;
     this.#goals = new Map(runs.map((run) => [run.key, this.#goalOf(run)]));
     const entries = runs.map((run) => entryOf(run, this.#goals.get(run.key), this.#titles.get(run.key)));
-    const own = defaultEntryOf(listing, this.#default.board.cards.all());
-    const isUsed = listing.isServing || runs.length === 0 || own.total > 0;
+    const defaultEntry = defaultEntryOf(listing, this.#default.board.cards.all());
+    const isUsed = listing.isServing || runs.length === 0 || defaultEntry.total > 0;
     for (const [view, { run }] of places) {
-      view.board.showRuns(isUsed || view === this.#default ? [own, ...entries] : entries, run);
+      view.board.showRuns(isUsed || view === this.#default ? [defaultEntry, ...entries] : entries, run?.record);
     }
     this.#switchTo(shown);
     for (const runId of this.#views.keys()) if (!runs.some((run) => run.id === runId)) this.#drop(runId);
@@ -215,9 +219,9 @@ export class Project implements ShownRuns {
 
   #placesOfRuns(): Map<RunView, RunPlace> {
     const places = new Map<RunView, RunPlace>();
-    for (const { folder, kind, run } of this.#entries) {
-      const view = this.#views.get(run.id)?.view;
-      if (view !== undefined) places.set(view, { folder, run, isUp: kind !== 'archive' && this.#isUp(folder) });
+    for (const run of this.#runs) {
+      const view = this.#views.get(run.record.id)?.view;
+      if (view !== undefined) places.set(view, { run, isUp: run.kind !== 'archive' && this.#isUp(run.folder) });
     }
     return places;
   }
@@ -239,12 +243,11 @@ export class Project implements ShownRuns {
 
   /** The project's swarm. A run that an earlier release is executing has no record, so it takes that place. */
   #defaultPlace(): RunPlace {
-    const candidates = this.#sources.filter(
-      ({ folder, kind }) => kind === 'project' || !this.#entries.some((entry) => entry.folder.root === folder.root),
+    const candidates = this.#defaultRuns.filter(
+      ({ folder, kind }) => kind === 'project' || !this.#runs.some((run) => run.folder.root === folder.root),
     );
     const up = candidates.find(({ folder }) => this.#isUp(folder));
-    const source = up ?? candidates.find(({ kind }) => kind === 'project');
-    return { folder: source?.folder, isUp: up !== undefined, run: undefined };
+    return { run: up ?? candidates.find(({ kind }) => kind === 'project'), isUp: up !== undefined };
   }
 
   #isUp(folder: SwarmFolder): boolean {
@@ -268,19 +271,16 @@ export class Project implements ShownRuns {
 
   #createView(runId: string | null): RunView {
     const { context, name, onNotice, onTrouble, repository } = this.#options;
-    const outdate = (): void => {
-      this.#stamp = undefined;
-    };
     const view: RunView = new RunView({
       context,
       name,
       repository,
       runId,
       onTrouble,
-      onRelinked: outdate,
-      onNotice: (notice) => {
-        if (view === this.metered) onNotice(notice);
-        if (notice.type === 'applied' && notice.events.some(changesList)) outdate();
+      onChange: (change) => {
+        if (change.type !== 'resync' && view === this.metered) onNotice(change);
+        if (change.type === 'resync' || (change.type === 'applied' && change.events.some(changesList)))
+          this.#stamp = undefined;
       },
     });
     return view;

@@ -1,16 +1,17 @@
 /** One run on the board: read through its swarm while that is up, and from its log otherwise. */
-import { hasCode, SwarmError } from '../protocol/errors.ts';
-import { type RunEntry, withCatalog } from '../runs/catalog.ts';
+import { ifCode, SwarmError } from '../protocol/errors.ts';
 import type { RunContext } from '../runs/context.ts';
-import { RunService } from '../runs/service.ts';
+import { Project } from '../runs/project.ts';
+import { effectiveRevertOf } from '../runs/revert-task.ts';
+import type { Run, Subscription } from '../runs/run.ts';
+import { withoutRuns } from '../runs/submit-target.ts';
 import { titlesOf } from '../runs/task-titles.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
-import { withBareIds } from '../swarm/client/run-view.ts';
+import type { RunChange } from '../runs/watch.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import { outlineOf } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import type { Notice, Query, Swarm } from '../swarm/port.ts';
+import type { Notice, Swarm } from '../swarm/port.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task.ts';
 import { fullIdOf, splitTaskId } from '../tasks/task-id.ts';
 import type { Diffstat } from '../tasks/worktree.ts';
@@ -33,10 +34,8 @@ export interface ShownRun extends Pick<BoardSource, 'live'> {
 /** Where a run is, as of the latest listing. */
 export interface RunPlace {
   /** Undefined for the default run of a project without a swarm. */
-  readonly folder: SwarmFolder | undefined;
+  readonly run: Run | undefined;
   readonly isUp: boolean;
-  /** Undefined for the default run. */
-  readonly run: RunEntry['run'] | undefined;
 }
 
 interface ViewOptions {
@@ -45,13 +44,12 @@ interface ViewOptions {
   readonly repository: string | undefined;
   readonly runId: string | null;
   /** The default run receives the notices of the whole swarm. */
-  onNotice(notice: Notice): void;
-  onRelinked(): void;
+  onChange(change: RunChange): void;
   onTrouble(error: unknown): void;
 }
 
 interface Link {
-  readonly client: ClusterClient;
+  readonly client: Subscription;
   readonly swarm: Pick<Swarm, 'query'>;
   /** Changes when another swarm takes the place of this one. */
   readonly identity: string;
@@ -64,16 +62,14 @@ export class RunView implements ShownRun, BoardSource {
   readonly runId: string | null;
   readonly board: Board;
   readonly #options: ViewOptions;
-  readonly #service: RunService;
   readonly #closing = new AbortController();
   #place: RunPlace | undefined;
   #link: Link | undefined;
 
   constructor(options: ViewOptions) {
-    const { context, name, onTrouble, repository, runId } = options;
+    const { name, onTrouble, repository, runId } = options;
     this.runId = runId;
     this.#options = options;
-    this.#service = new RunService(context);
     this.board = new Board({ name, onTrouble, repository, runId, source: this });
   }
 
@@ -82,21 +78,22 @@ export class RunView implements ShownRun, BoardSource {
   }
 
   get folder(): SwarmFolder | undefined {
-    return this.#place?.folder;
+    return this.#place?.run?.folder;
   }
 
   /** Connects or disconnects, and reloads the cards unless notices have kept them current. */
   async moveTo(place: RunPlace): Promise<void> {
     const [before, link] = [this.#place, this.#link];
     this.#place = place;
-    const folder = place.isUp ? place.folder : undefined;
-    const identity = folder && `${folder.root} ${outlineOf(folder)?.clusterId}`;
+    const run = place.isUp ? place.run : undefined;
+    const identity = run && `${run.folder.root} ${outlineOf(run.folder)?.clusterId}`;
     if (identity !== link?.identity) {
-      this.#link = folder && identity !== undefined ? this.#connect(folder, identity) : undefined;
+      this.#link = run && identity !== undefined ? this.#connect(run, identity) : undefined;
       await link?.client.close();
     }
     // The last notices of a run may be lost when its swarm stops.
-    const isCurrent = link !== undefined && link === this.#link && before?.run?.state === place.run?.state;
+    const isCurrent =
+      link !== undefined && link === this.#link && before?.run?.record?.state === place.run?.record?.state;
     if (!isCurrent) await this.board.reload();
   }
 
@@ -119,17 +116,13 @@ export class RunView implements ShownRun, BoardSource {
   }
 
   async storedTasks(): Promise<readonly TaskJson[]> {
-    if (this.runId !== null) return (await this.#service.get(this.runId)).tasks;
-    return this.folder === undefined ? [] : (await this.#service.tasks()).filter(hasNoRun);
+    const project = new Project(this.#options.context);
+    if (this.runId !== null) return project.tasks({ run: this.runId });
+    return this.folder === undefined ? [] : (await project.tasks()).filter(hasNoRun);
   }
 
   titles(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
-    const { folder, live } = this;
-    if (live !== undefined) return titlesOf(ids, (id) => live.query({ kind: 'task', id }));
-    return withCatalog(this.#options.context, ({ sources }) => {
-      const log = sources.find((source) => source.folder.root === folder?.root)?.log;
-      return titlesOf(ids, async (id) => log?.task(fullIdOf(this, id)));
-    });
+    return titlesOf(ids, async (id) => this.live?.query({ kind: 'task', id }) ?? this.#place?.run?.task(id));
   }
 
   async diffstat(id: string): Promise<Diffstat | undefined> {
@@ -143,19 +136,17 @@ export class RunView implements ShownRun, BoardSource {
 
   async detail(id: string): Promise<TaskDetail> {
     const { runId } = this;
-    const task = await this.#service.task(fullIdOf(this, id)).catch((error: unknown) => {
-      if (!hasCode(error, 'UNKNOWN_TASK')) throw error;
-      return undefined;
-    });
-    // The log resolves a bare id to the task of a run if the default run has none.
-    if (task === undefined || (task.runId ?? null) !== runId) {
-      throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist${runId === null ? '' : ` in run ${runId}`}`);
-    }
-    return runId === null ? task : withBareIds(runId, task);
+    const project = new Project(this.#options.context);
+    const found = await project.task(id, { run: runId ?? undefined }).catch(ifCode('UNKNOWN_TASK', 'UNKNOWN_RUN'));
+    // A bare id resolves to the task of a run if the default run has none.
+    if (found !== undefined && (found.task.runId ?? null) === runId) return found.shown;
+    throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist${runId === null ? '' : ` in run ${runId}`}`);
   }
 
-  revertedBy(id: string): Promise<string | null> {
-    return this.#service.revertedBy(fullIdOf(this, id));
+  async revertedBy(id: string): Promise<string | null> {
+    const tasks = await new Project(this.#options.context).tasks();
+    const task = tasks.find((other) => other.id === fullIdOf(this, id));
+    return (task && effectiveRevertOf(tasks)(task)?.id) ?? null;
   }
 
   readonly execute: Swarm['execute'] = async (command) => {
@@ -165,26 +156,18 @@ export class RunView implements ShownRun, BoardSource {
   };
 
   /** The first query of the reload connects. */
-  #connect(folder: SwarmFolder, identity: string): Link {
-    const { context, onNotice, onRelinked, runId } = this.#options;
-    const client = new ClusterClient({
-      ...context.identity,
-      folder,
-      onNotice: (notice) => {
-        if (this.#link !== link) return;
-        this.board.onNotice(runId === null ? noticeWithoutRuns(notice) : notice);
-        onNotice(notice);
-      },
-      onRelinked: () => {
-        if (this.#link !== link) return;
-        if (link.hasConnected) {
-          void this.board.reload();
-          onRelinked();
-        }
+  #connect(run: Run, identity: string): Link {
+    const { onChange, runId } = this.#options;
+    const client = run.subscribe((change) => {
+      if (this.#link !== link) return;
+      if (change.type === 'resync' && !link.hasConnected) {
         link.hasConnected = true;
-      },
+        return;
+      }
+      if (change.type === 'resync') void this.board.reload();
+      else this.board.onNotice(runId === null ? noticeWithoutRuns(change) : change);
+      onChange(change);
     });
-    if (runId !== null) client.scopeTo(runId);
     const link: Link = { client, identity, swarm: runId === null ? withoutRuns(client) : client, hasConnected: false };
     return link;
   }
@@ -196,12 +179,6 @@ export function notRunning(): SwarmError {
 
 function hasNoRun({ id }: Pick<TaskJson, 'id'>): boolean {
   return splitTaskId(id).run === undefined;
-}
-
-function withoutRuns(client: Pick<Swarm, 'query'>): Pick<Swarm, 'query'> {
-  const query = async (asked: Query): Promise<unknown> =>
-    asked.kind === 'tasks' ? (await client.query(asked)).filter(hasNoRun) : client.query(asked);
-  return { query: query as Swarm['query'] };
 }
 
 function noticeWithoutRuns(notice: Notice): Notice {

@@ -1,24 +1,27 @@
 /** Decides when the items of completed tasks are marked as done at their source. */
-import { type FollowOptions, type FollowResult, followAndWrite, ItemMarking } from '../integrations/import/follow.ts';
+import { type FollowResult, ItemMarking } from '../integrations/import/follow.ts';
 import type { ParsedSource } from '../integrations/import/source.ts';
 import type { Source } from '../integrations/import/sources.ts';
-import { withBareIds } from '../swarm/client/run-view.ts';
+import { canProgress } from '../tasks/completion.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
+import type { TaskJson } from '../tasks/task.ts';
 import { bareId } from '../tasks/task-id.ts';
-import { withCatalog } from './catalog.ts';
-import type { ReadContext } from './context.ts';
+import type { RunContext } from './context.ts';
+import { Project } from './project.ts';
 import { effectiveRevertOf } from './revert-task.ts';
+import type { Run } from './run.ts';
 import { worktreesOf } from './settings.ts';
-import type { SubmitContext, Target } from './submit-target.ts';
-import { untilStopped } from './watch.ts';
+import type { SubmitContext } from './submit-target.ts';
+import type { RunChange } from './watch.ts';
 
 export interface WriteBackJob {
-  readonly context: SubmitContext & { readonly identity: { readonly timeoutMs: number } };
+  readonly context: RunContext;
   readonly source: Source;
   readonly parsed: ParsedSource;
   /** See `ImportPlan.outdated`. */
   readonly outdated: readonly string[];
-  readonly signal: FollowOptions['signal'];
+  /** Stops waiting. The result then has `isInterrupted`. */
+  readonly signal: AbortSignal;
   /** Called with a message for each item that was marked, and before waiting for a run to land. */
   onProgress(message: string): void;
 }
@@ -29,14 +32,55 @@ export function landsLocally({ project }: SubmitContext, run: RunJson): boolean 
 }
 
 /**
- * Marks each item when its task completes.
+ * Marks each item when its task completes, until no task can continue without a decision, or the run stops.
  *
- * @throws SwarmError as `followAndWrite` does.
+ * @throws SwarmError NOT_RUNNING when the swarm stops before that.
  */
-export async function markWhenCompleted({ folder, run }: Target, job: WriteBackJob): Promise<FollowResult> {
+export async function markWhenCompleted(run: Run, job: WriteBackJob): Promise<FollowResult> {
   const { context, signal } = job;
-  const marking = new ItemMarking(job, await revertedTasks(context, run));
-  return followAndWrite({ client: { ...context.identity, folder }, runId: run?.id, marking, signal });
+  const marking = new ItemMarking(job, await revertedTasks(context, run.record));
+  const followed = new Map<string, TaskJson>();
+  const isCurrent = ({ changedIndex = 0, id }: TaskJson): boolean => {
+    const known = followed.get(id);
+    return known?.state !== 'completed' && changedIndex >= (known?.changedIndex ?? 0);
+  };
+  const markCompleted = async (change: RunChange): Promise<{ readonly isOver: boolean }> => {
+    const { hasStopped, tasks } = await stateAfter(run, change);
+    const changed = tasks.filter((task) => marking.isFollowed(task) && isCurrent(task));
+    for (const task of changed) followed.set(task.id, task);
+    await marking.mark(
+      [...new Map(changed.map((task) => [task.id, task])).values()].filter(({ state }) => state === 'completed'),
+    );
+    const mayBeOver = changed.length > 0 || change.type === 'resync';
+    return { isOver: hasStopped || (mayBeOver && !canProgress([...followed.values()])) };
+  };
+  let hasRead = false;
+  try {
+    for await (const change of run.watch(signal, 'swarm-stops')) {
+      hasRead ||= change.type === 'resync';
+      if (hasRead && (await markCompleted(change)).isOver) break;
+    }
+    // An early interrupt still reports the tasks.
+    if (!hasRead) await markCompleted({ type: 'resync' });
+  } finally {
+    await marking.mark([...followed.values()].filter((task) => marking.hasFailed(task)));
+  }
+  return marking.result([...followed.values()], signal.aborted);
+}
+
+/** `tasks`: those of the run that may have changed. */
+async function stateAfter(run: Run, change: RunChange): Promise<{ hasStopped: boolean; tasks: readonly TaskJson[] }> {
+  if (change.type === 'resync') {
+    const { run: record, tasks } = await run.read();
+    return { hasStopped: record !== undefined && record.state !== 'running', tasks };
+  }
+  if (change.type !== 'applied') return { hasStopped: false, tasks: [] };
+  return {
+    hasStopped: change.events.some(
+      (event) => event.type === 'run' && event.runId === run.id && event.change !== 'running',
+    ),
+    tasks: change.tasks.filter(({ runId = null }) => runId === run.id),
+  };
 }
 
 /**
@@ -47,11 +91,9 @@ export async function markWhenCompleted({ folder, run }: Target, job: WriteBackJ
 export async function markAfterLanding({ id, into, key, state }: RunJson, job: WriteBackJob): Promise<FollowResult> {
   const { context, signal } = job;
   if (state === 'running') job.onProgress(`items are marked when run ${id} has landed on ${into}`);
-  await untilStopped(reading(context), key, signal);
-  const { run, tasks } = await withCatalog(reading(context), async (catalog) => {
-    const entry = await catalog.run(key);
-    return { run: entry.run, tasks: withBareIds(id, await entry.log.tasks(id)) };
-  });
+  const project = quietProject(context);
+  await (await project.run(key)).wait({ signal });
+  const { run, tasks } = await (await project.run(key)).read();
   const isPending = run.state === 'running' || (run.result?.into == null && tasks.some(({ merged }) => merged));
   const reasons = isPending
     ? new Map(tasks.map((task) => [task.id, notLanded(run)]))
@@ -69,8 +111,8 @@ function notLanded({ id, into, state }: RunJson): string {
 }
 
 /** The reverted tasks of a run, or those without a run, as a map from the bare id to a message. */
-async function revertedTasks(context: SubmitContext, run: RunJson | undefined): Promise<ReadonlyMap<string, string>> {
-  const tasks = await withCatalog(reading(context), (catalog) => catalog.tasks());
+async function revertedTasks(context: RunContext, run: RunJson | undefined): Promise<ReadonlyMap<string, string>> {
+  const tasks = await quietProject(context).tasks();
   const revertOf = effectiveRevertOf(tasks);
   return new Map(
     tasks.flatMap((task) => {
@@ -80,6 +122,6 @@ async function revertedTasks(context: SubmitContext, run: RunJson | undefined): 
   );
 }
 
-function reading(context: SubmitContext): ReadContext {
-  return { ...context, warn: () => undefined };
+function quietProject(context: RunContext): Project {
+  return new Project({ ...context, warn: () => undefined });
 }

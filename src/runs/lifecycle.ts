@@ -6,7 +6,7 @@ import { type Notifier, openNotifier } from '../integrations/notifications/notif
 import { hasCode, hasUsageCode, ifCode, ifSwarmError, messageOf, reworded } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { rmSync } from '../shell/files.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
+import type { ClusterClient } from '../swarm/client/client.ts';
 import { type Host, openHost } from '../swarm/cluster/host.ts';
 import { withStartLock } from '../swarm/cluster/start-lock.ts';
 import { withoutRepeatedWarnings } from '../swarm/cluster/supervisor.ts';
@@ -35,6 +35,7 @@ import { type RunReport, readPatches, saveFailureOutput, summaryOf } from './rep
 import { logStore } from './run-store.ts';
 import { worktreesOf } from './settings.ts';
 import { PATIENT, queueTasks, type Review, recordStart, takenNames, tasksInRun } from './start.ts';
+import { subscribe } from './watch.ts';
 
 export interface RunOptions {
   /** Limits for all tasks together; an absent limit keeps its stored value. */
@@ -177,12 +178,9 @@ class HostedRun {
     const run = this.#run;
     const { folder: swarm, isCreated } = await placeRun(run, context);
     const taken = await takenNames(run, swarm.root, context);
-    const client: ClusterClient = new ClusterClient({
-      ...context.identity,
-      folder: swarm,
-      onNotice: (notice) => follower.onNotice(notice),
-      onRelinked: () => follower.onReconnected(),
-    });
+    const client: ClusterClient = subscribe({ ...context.identity, folder: swarm }, (change) =>
+      change.type === 'resync' ? follower.onReconnected() : follower.onNotice(change),
+    );
     const beforeClose = (settled: AbortSignal): Promise<void> => {
       this.#preparing = this.#prepareLanding(client, settled);
       return this.#preparing;

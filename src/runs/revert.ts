@@ -1,7 +1,4 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
-import { setTimeout as delay } from 'node:timers/promises';
-import type { Millis } from '../protocol/ids.ts';
-import { recordOf } from '../swarm/client/task-requests.ts';
 import { hasEnded, type RunJson } from '../tasks/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
 import type { WorktreeSpec } from '../tasks/worktree.ts';
@@ -13,8 +10,6 @@ import type { PlannedRevert } from './revert-plan.ts';
 import type { Applied } from './run.ts';
 import { receivingRun } from './submit.ts';
 import { warningsAfterResume } from './submit-warnings.ts';
-import { waitForRun } from './wait.ts';
-import { untilStopped } from './watch.ts';
 
 /** A revert as `--json` prints it. Task ids are full ids. */
 export interface Revert extends Pick<PlannedRevert, 'dependents' | 'reverts'> {
@@ -38,10 +33,6 @@ export interface Revert extends Pick<PlannedRevert, 'dependents' | 'reverts'> {
 }
 
 type Started = Pick<Revert, 'dependents' | 'isNewRun' | 'reverts' | 'warnings'>;
-
-const POLL_MS: Millis = 200;
-/** The task may have settled between the reads of its record and of its run. */
-const RECHECK_MS: Millis = 2_000;
 
 /**
  * Resolves once the task is in the log. A stopped run is resumed, without retrying its failed and parked tasks.
@@ -78,22 +69,15 @@ function warningsAfter(
  */
 export async function awaitRevert(project: Project, revert: Revert, signal?: AbortSignal): Promise<Revert> {
   const { isNewRun, runId, taskId } = revert;
-  let { run, task } = await project.task(taskId);
-  const mayWait = ({ state }: TaskJson): boolean => !isSettled(state) && signal?.aborted !== true;
-  if (runId === null) {
-    await run.connect(async (client) => {
-      while (mayWait(await recordOf(client, taskId))) await delay(POLL_MS);
-    });
+  const { id, run, task } = await project.task(taskId);
+  if (runId !== null && isNewRun) await (await project.run(runId)).wait({ signal });
+  else if (!isSettled(task.state)) {
+    for await (const change of run.watch(signal)) {
+      const changed = change.type === 'applied' ? change.tasks.findLast((other) => other.id === id) : undefined;
+      const latest = change.type === 'resync' ? await run.task(id) : changed;
+      if (latest != null && isSettled(latest.state)) break;
+    }
   }
-  while (run.record?.state === 'running' && mayWait(task)) {
-    await waitForRun(project.context, run.record.key, {
-      after: run.record.settledIndex,
-      timeoutMs: RECHECK_MS,
-      signal,
-    });
-    ({ run, task } = await project.task(taskId));
-  }
-  if (run.record !== undefined && isNewRun) await untilStopped(project.context, run.record.key, signal);
   return describe(revert, await project.task(taskId));
 }
 

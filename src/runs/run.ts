@@ -3,7 +3,7 @@ import { hasCode } from '../protocol/errors.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { clientOfRun, type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import type { Answers, ExecuteOptions, Query } from '../swarm/port.ts';
+import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import type { ResultValues, TaskCommand, TaskSpec } from '../tasks/command.ts';
 import { hasEnded, type RunJson, type RunState } from '../tasks/run.ts';
 import { parseCommand } from '../tasks/schema.ts';
@@ -15,6 +15,7 @@ import type { SwarmLog } from './log-reader.ts';
 import type { PlannedRun } from './plan.ts';
 import type { Review } from './start.ts';
 import { targetOf } from './submit-target.ts';
+import { pollRun, type RunChange, subscribe, type WaitOptions, type WatchEnd, watchRun } from './watch.ts';
 
 /**
  * Whether a run that is stopped after a change is resumed. `if-needed-review`: not one that the user has interrupted.
@@ -27,6 +28,9 @@ export interface Applied<T> {
   /** Present if the run had no workers, and is still unfinished. Absent with the policy `never`. */
   readonly stopped?: { readonly runId: string; readonly resumed: boolean; readonly needsReview: boolean };
 }
+
+/** Commands and queries on the connection that delivers the changes of a run. */
+export type Subscription = Pick<Swarm, 'close' | 'execute' | 'query'>;
 
 /** Any run but the default run. */
 export type NamedRun = Run<RunJson>;
@@ -102,6 +106,29 @@ export class Run<Record extends RunJson | undefined = RunJson | undefined> imple
   /** Lets all reads during `work` share one connection, however long it pauses between them. */
   keepOpen<T>(work: () => Promise<T>): Promise<T> {
     return this.log.keepOpen(work);
+  }
+
+  /**
+   * Yields the changes of this run until `end` or an abort; those of the default run cover the whole swarm. Changes wait
+   * while the caller is busy, so one may be older than what the caller has read after a `resync`.
+   *
+   * @throws SwarmError UNKNOWN_RUN if the run is deleted; NOT_RUNNING or NO_QUORUM if the swarm is lost.
+   */
+  watch(
+    signal?: AbortSignal,
+    end: WatchEnd = this.id === null ? 'swarm-silent' : 'run-stops',
+  ): AsyncIterable<RunChange> {
+    return watchRun(this, end, signal);
+  }
+
+  /** The changes of `watch` without a queue or an end, for a caller that needs them in order with its responses. */
+  subscribe(listener: (change: RunChange) => void): Subscription {
+    return subscribe({ ...this.context.identity, folder: this.folder, runId: this.record?.id }, listener);
+  }
+
+  /** The end of `watch` without its changes: resolves when the run is not running, or on abort. @throws as `watch` */
+  wait(this: NamedRun, options: WaitOptions): Promise<void> {
+    return pollRun(this, options);
   }
 
   /** Validates a command, and executes it as in `connect`. */

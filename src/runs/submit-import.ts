@@ -80,7 +80,7 @@ export async function importTasks(
       // Waiting for a landing needs no connection, and the swarm may stop with the run.
       if (chosen && landsLocally(context, chosen))
         return { imported: result, outcome: () => markAfterLanding(chosen, job) };
-      const followed = await markWhenCompleted(target, job);
+      const followed = await markWhenCompleted(receiver, job);
       return { imported: result, outcome: async () => followed };
     });
     return { ...imported, ...present({ followed: await outcome?.() }) };

@@ -22,7 +22,8 @@ export function targetOf(
   return { client: record === undefined ? withoutRuns(client) : client, folder, run: record };
 }
 
-function withoutRuns(client: TaskClient): TaskClient {
+/** A client whose task list has only the default run. */
+export function withoutRuns(client: TaskClient): TaskClient {
   return {
     execute: (command, options) => client.execute(command, options),
     async query(query, options) {

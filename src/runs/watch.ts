@@ -1,125 +1,134 @@
-/** Follows one run from any process. */
+/** Follows the log. Notices carry the changes; a host that dies and a swarm that stops send none, so those are polled. */
 import { EventEmitter, on } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
 import { ifSwarmError } from '../protocol/errors.ts';
-import { ClusterClient } from '../swarm/client/client.ts';
-import { withBareIds } from '../swarm/client/run-view.ts';
+import type { Millis } from '../protocol/ids.ts';
+import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning } from '../swarm/client/client.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import { hostOf, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
 import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { withCatalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
-import { PATIENT } from './start.ts';
-import { waitForRun } from './wait.ts';
+import type { SwarmLog } from './log-reader.ts';
 
-/** Task ids are bare. */
-export type RunChange =
-  | { readonly type: 'run'; readonly run: RunJson }
-  | { readonly type: 'task'; readonly task: TaskJson }
-  | { readonly type: 'phase'; readonly task: TaskJson }
-  | { readonly type: 'notice'; readonly text: string }
-  | { readonly type: 'output'; readonly taskId: string; readonly text: string };
-
-/** Resolves when the run is not running, or `signal` is aborted. @throws SwarmError UNKNOWN_RUN */
-export async function untilStopped(context: ReadContext, name: string, signal?: AbortSignal): Promise<void> {
-  await waitForRun(context, name, { after: Number.MAX_SAFE_INTEGER, timeoutMs: Number.POSITIVE_INFINITY, signal });
-}
+/** `resync` follows every connection and snapshot: earlier notices may be missing, so read the state. No later one is. */
+export type RunChange = Notice | { readonly type: 'resync' };
 
 /**
- * Yields the state of the tasks and of the run, and then their changes. Ends when `signal` is aborted, or when the run is not
- * running and the caller has consumed everything; a caller that resumes the run before that keeps following it.
- *
- * @throws SwarmError UNKNOWN_RUN
+ * What ends a watch. `run-stops`: the run is not running. `swarm-silent`: no node responds within the caller's timeout.
+ * `swarm-stops`: no process of the swarm is left. The last two are errors.
  */
-export async function* watchRun(context: ReadContext, name: string, signal?: AbortSignal): AsyncGenerator<RunChange> {
-  const seen = new Seen();
-  const read = () =>
-    withCatalog(context, async (catalog) => {
-      const { folder, log, run } = await catalog.run(name);
-      return { folder, run, tasks: withBareIds(run.id, await log.tasks(run.id)) };
-    });
-  while (signal?.aborted !== true) {
-    const { folder, run, tasks } = await read();
-    const changes = seen.inState(run, tasks);
-    yield* changes;
-    if (run.state !== 'running' && changes.length === 0) return;
-    if (run.state !== 'running') continue;
-    for await (const notice of noticesOf(context, { folder, run, signal })) {
-      yield* notice === 'resync' ? seen.inTasks((await read()).tasks) : seen.inNotice(notice);
-    }
-  }
+export type WatchEnd = 'run-stops' | 'swarm-silent' | 'swarm-stops';
+
+interface WatchedRun {
+  readonly context: ReadContext;
+  readonly log: SwarmLog;
+  readonly record: RunJson | undefined;
+  refresh(): Promise<RunJson | undefined>;
 }
 
-interface Watched {
-  readonly folder: SwarmFolder;
-  readonly run: RunJson;
-  readonly signal: AbortSignal | undefined;
+export interface WaitOptions {
+  /** A `settledIndex` of the run. The wait also ends when a task has settled since then. */
+  readonly after?: number;
+  readonly signal?: AbortSignal | undefined;
 }
 
-/** Until the run stops. `resync`: earlier notices may be missing. */
-async function* noticesOf(context: ReadContext, { folder, run, signal }: Watched): AsyncGenerator<Notice | 'resync'> {
+const RUN_POLL_MS: Millis = 200;
+const SWARM_POLL_MS: Millis = 3_000;
+/** The swarm of a running run may be down while another host takes it over. */
+const CONNECT_TIMEOUT_MS: Millis = 60_000;
+
+/**
+ * Returns a client that passes the changes of the run `runId`, or of the whole swarm, to `listener`. Its first request
+ * connects it, and each response follows the notices of all earlier changes. The caller closes it.
+ */
+export function subscribe(
+  { runId, ...options }: ClientIdentity & { readonly folder: SwarmFolder; readonly runId?: string | undefined },
+  listener: (change: RunChange) => void,
+): ClusterClient {
+  const client = new ClusterClient({ ...options, onNotice: listener, onRelinked: () => listener({ type: 'resync' }) });
+  if (runId !== undefined) client.scopeTo(runId);
+  return client;
+}
+
+/** See `Run.watch`. */
+export async function* watchRun(run: WatchedRun, end: WatchEnd, signal?: AbortSignal): AsyncGenerator<RunChange> {
+  if (signal?.aborted) return;
+  const { context, log, record } = run;
   const emitter = new EventEmitter();
-  const queue = on(emitter, 'notice', { close: ['close'] });
-  const client = new ClusterClient({
-    ...context.identity,
-    folder,
-    onNotice: (notice) => emitter.emit('notice', notice),
-    onRelinked: () => emitter.emit('notice', 'resync'),
+  const changes = on(emitter, 'change', { close: ['close'] });
+  let isRecordStale = true;
+  const client = subscribe({ ...context.identity, folder: log.folder, runId: record?.id }, (change) => {
+    isRecordStale ||= change.type !== 'applied' || change.events.some(({ type }) => type === 'run');
+    emitter.emit('change', change);
   });
-  client.scopeTo(run.id);
-  // The swarm may be stopping. A host that dies sends no notice either, so the end of the run is polled.
-  const connecting = client.watch(PATIENT.timeoutMs).catch(ifSwarmError);
-  const left = new AbortController();
-  const stopped = untilStopped(context, run.key, signal ? AbortSignal.any([signal, left.signal]) : left.signal);
-  // Not only below: a caller that stops iterating without a `break` must not keep its process alive.
-  const closed = stopped.finally(() => {
+  const mayHaveStopped = ({ key }: RunJson): boolean => {
+    const wasStale = isRecordStale;
+    isRecordStale = false;
+    return wasStale || hostOf(runFolderOf(context.project, key)) === undefined;
+  };
+  const closing = new AbortController();
+  let failure: unknown;
+  // Not only in `finally`: a caller that stops iterating without a `break` must not keep its process alive.
+  const close = (): Promise<void> => {
+    closing.abort();
+    signal?.removeEventListener('abort', close);
     emitter.emit('close');
     return client.close();
-  });
-  closed.catch(() => undefined);
+  };
+  const fail = (error: unknown): Promise<void> => {
+    if (!closing.signal.aborted) failure = error;
+    return close();
+  };
+  signal?.addEventListener('abort', close);
+  if (end === 'run-stops') {
+    client.watch(CONNECT_TIMEOUT_MS).catch(ifSwarmError).catch(fail);
+    pollRun(run, { signal: closing.signal }, mayHaveStopped).then(close, fail);
+  } else {
+    client.watch(context.identity.timeoutMs).catch(fail);
+    (end === 'swarm-silent' ? pollNodes(run, client, closing.signal) : pollProcesses(run, closing.signal)).catch(fail);
+  }
   try {
-    for await (const [notice] of queue) yield notice;
+    for await (const [change] of changes) yield change;
   } finally {
-    left.abort();
-    await Promise.all([connecting, closed]);
+    await close();
+  }
+  if (failure !== undefined) throw failure;
+}
+
+/** See `Run.wait`. The record is read only when `mayHaveChanged`. */
+export function pollRun(
+  run: WatchedRun,
+  { after = Number.POSITIVE_INFINITY, signal }: WaitOptions,
+  mayHaveChanged: (record: RunJson) => boolean = () => true,
+): Promise<void> {
+  const isPrivate = run.log.kind === 'private';
+  return run.log.keepOpen(async () => {
+    try {
+      for (let { record } = run; record?.state === 'running' && record.settledIndex <= after; ) {
+        await delay(RUN_POLL_MS, undefined, { signal });
+        if (mayHaveChanged(record)) record = await run.refresh();
+      }
+    } catch (error) {
+      // A private log is replaced by its archive when the run ends.
+      if (!isPrivate && signal?.aborted !== true) throw error;
+    }
+  });
+}
+
+/** A response from any node is enough, even without a quorum. */
+async function pollNodes({ context }: WatchedRun, client: ClusterClient, signal: AbortSignal): Promise<never> {
+  for (;;) {
+    await delay(context.identity.timeoutMs ?? DEFAULT_TIMEOUT_MS, undefined, { signal });
+    await client.query({ kind: 'status' });
   }
 }
 
-/** Filters out what was already reported. A swarm that restarts sends its entries again. */
-class Seen {
-  /** The log index at which each task entered its last reported state. */
-  readonly #tasks = new Map<string, number>();
-  #run: string | undefined;
-  #index = 0;
-
-  inState(run: RunJson, tasks: readonly TaskJson[]): readonly RunChange[] {
-    const state = `${run.fence} ${run.state}`;
-    const own: readonly RunChange[] = state === this.#run ? [] : [{ type: 'run', run }];
-    this.#run = state;
-    return run.state === 'running' ? [...own, ...this.inTasks(tasks)] : [...this.inTasks(tasks), ...own];
-  }
-
-  inTasks(tasks: readonly TaskJson[]): readonly RunChange[] {
-    const changed = tasks.filter(({ changedIndex = 0, id }) => changedIndex > (this.#tasks.get(id) ?? -1));
-    for (const { changedIndex = 0, id } of changed) this.#tasks.set(id, changedIndex);
-    return changed
-      .toSorted((a, b) => (a.changedIndex ?? 0) - (b.changedIndex ?? 0))
-      .map((task) => ({ type: 'task', task }));
-  }
-
-  inNotice(notice: Notice): readonly RunChange[] {
-    if (notice.type !== 'applied' || notice.index <= this.#index) return [];
-    this.#index = notice.index;
-    const isNew = (taskId: string): boolean => notice.index > (this.#tasks.get(taskId) ?? 0);
-    const texts = notice.events.flatMap((event): RunChange[] => {
-      if (event.type === 'queue' && event.notice !== undefined) return [{ type: 'notice', text: event.notice }];
-      return event.type === 'output' && isNew(event.taskId)
-        ? [{ type: 'output', taskId: event.taskId, text: event.text }]
-        : [];
-    });
-    const changed = this.inTasks(notice.tasks);
-    const moved = new Set(notice.events.flatMap((event) => (event.type === 'phase' ? event.taskId : [])));
-    const phases = notice.tasks.filter(({ id }) => isNew(id) && moved.delete(id));
-    return [...texts, ...changed, ...phases.map((task): RunChange => ({ type: 'phase', task }))];
-  }
+/** A swarm is down for a moment when the host of another run takes it over, so two checks in a row must fail. */
+async function pollProcesses({ context, log }: WatchedRun, signal: AbortSignal): Promise<never> {
+  const check = async (): Promise<void> => {
+    await delay(SWARM_POLL_MS, undefined, { signal });
+    await expectRunning({ ...context.identity, folder: log.folder });
+  };
+  for (;;) await check().catch(check);
 }

@@ -32,7 +32,7 @@ import {
   type WireQuery,
 } from './wire.ts';
 
-const DEFAULT_TIMEOUT_MS = 10_000;
+export const DEFAULT_TIMEOUT_MS = 10_000;
 const REDIAL_PAUSE_MS = 50;
 /** The least time for an attempt, even when the deadline is nearer. */
 const MIN_ATTEMPT_MS = 200;

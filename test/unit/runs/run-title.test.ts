@@ -10,5 +10,5 @@ test.each<{ titles: string[]; spec: object; expected: string | null | undefined 
   { titles: [], spec: {}, expected: undefined },
 ])('a run with the tasks $titles has the title $expected', async ({ expected, spec, titles }) => {
   const tasks = titles.map((title) => ({ id: 'run/a', title }) as TaskJson);
-  expect(await runTitleOf({ tasks: async () => tasks, spec: async () => spec as TaskSpec }, 'run')).toBe(expected);
+  expect(await runTitleOf({ tasks: async () => tasks, spec: async () => spec as TaskSpec })).toBe(expected);
 });
