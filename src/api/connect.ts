@@ -1,8 +1,8 @@
 import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { present } from '../protocol/present.ts';
 import { Project } from '../runs/project.ts';
 import type { NamedRun, Run } from '../runs/run.ts';
+import { type RunChange, subscribe } from '../runs/watch.ts';
 import { ClusterClient } from '../swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
@@ -40,8 +40,6 @@ export async function connectSwarm(options: ConnectOptions = {}): Promise<Swarm>
   return (await openConnection(openProject({ dir }), { ...rest, name })).swarm;
 }
 
-type Handlers = Pick<ConnectOptions, 'onNotice' | 'onRelinked'>;
-
 export interface Connection {
   /** Sends commands and queries to `run`. */
   readonly swarm: Swarm;
@@ -51,7 +49,7 @@ export interface Connection {
   /** The project as the swarm sees it: in the swarm's repository, and with `run` as its current run. */
   projectOfSwarm(): Project;
   /** Opens another connection with the same view, even if other runs have started since. */
-  reopen(handlers: Handlers): Promise<Pick<Swarm, 'close'>>;
+  reopen(listener: (change: RunChange) => void): Promise<Pick<Swarm, 'close'>>;
 }
 
 export async function openConnection(
@@ -64,12 +62,13 @@ export async function openConnection(
   const named = runName === undefined ? undefined : await new Project(context).run(runName);
   const folder = named === undefined ? findSwarmOrJoined(project) : runningSwarmOf(named);
   let isScoped = false;
-  const client = new ClusterClient({
-    ...identity,
-    folder,
+  const forward = (change: RunChange): void => {
+    if (change.type === 'resync') onRelinked?.();
     // Until the run is chosen, notices have other runs and full ids.
-    ...present({ onNotice: onNotice && ((notice: Notice) => isScoped && onNotice(notice)), onRelinked }),
-  });
+    else if (isScoped) onNotice?.(change);
+  };
+  const target = { ...identity, folder };
+  const client = onNotice === undefined ? new ClusterClient(target) : subscribe(target, forward);
   const link = { folder, client: client.unscoped, ...(named && { scope: { runId: named.record.id, candidates: [] } }) };
   try {
     await client.watch();
@@ -84,9 +83,8 @@ export async function openConnection(
         const location = { cwd: loadRoster(folder).workspace, project: openProject({ dir: folder.root }) };
         return new Project({ ...context, ...location }, { ...link, scope: { runId: run.record?.id, candidates } });
       },
-      async reopen(handlers) {
-        const other = new ClusterClient({ ...identity, folder, ...present(handlers) });
-        if (run.id !== null) other.scopeTo(run.id);
+      async reopen(listener) {
+        const other = subscribe({ ...target, runId: run.record?.id }, listener);
         await other.watch();
         return other;
       },

@@ -1,6 +1,6 @@
 import type { Millis } from '../protocol/ids.ts';
+import type { RunChange } from '../runs/watch.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
-import type { ConnectOptions } from './connect.ts';
 
 /**
  * An event that a watcher receives: an applied entry, in log order, or a change of leader.
@@ -13,7 +13,7 @@ export type SwarmEvent = Exclude<Notice, { readonly type: 'restored' }> | { read
 type Listener = (event: SwarmEvent) => void;
 
 /** Opens a connection that receives all notices. */
-type OpenWatch = (handlers: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>) => Promise<Pick<Swarm, 'close'>>;
+type OpenWatch = (listener: (change: RunChange) => void) => Promise<Pick<Swarm, 'close'>>;
 
 /** Shares one watch connection among all listeners of a client. The first listener opens it. */
 export class Notices {
@@ -48,15 +48,10 @@ export class Notices {
     const isWatched = new Promise<void>((resolve) => {
       watched = resolve;
     });
-    const connection = await this.#open({
-      onNotice: (notice) => {
-        // A `restored` notice is followed by `onRelinked`, which emits the `resync`.
-        if (notice.type !== 'restored') this.#emit(notice);
-      },
-      onRelinked: () => {
-        watched();
-        this.#emit({ type: 'resync' });
-      },
+    const connection = await this.#open((change) => {
+      if (change.type === 'resync') watched();
+      // A `resync` follows it.
+      if (change.type !== 'restored') this.#emit(change);
     });
     await isWatched;
     return connection;

@@ -3,13 +3,13 @@ import { ifCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis, type NodeId } from '../protocol/ids.ts';
 import type { Submission } from '../runs/add.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
+import type { RunContext } from '../runs/context.ts';
 import type { WorkerChoice } from '../runs/delegated-plan.ts';
 import type { DelegatedRuns } from '../runs/delegation.ts';
 import { releaseLeases } from '../runs/leases.ts';
 import { isInsideTask } from '../runs/own-work.ts';
 import { Project } from '../runs/project.ts';
 import type { Run } from '../runs/run.ts';
-import type { RunContext, RunService } from '../runs/service.ts';
 import type { SubmitRequest } from '../runs/submit.ts';
 import { holdLines } from '../swarm/client/account-holds.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
@@ -36,7 +36,7 @@ export interface Caller {
 
 /** The project's runs, for one tool call. */
 interface RunAccess {
-  readonly service: RunService;
+  readonly project: Project;
   readonly delegated: DelegatedRuns;
   /** Collected during the call. */
   readonly warnings: readonly string[];
@@ -139,7 +139,7 @@ export class Session {
   async runs(): Promise<RunAccess> {
     const { caller, link } = this.#options;
     await link.linked().catch(ifCode('NOT_RUNNING'));
-    const [runs, delegation] = await Promise.all([import('../runs/service.ts'), import('../runs/delegation.ts')]);
+    const delegation = await import('../runs/delegation.ts');
     const warnings: string[] = [];
     const context: RunContext = {
       ...this.#context(),
@@ -147,7 +147,7 @@ export class Session {
     };
     const delegate = { swarm: this, names: this.#names(context.project), workers: caller.workers };
     return {
-      service: new runs.RunService(context),
+      project: new Project(context),
       delegated: new delegation.DelegatedRuns(context, delegate),
       warnings,
     };

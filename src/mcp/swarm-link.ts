@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { type ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
+import { type RunChange, subscribe } from '../runs/watch.ts';
+import type { ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { runOfTask } from '../swarm/client/run-scope.ts';
 import { keeperOf } from '../swarm/cluster/background-swarm.ts';
 import { supervisorOf } from '../swarm/cluster/launch.ts';
@@ -10,12 +11,9 @@ import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import type { Notice } from '../swarm/port.ts';
 
-/**
- * Events of the swarm, in log order. `resync`: events may have been missed. `gone`: no process of the swarm is left.
- */
-export type SwarmEvent = Notice | { readonly type: 'resync' } | { readonly type: 'gone' };
+/** Events of the swarm, in log order. `gone`: no process of the swarm is left. */
+export type SwarmEvent = RunChange | { readonly type: 'gone' };
 
 export interface LinkOptions {
   /** Opens the project, and checks its state folder each time. @throws SwarmError DATA_FOREIGN */
@@ -139,15 +137,8 @@ export class SwarmLink {
 
   #link(project: ProjectFolder, folder: SwarmFolder): LinkedSwarm {
     const { name, version, onTrouble } = this.#options;
-    const client = new ClusterClient({
-      folder,
-      name,
-      version,
-      onNotice: (notice) => this.#tell(notice),
-      onRelinked: () => this.#tell({ type: 'resync' }),
-    });
     const runId = runOfTask(folder, this.#options.environment);
-    if (runId !== undefined) client.scopeTo(runId);
+    const client = subscribe({ folder, name, runId, version }, (change) => this.#tell(change));
     this.#starting = undefined;
     this.#linked = {
       project,

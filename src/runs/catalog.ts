@@ -6,15 +6,13 @@ import { findRun } from '../swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import { ambiguousTask } from '../tasks/task-lookup.ts';
+import type { RunJson } from '../tasks/run.ts';
+import type { TaskJson } from '../tasks/task.ts';
 import type { ReadContext } from './context.ts';
 import { SwarmLog } from './log-reader.ts';
-import { unknownTaskAmong } from './names.ts';
 
 /** One log of the project. */
-export interface LogSource {
+interface LogSource {
   /** `private`: the swarm of one run. `archive`: what is left of such a swarm after its run has ended. */
   readonly kind: 'project' | 'private' | 'archive';
   readonly folder: SwarmFolder;
@@ -23,18 +21,6 @@ export interface LogSource {
 
 export interface RunEntry extends LogSource {
   readonly run: RunJson;
-}
-
-export interface TaskEntry extends LogSource {
-  /** With its full id. */
-  readonly task: TaskDetail;
-  /** Undefined for a task without a run. */
-  readonly run: RunJson | undefined;
-}
-
-/** Calls `use` with the catalog of the project, and closes its connections afterwards. */
-export async function withCatalog<T>(context: ReadContext, use: (catalog: Catalog) => Promise<T>): Promise<T> {
-  return use(new Catalog(context));
 }
 
 export class Catalog {
@@ -54,10 +40,6 @@ export class Catalog {
     return [...this.#logs.values()];
   }
 
-  get sources(): readonly LogSource[] {
-    return this.logs().map(sourceOf);
-  }
-
   /** Newest first. */
   async runs(): Promise<readonly RunEntry[]> {
     const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ ...sourceOf(log), run })));
@@ -73,11 +55,6 @@ export class Catalog {
     ).entry;
   }
 
-  /** The current state of a run. @throws SwarmError UNKNOWN_RUN if it was deleted. */
-  async refresh(entry: RunEntry): Promise<RunJson> {
-    return findRun(await entry.log.runs(entry.run.id), entry.run.id);
-  }
-
   /** The ids of the runs in all logs except that of the swarm in `root`. */
   namesOutside(root: string): Promise<readonly string[]> {
     return this.collect(async (log) => (log.folder.root === root ? [] : (await log.runs()).map(({ id }) => id)));
@@ -86,27 +63,6 @@ export class Catalog {
   /** All tasks, with full ids. */
   tasks(): Promise<readonly TaskJson[]> {
     return this.collect((log) => log.tasks());
-  }
-
-  /**
-   * A bare id means the task without a run, else the task of an unfinished run, else that of an ended run.
-   *
-   * @throws SwarmError UNKNOWN_TASK with the candidates.
-   */
-  async task(name: string): Promise<TaskEntry> {
-    const found = await this.collect(async (log): Promise<readonly TaskEntry[]> => {
-      const task = await log.task(name);
-      if (task === null) return [];
-      const [run] = task.runId == null ? [] : await log.runs(task.runId);
-      return [{ ...sourceOf(log), run, task }];
-    });
-    const rank = ({ run }: TaskEntry): number => (run === undefined ? 0 : hasEnded(run.state) ? 2 : 1);
-    const best = found.filter((entry) => found.every((other) => rank(entry) <= rank(other)));
-    const [first] = best;
-    if (first === undefined) throw unknownTaskAmong(name, await this.tasks());
-    if (best.length === 1) return first;
-    const candidates = best.map(({ task }) => task.id);
-    throw new SwarmError('UNKNOWN_TASK', ambiguousTask(name, candidates).message, { candidates });
   }
 
   /** Reads each log. A private log that cannot be read is skipped with one warning, and so is a stopped log in etcd. */

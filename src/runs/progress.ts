@@ -1,8 +1,10 @@
 /** Turns the changes of a run into events that report each state once. */
+import { SwarmError } from '../protocol/errors.ts';
 import type { Notice } from '../swarm/port.ts';
 import type { RunJson } from '../tasks/run.ts';
 import type { TaskJson } from '../tasks/task.ts';
-import type { NamedRun } from './run.ts';
+import type { NamedRun, Run } from './run.ts';
+import type { RunChange } from './watch.ts';
 
 /** Task ids are bare. */
 type RunProgress =
@@ -29,6 +31,14 @@ export async function* progressOf(findRun: () => Promise<NamedRun>, signal?: Abo
         yield* change.type === 'resync' ? reported.inTasks(await run.tasks()) : reported.inNotice(change);
     } else if (events.length === 0) return;
   }
+}
+
+/** The task `id` after a change of its run. Undefined if the change does not concern it. @throws SwarmError UNKNOWN_TASK */
+export async function taskAfter(run: Run, id: string, change: RunChange): Promise<TaskJson | undefined> {
+  if (change.type === 'applied') return change.tasks.find((other) => other.id === id);
+  const task = change.type === 'resync' ? await run.task(id) : undefined;
+  if (task === null) throw new SwarmError('UNKNOWN_TASK', `task ${id} does not exist; see "raft-manager task list"`);
+  return task;
 }
 
 /** Filters out what was already reported. A swarm that restarts sends its entries again. */

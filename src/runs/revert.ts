@@ -5,6 +5,7 @@ import type { WorktreeSpec } from '../tasks/worktree.ts';
 import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch } from '../workspace/place.ts';
 import type { Submission } from './add.ts';
+import { taskAfter } from './progress.ts';
 import type { FoundTask, Project } from './project.ts';
 import type { PlannedRevert } from './revert-plan.ts';
 import type { Applied } from './run.ts';
@@ -73,9 +74,8 @@ export async function awaitRevert(project: Project, revert: Revert, signal?: Abo
   if (runId !== null && isNewRun) await (await project.run(runId)).wait({ signal });
   else if (!isSettled(task.state)) {
     for await (const change of run.watch(signal)) {
-      const changed = change.type === 'applied' ? change.tasks.findLast((other) => other.id === id) : undefined;
-      const latest = change.type === 'resync' ? await run.task(id) : changed;
-      if (latest != null && isSettled(latest.state)) break;
+      const latest = await taskAfter(run, id, change);
+      if (latest !== undefined && isSettled(latest.state)) break;
     }
   }
   return describe(revert, await project.task(taskId));

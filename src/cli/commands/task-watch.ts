@@ -1,8 +1,8 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { checkResultOf } from '../../runs/manual-merge.ts';
+import { taskAfter } from '../../runs/progress.ts';
 import type { Run } from '../../runs/run.ts';
 import type { RunChange } from '../../runs/watch.ts';
-import type { Notice } from '../../swarm/port.ts';
 import { allCompleted } from '../../tasks/completion.ts';
 import { isSettled, type TaskJson } from '../../tasks/task.ts';
 import { EXIT, warn } from '../exit.ts';
@@ -23,8 +23,7 @@ export async function watchTasks(name: string | undefined, options: RunChoice): 
 
 async function watchTask(name: string, options: RunChoice): Promise<void> {
   const project = readProject(options);
-  const find = () => project.task(name, { run: options.run, view: 'caller' });
-  const { id, run, shown: task } = await find();
+  const { id, run, shown: task } = await project.task(name, { run: options.run, view: 'caller' });
   const { runId = null } = task;
   let last: TaskJson = task;
   let printed: TaskJson | undefined;
@@ -36,7 +35,7 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
     const signal = interruptSignal();
     printed = await printUntilSettled(watched, { id, signal }, options);
     if (signal.aborted) return;
-    last = printed ?? (await watched.task(id)) ?? (await find()).shown;
+    last = printed ?? (await watched.task(id)) ?? task;
   }
   if (!isSettled(last.state)) {
     const resume = `resume it with "${ownCommand()} runs resume ${runId}"`;
@@ -101,29 +100,15 @@ async function printUntilSettled(
 ): Promise<TaskJson | undefined> {
   const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: 'all' });
   for await (const change of run.watch(signal)) {
-    let task: TaskJson | null | undefined;
-    if (change.type === 'resync') {
-      task = await run.task(id);
-      if (task === null) break;
-      // A task that is verifying or delayed says so immediately.
-      for (const event of progress.take({ type: 'applied', index: 0, events: [], tasks: [task] }))
-        print(event, options);
-      printEnd(task, options);
-    } else if (change.type === 'applied') {
-      for (const event of eventsOfTask(progress, change, id)) print(event, options);
-      task = change.tasks.find((other) => other.id === id);
-    }
-    if (task != null && isSettled(task.state)) return task;
+    const task = await taskAfter(run, id, change);
+    const { events, index } = change.type === 'applied' ? change : { events: [], index: 0 };
+    // The other tasks of its batch are left out, so that each event names this task.
+    const ofTask = events.filter((event) => 'taskId' in event && event.taskId === id);
+    const tasks = task === undefined ? [] : [task];
+    for (const event of progress.take({ type: 'applied', index, events: ofTask, tasks })) print(event, options);
+    if (task === undefined || !isSettled(task.state)) continue;
+    if (change.type === 'resync') printEnd(task, options);
+    return task;
   }
   return undefined;
-}
-
-/** The other tasks of its batch are left out first, so that each event names this task. */
-function eventsOfTask(
-  progress: RunProgress,
-  notice: Extract<Notice, { type: 'applied' }>,
-  id: string,
-): readonly ProgressEvent[] {
-  const events = notice.events.filter((event) => 'taskId' in event && event.taskId === id);
-  return progress.take({ ...notice, events, tasks: notice.tasks.filter((task) => task.id === id) });
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { RunService } from '../../runs/service.ts';
+import type { Project } from '../../runs/project.ts';
 import { lastPlainLine } from '../../shell/plain-text.ts';
 import { readOptions, shapeOf } from '../../swarm/task-file/surface-schemas.ts';
 import type { Decision } from '../../tasks/decision.ts';
@@ -35,13 +35,13 @@ export const runStatusTool: Tool = defineTool({
   input: statusInput,
   output: z.object({ next: z.string() }),
   async run({ after, run, waitSeconds }, call) {
-    const { service, warnings } = await call.session.runs();
+    const { project, warnings } = await call.session.runs();
     if (run === undefined) {
       if (after !== undefined) throw new SwarmError('BAD_INPUT', 'after requires run');
-      return withWarnings(listAnswer(await service.list()), warnings);
+      return withWarnings(listAnswer((await project.runs()).map(({ record }) => record)), warnings);
     }
-    if (after !== undefined) await waitForEvent(service, { after, run, waitSeconds }, call);
-    return showRun(service, run, { call, warnings });
+    if (after !== undefined) await waitForEvent(project, { after, run, waitSeconds }, call);
+    return showRun(project, run, { call, warnings });
   },
 });
 
@@ -67,10 +67,10 @@ export const runControlTools: readonly Tool[] = [
     output: runOutput,
     async run({ maxCostUsd, tasks: given, ...plan }, call) {
       const tasks = given && parseInput(z.object({ tasks: inlineTasks }), { tasks: given }).tasks.map(present);
-      const { delegated, service, warnings } = await call.session.runs();
+      const { delegated, project, warnings } = await call.session.runs();
       const budget = maxCostUsd === undefined ? {} : { maxCostMicros: microsOf(maxCostUsd) };
       const { key } = await delegated.start(present({ ...plan, ...readOptions('mcpRun', plan), tasks }), budget);
-      return showRun(service, key, { call, warnings });
+      return showRun(project, key, { call, warnings });
     },
   }),
   defineTool({
@@ -89,9 +89,9 @@ export const runControlTools: readonly Tool[] = [
       if (action === 'revert') return revert(taskId, call);
       if (action === 'tell' || action === 'interrupt') return tell(taskId, { action, text }, call);
       const decision = decisionOf(action, text);
-      const { delegated, service, warnings } = await call.session.runs();
+      const { delegated, project, warnings } = await call.session.runs();
       const { id, runId, state } = (await delegated.decide(taskId, decision)).task;
-      const run = runId == null ? undefined : await showRun(service, runId, { call, warnings });
+      const run = runId == null ? undefined : await showRun(project, runId, { call, warnings });
       const { cursor, next = 'Call task_list with the taskId to follow the task.' } = run?.data ?? {};
       const data = { taskId: id, state, next, ...present({ cursor, run: runId ?? undefined }) };
       return withWarnings({ data, text: `${id} is ${state}\nNext: ${next}` }, warnings);
@@ -105,9 +105,9 @@ export const runControlTools: readonly Tool[] = [
     input: z.strictObject({ run: z.string(), action: z.enum(['resume', 'cancel']) }),
     output: runOutput,
     async run({ action, run }, call) {
-      const { delegated, service, warnings } = await call.session.runs();
+      const { delegated, project, warnings } = await call.session.runs();
       const { key } = await (action === 'resume' ? delegated.resume(run) : delegated.cancel(run));
-      return showRun(service, key, { call, warnings });
+      return showRun(project, key, { call, warnings });
     },
   }),
   defineTool({
@@ -173,24 +173,27 @@ const MAX_VERIFY_SECONDS = 3_600;
 const PROGRESS_MS = 10_000;
 
 async function waitForEvent(
-  service: RunService,
+  project: Project,
   { after, run, waitSeconds }: { readonly after: number; readonly run: string; readonly waitSeconds: number },
   { reportProgress, signal }: Call,
 ): Promise<void> {
   const progress = setInterval(() => reportProgress(`run ${run} is running`, waitSeconds), PROGRESS_MS);
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), waitSeconds * 1_000);
   try {
-    await service.wait(run, { after, signal, timeoutMs: waitSeconds * 1_000 });
+    await (await project.run(run)).wait({ after, signal: AbortSignal.any([signal, timeout.signal]) });
   } finally {
     clearInterval(progress);
+    clearTimeout(timer);
   }
 }
 
 async function showRun(
-  service: RunService,
+  project: Project,
   name: string,
   { call, warnings }: { readonly call: Call; readonly warnings: readonly string[] },
 ) {
-  const { run, tasks } = await service.get(name);
+  const { run, tasks } = await (await project.run(name)).read();
   const holds = run.state === 'running' ? await call.session.accountWarnings() : [];
   return runAnswer({ run, tasks, cursor: run.settledIndex }, [...warnings, ...holds]);
 }

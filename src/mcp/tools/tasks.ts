@@ -94,7 +94,8 @@ export const taskTools: readonly Tool[] = [
     async run({ limit, state, taskId: id }, { session }) {
       if (id !== undefined) {
         // A run with a separate swarm has its tasks in another log.
-        const task = (await session.query({ kind: 'task', id })) ?? (await (await session.runs()).service.task(id));
+        const task =
+          (await session.query({ kind: 'task', id })) ?? (await (await session.runs()).project.task(id)).task;
         return { data: { tasks: [detailOf(task)], total: 1 }, text: detailText(task) };
       }
       const all = await (await session.currentRun()).query({ kind: 'tasks' });

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { isNoTaskNow } from '../../swarm/client/retry.ts';
@@ -33,22 +34,27 @@ interface Waiting {
 /** Undefined if no task became ready in time. @throws the abort reason of the call */
 export async function claimWhenReady({ waitMs, ...waiting }: Waiting, call: Call): Promise<TaskFence | undefined> {
   const { session, signal, reportProgress } = call;
-  const events = new EventSignal(session, signal);
+  let change = new AbortController();
+  const unlisten = session.listen((event) => {
+    if (isRelevant(event)) change.abort();
+  });
   const deadline = performance.now() + waitMs;
   try {
     for (;;) {
       signal.throwIfAborted();
-      events.reset();
+      // Before the query, so that an event during it is not lost.
+      change = new AbortController();
       const { attempted, counts } = await claimIfReady(waiting, session);
       if (attempted.kind === 'claimed') return attempted.claim;
       const left = deadline - performance.now();
       if (left <= 0) return undefined;
       reportProgress(`${attempted.why}; ${counts.running} running, ${counts.queued} queued`, waitMs / 1_000);
       const pause = attempted.kind === 'refused' ? REFUSED_PAUSE_MS : MIN_PAUSE_MS;
-      await events.wait({ atLeast: Math.min(left, pause), atMost: Math.min(left, pause + POLL_INTERVAL_MS) });
+      await sleep(Math.min(left, pause), signal);
+      await sleep(Math.min(left - pause, POLL_INTERVAL_MS), AbortSignal.any([signal, change.signal]));
     }
   } finally {
-    events.close();
+    unlisten();
   }
 }
 
@@ -73,53 +79,9 @@ export async function tryClaim(claim: () => Promise<TaskFence>): Promise<ClaimAt
   }
 }
 
-/** Wakes a waiting call when an event may have made a task ready. */
-class EventSignal {
-  readonly #signal: AbortSignal;
-  readonly #unlisten: () => void;
-  #hasEvent = false;
-  #wake: () => void = () => undefined;
-
-  constructor(session: Session, signal: AbortSignal) {
-    this.#signal = signal;
-    this.#unlisten = session.listen((event) => {
-      if (!isRelevant(event)) return;
-      this.#hasEvent = true;
-      this.#wake();
-    });
-  }
-
-  /** Forgets earlier events, before the state is queried. */
-  reset(): void {
-    this.#hasEvent = false;
-  }
-
-  /**
-   * Resolves after `atLeast` if there was an event since `reset`, else at the next one, after `atMost`, or on abort.
-   */
-  async wait({ atLeast, atMost }: { readonly atLeast: Millis; readonly atMost: Millis }): Promise<void> {
-    await this.#sleep(Math.min(atLeast, atMost), 'always');
-    if (!this.#hasEvent) await this.#sleep(atMost - atLeast, 'until an event');
-  }
-
-  close(): void {
-    this.#unlisten();
-  }
-
-  #sleep(ms: Millis, how: 'always' | 'until an event'): Promise<void> {
-    if (ms <= 0 || this.#signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const done = (): void => {
-        clearTimeout(timer);
-        this.#signal.removeEventListener('abort', done);
-        this.#wake = () => undefined;
-        resolve();
-      };
-      const timer = setTimeout(done, ms);
-      this.#signal.addEventListener('abort', done);
-      if (how === 'until an event') this.#wake = done;
-    });
-  }
+/** Resolves early on abort. */
+async function sleep(ms: Millis, signal: AbortSignal): Promise<void> {
+  if (ms > 0) await delay(ms, undefined, { signal }).catch(() => undefined);
 }
 
 /** Output, turns and notes of workers make no task ready. */

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { ConnectOptions } from '../../../src/api/connect.ts';
 import { LeaseKeeper } from '../../../src/api/lease-keeper.ts';
 import { Notices } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
+import type { RunChange } from '../../../src/runs/watch.ts';
 import type { Notice, Swarm } from '../../../src/swarm/port.ts';
 import type { RenewCommand, ResultValues } from '../../../src/tasks/command.ts';
 
@@ -19,7 +19,7 @@ const OUT_OF_REACH: Answer = () => {
 /** A swarm that answers renewals as `answer` says, and a way to tell what has happened in it. */
 async function openKeeper(answer: Answer) {
   const asked: RenewCommand[] = [];
-  const link: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>[] = [];
+  const link: ((change: RunChange) => void)[] = [];
   const swarm = {
     execute: async (command: RenewCommand) => {
       asked.push(command);
@@ -27,9 +27,9 @@ async function openKeeper(answer: Answer) {
     },
     close: async () => undefined,
   } as unknown as Swarm;
-  const notices = new Notices(async (handlers) => {
-    link.push(handlers);
-    handlers.onRelinked();
+  const notices = new Notices(async (listener) => {
+    link.push(listener);
+    listener({ type: 'resync' });
     return swarm;
   });
   const keeper = new LeaseKeeper(swarm, notices);
@@ -37,8 +37,8 @@ async function openKeeper(answer: Answer) {
   return {
     asked,
     keeper,
-    tell: (notice: Notice) => link[0]?.onNotice(notice),
-    relink: () => link[0]?.onRelinked(),
+    tell: (notice: Notice) => link[0]?.(notice),
+    relink: () => link[0]?.({ type: 'resync' }),
   };
 }
 

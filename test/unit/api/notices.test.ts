@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { ConnectOptions } from '../../../src/api/connect.ts';
 import { EventQueue, Notices, type SwarmEvent } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
+import type { RunChange } from '../../../src/runs/watch.ts';
 import type { Swarm } from '../../../src/swarm/port.ts';
 
 const applied = (index: number): SwarmEvent => ({ type: 'applied', index, events: [], tasks: [] });
@@ -49,16 +49,16 @@ describe('a queue of events', () => {
 
 /** A link that can be heard and tells what it is told; `trouble` before each opening. */
 function openLinks(trouble: (opening: number) => Error | undefined = () => undefined) {
-  const links: Required<Pick<ConnectOptions, 'onNotice' | 'onRelinked'>>[] = [];
+  const links: ((change: RunChange) => void)[] = [];
   let closed = 0;
-  const notices = new Notices(async (handlers) => {
-    links.push(handlers);
+  const notices = new Notices(async (listener) => {
+    links.push(listener);
     const error = trouble(links.length);
     if (error !== undefined) throw error;
     const close = async (): Promise<void> => {
       closed += 1;
     };
-    handlers.onRelinked();
+    listener({ type: 'resync' });
     return { close } as Swarm;
   });
   return { links, notices, closed: () => closed };
@@ -69,7 +69,7 @@ describe('one link for all who listen', () => {
     const { links, notices } = openLinks();
     const [one, other]: [SwarmEvent[], SwarmEvent[]] = [[], []];
     await Promise.all([notices.listen((event) => one.push(event)), notices.listen((event) => other.push(event))]);
-    links[0]?.onNotice({ type: 'applied', index: 4, events: [], tasks: [] });
+    links[0]?.({ type: 'applied', index: 4, events: [], tasks: [] });
     expect([one, other, links.length]).toEqual([[RESYNC, applied(4)], [RESYNC, applied(4)], 1]);
   });
 
@@ -78,8 +78,8 @@ describe('one link for all who listen', () => {
     const heard: SwarmEvent[] = [];
     await notices.listen((event) => heard.push(event));
     // A client that is told of a snapshot calls both, in this order.
-    links[0]?.onNotice({ type: 'restored', index: 9 });
-    links[0]?.onRelinked();
+    links[0]?.({ type: 'restored', index: 9 });
+    links[0]?.({ type: 'resync' });
     expect(heard).toEqual([RESYNC, RESYNC]);
   });
 
@@ -88,7 +88,7 @@ describe('one link for all who listen', () => {
     const heard: SwarmEvent[] = [];
     const leave = await notices.listen((event) => heard.push(event));
     leave();
-    links[0]?.onRelinked();
+    links[0]?.({ type: 'resync' });
     expect(heard).toEqual([RESYNC]);
   });
 
