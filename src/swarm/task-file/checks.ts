@@ -4,7 +4,7 @@ import { CHECK_KEYS, type CheckKey, type Fields, KEYS, pickFields, STEP_KEYS, ty
 import { WAIVER } from './value-types.ts';
 
 /** As a plan, a task or the options state them. `hold` and `false` restore the default. */
-export type CheckKeys = Fields<CheckKey>;
+type CheckKeys = Fields<CheckKey>;
 
 /** As the log stores them: defaults are absent. */
 export type CheckSpec = Pick<WorktreeSpec, CheckKey>;
