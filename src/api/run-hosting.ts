@@ -4,7 +4,7 @@ import { removeLog } from '../compose.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { RunContext } from '../runs/context.ts';
-import { detachRun } from '../runs/detach.ts';
+import { detachRun, UNATTENDED } from '../runs/detach.ts';
 import type { RunEvent } from '../runs/events.ts';
 import type { RunOptions } from '../runs/lifecycle.ts';
 import { executeRun } from '../runs/lifecycle.ts';
@@ -71,7 +71,7 @@ export class Hosting {
     run: PlannedRun,
     { notify, ...given }: Pick<RunOptions, 'budget' | 'review'> & { readonly notify?: string | undefined },
   ): Promise<string> {
-    const options = { keep: false, withPatches: false, isAttended: false, ...given, ...present({ notify }) };
+    const options = { ...UNATTENDED, ...given, ...present({ notify }) };
     if (this.#location === 'detached') return (await detachRun(run, options, this.context)).id;
     this.#signal.throwIfAborted();
     return new Promise((resolveId, reject) => {

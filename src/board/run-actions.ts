@@ -10,7 +10,7 @@ import { MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { cancelRun as cancel } from '../runs/cancel.ts';
 import type { RunContext } from '../runs/context.ts';
-import { detachRun } from '../runs/detach.ts';
+import { detachRun, UNATTENDED } from '../runs/detach.ts';
 import { landEndedRun } from '../runs/land-ended.ts';
 import type { RunOptions } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
@@ -133,6 +133,6 @@ async function detach(
   const warnings: string[] = [];
   const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
   const budget = present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd && microsOf(budgetUsd) });
-  const options: RunOptions = { budget, keep: false, withPatches: false, isAttended: false, ...present({ notify }) };
+  const options: RunOptions = { ...UNATTENDED, budget, ...present({ notify }) };
   return { ...publicRun(await detachRun(await plan(context), options, context)), warnings };
 }

@@ -86,10 +86,11 @@ export async function addTasks(target: Target, request: AddRequest, context: Sub
       ? await planBranches(target, { ...context, merging, tasks, ...present({ file, joined, remote: request.remote }) })
       : undefined;
   const specs = tasks.map(({ spec, steps }) => {
-    const own = steps ?? (joined && spec.worktree && stepsOf(spec.worktree));
-    if (branches === undefined || own === undefined) return spec;
-    const worktree = worktreeSpec(branches.place, own);
-    return { ...spec, worktree: request.renewsChecks && !steps ? withRunChecks(worktree, defaults) : worktree };
+    if (branches === undefined) return spec;
+    if (steps !== undefined) return { ...spec, worktree: worktreeSpec(branches.place, steps) };
+    if (!request.renewsBase || spec.worktree === undefined) return spec;
+    const renewed = worktreeSpec(branches.place, stepsOf(spec.worktree));
+    return { ...spec, worktree: request.renewsChecks ? withRunChecks(renewed, defaults) : renewed };
   });
   checkNotLoosened(specs, defaults, context);
   const command = commandOf(await withKnownHints(target, specs), request.key);

@@ -1,4 +1,4 @@
-/** Finds runs and tasks in all logs of a project: that of its swarm, and those of runs with a private swarm. */
+/** Reads all logs of a project: that of its swarm, and those of runs with a private swarm. */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
@@ -11,18 +11,12 @@ import type { TaskJson } from '../tasks/task.ts';
 import type { ReadContext } from './context.ts';
 import { SwarmLog } from './log-reader.ts';
 
-/** One log of the project. */
-interface LogSource {
-  /** `private`: the swarm of one run. `archive`: what is left of such a swarm after its run has ended. */
-  readonly kind: 'project' | 'private' | 'archive';
-  readonly folder: SwarmFolder;
+export interface RunEntry {
   readonly log: SwarmLog;
-}
-
-export interface RunEntry extends LogSource {
   readonly run: RunJson;
 }
 
+/** For `Project`, and for the code that hosts a run, which `Run` depends on. */
 export class Catalog {
   readonly #context: ReadContext;
   /** By directory. They are kept so that consecutive reads share a connection or a replay. */
@@ -42,7 +36,7 @@ export class Catalog {
 
   /** Newest first. */
   async runs(): Promise<readonly RunEntry[]> {
-    const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ ...sourceOf(log), run })));
+    const entries = await this.collect(async (log) => (await log.runs()).map((run) => ({ log, run })));
     return entries.toSorted((a, b) => b.run.createdAt - a.run.createdAt);
   }
 
@@ -80,10 +74,6 @@ export class Catalog {
     }
     return results;
   }
-}
-
-function sourceOf(log: SwarmLog): LogSource {
-  return { folder: log.folder, kind: log.kind, log };
 }
 
 function maySkip({ folder, kind }: SwarmLog, { code }: SwarmError): boolean {

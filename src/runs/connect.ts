@@ -18,7 +18,7 @@ import { PATIENT } from './start.ts';
  */
 export async function withRunClient<T>(
   context: Pick<RunContext, 'environment' | 'identity' | 'project'>,
-  { log: { folder, kind }, run }: Pick<RunEntry, 'log' | 'run'>,
+  { log: { folder, kind }, run }: RunEntry,
   use: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   if (kind === 'archive') throw new SwarmError('WRONG_STATE', `run ${run.id} is ${run.state}; start a new run`);

@@ -9,6 +9,7 @@ import { microsOf, tokensOf } from '../tasks/usage.ts';
 import { findBranchEdit } from '../workspace/result-edit.ts';
 import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
+import { UNATTENDED } from './detach.ts';
 import type { RunEvent, RunListener } from './events.ts';
 import type { Mismatch } from './landing-blocker.ts';
 import { planLandingTask } from './landing-task.ts';
@@ -87,6 +88,5 @@ export function hostLandingRun(
     if (event.type !== 'started') return;
     caller.onEvent?.({ type: 'verify-output', text: `started run ${event.runId}: ${run.tasks[0]?.title}\n` });
   };
-  const options = { budget: {}, keep: false, withPatches: false, isAttended: false };
-  return executeRun(run, options, { signal: caller.signal ?? never, haltSignal: never, onEvent }, context);
+  return executeRun(run, UNATTENDED, { signal: caller.signal ?? never, haltSignal: never, onEvent }, context);
 }

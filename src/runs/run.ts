@@ -36,14 +36,14 @@ export type Subscription = Pick<Swarm, 'close' | 'execute' | 'query'>;
 export type NamedRun = Run<RunJson>;
 
 /** A run that is live, stopped or archived, or the default run: the tasks that belong to no other. Task ids are bare. */
-export class Run<Record extends RunJson | undefined = RunJson | undefined> implements TaskClient {
+export class Run<RunRecord extends RunJson | undefined = RunJson | undefined> implements TaskClient {
   readonly context: StartContext;
   /** For the operations in `runs/`. It also has the other runs of the swarm, and uses full ids. */
   readonly log: SwarmLog;
   /** As it was when the run was found. Undefined for the default run. */
-  readonly record: Record;
+  readonly record: RunRecord;
 
-  constructor(context: StartContext, log: SwarmLog, record: Record) {
+  constructor(context: StartContext, log: SwarmLog, record: RunRecord) {
     this.context = context;
     this.log = log;
     this.record = record;
@@ -74,13 +74,13 @@ export class Run<Record extends RunJson | undefined = RunJson | undefined> imple
   }
 
   /** The current record. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
-  async refresh(): Promise<Record> {
+  async refresh(): Promise<RunRecord> {
     const { log, record } = this;
-    return record && (findRun(await log.runs(record.id), record.key) as Record);
+    return record && (findRun(await log.runs(record.id), record.key) as RunRecord);
   }
 
   /** The current record and tasks. @throws SwarmError UNKNOWN_RUN if the run was deleted. */
-  async read(): Promise<{ readonly run: Record; readonly tasks: readonly TaskJson[] }> {
+  async read(): Promise<{ readonly run: RunRecord; readonly tasks: readonly TaskJson[] }> {
     return { run: await this.refresh(), tasks: await this.tasks() };
   }
 

@@ -11,6 +11,7 @@ import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { openTrustStore } from '../../swarm/worker/hook-policy.ts';
 import type { TaskSpec } from '../../tasks/command.ts';
 import type { RunContext } from '../context.ts';
+import { UNATTENDED } from '../detach.ts';
 import type { RunEvent } from '../events.ts';
 import { executeRun } from '../lifecycle.ts';
 import type { PlannedRun } from '../plan.ts';
@@ -56,7 +57,7 @@ export async function runDemo(sample: Sample, host: DemoHost): Promise<DemoResul
   const director = openDirector(sample, host);
   const report = await executeRun(
     run,
-    { budget: {}, keep: false, withPatches: false, isAttended: false },
+    UNATTENDED,
     {
       signal: new AbortController().signal,
       haltSignal,

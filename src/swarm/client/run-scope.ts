@@ -5,7 +5,6 @@ import { RUN_LEVEL, type RunJson } from '../../tasks/run.ts';
 import { loneRunOf } from '../data-dir/discovery.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { Swarm } from '../port.ts';
-import type { ClusterClient } from './client.ts';
 
 const MAX_LISTED = 10;
 
@@ -62,17 +61,7 @@ export interface Scope {
   readonly candidates: readonly string[];
 }
 
-/**
- * Scopes `client` to the run of the calling task, else to the only active run of a swarm that a run
- * has started.
- */
-export async function applyDefaultScope(client: ClusterClient, request: ScopeRequest): Promise<Scope> {
-  const scope = await chooseScope(client, request);
-  if (scope.runId !== undefined) client.scopeTo(scope.runId);
-  return scope;
-}
-
-/** The scope that `applyDefaultScope` would apply. */
+/** The run of the calling task, else the only active run of a swarm that a run has started. */
 export async function chooseScope(client: Pick<Swarm, 'query'>, { environment, folder }: ScopeRequest): Promise<Scope> {
   const own = runOfTask(folder, environment);
   if (own !== undefined) return { runId: own, candidates: [] };

@@ -53,7 +53,7 @@ export function commandInRun(runId: string, command: TaskCommand): TaskCommand {
 }
 
 /** The query as it is sent. */
-export function queryInRun(runId: string, query: Query): Query {
+function queryInRun(runId: string, query: Query): Query {
   if (query.kind === 'tasks' || query.kind === 'brief') return { runId, ...query };
   if (query.kind === 'task' || query.kind === 'spec') return { ...query, id: qualifiedId(runId, query.id) };
   if (query.kind === 'log' && query.task !== undefined) return { ...query, task: qualifiedId(runId, query.task) };

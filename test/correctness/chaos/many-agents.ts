@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { quorumManager } from '../../../src/siblings/quorum-manager/client.ts';
-import { applyDefaultScope } from '../../../src/swarm/client/run-scope.ts';
+import { chooseScope } from '../../../src/swarm/client/run-scope.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
@@ -57,7 +57,8 @@ async function submitThrough(folder: SwarmFolder, learner: NodeId): Promise<void
   const late = { id: 'late', title: 'late', run: 'echo "$AGENT_ID" >>workers', priority: 'normal' } as const;
   const tasks = [{ ...late, requires: [], dependsOn: [], env: {} }];
   await withClient(folder, learner, async (client) => {
-    await applyDefaultScope(client, { folder, environment: {} });
+    const { runId } = await chooseScope(client, { folder, environment: {} });
+    if (runId !== undefined) client.scopeTo(runId);
     await client.execute({ kind: 'submit', key: 'late', tasks });
   });
   await eventually('what a learner took to be done', async () => {

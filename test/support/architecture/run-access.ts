@@ -11,7 +11,7 @@ const INTERNALS = [
   'src/runs/run-store.ts',
   'src/tasks/task-lookup.ts',
 ];
-const INTERNAL_NAMES = ['applyDefaultScope', 'chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
+const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
 
 const OPENS_CLIENT = ['ClusterClient', 'openClientLink', 'withClient', 'withSwarm'];
 /** The clients of an MCP session and of a hook. */
