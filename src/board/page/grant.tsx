@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { GRANT_SCOPES } from '../../tasks/denial.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { visible } from './format.ts';
@@ -13,7 +14,7 @@ export function GrantForm({ card, denied }: { card: Card; denied: OpenedTask['de
   const isSelected = ({ cause, command }: OpenedTask['denied'][0]): boolean =>
     cause === null && !excluded.value.includes(command);
   const commands = denied.filter(isSelected).map(({ command }) => command);
-  const scopes = foot.value?.runId == null ? (['task'] as const) : (['task', 'run'] as const);
+  const scopes = foot.value?.runId == null ? (['task'] as const) : GRANT_SCOPES;
   const toggle = (command: string): void => {
     const others = excluded.value.filter((one) => one !== command);
     excluded.value = commands.includes(command) ? [...others, command] : others;
