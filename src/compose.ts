@@ -26,6 +26,7 @@ import type { SnapshotStore } from './storage/port.ts';
 import { searchSnapshots } from './storage/snapshot-folder.ts';
 import { SnapshotFiles } from './storage/snapshot-store.ts';
 import { openWal, type WalOptions } from './storage/wal.ts';
+import { withoutRemedy } from './storage/wal-damage.ts';
 import { ClusterClient } from './swarm/client/client.ts';
 import { type Assignment, applyAssignment } from './swarm/cluster/assignment.ts';
 import { askMembers, enterSwarm, resolveIdentity } from './swarm/cluster/membership.ts';
@@ -451,7 +452,7 @@ function hasPeers({ nodes, seeds }: Roster): boolean {
 function repairReports(name: NodeId, report: (error: unknown) => void): Pick<WalOptions, 'onSalvaged' | 'onRepaired'> {
   return {
     onSalvaged: ({ damage, floor, kept }) => {
-      const message = `${damage.details.finding ?? damage.message}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
+      const message = `${withoutRemedy(damage)}. ${name} will not vote until it has received the log up to entry ${floor.index} from its peers; the corrupt files are preserved next to ${kept[0]}`;
       report(new SwarmError('DATA_DAMAGED', message));
     },
     onRepaired: () => report(new Error(`${name} has recovered its log and is voting again`)),

@@ -52,10 +52,16 @@ export function damaged(path: string, offset: number, what: string): SwarmError 
   return damageError(`${path} at byte ${offset}: ${what}`, { path, offset });
 }
 
-/** `details.finding` is the message without its remedy, which does not apply if peers repair the data. */
+const REMEDY = '. Restore this directory from a backup, or do not use it in the swarm';
+
+/** A `DATA_DAMAGED` error that says what to do. */
 export function damageError(finding: string, place: { readonly path: string; readonly offset?: number }): SwarmError {
-  const remedy = 'Restore this directory from a backup, or do not use it in the swarm';
-  return new SwarmError('DATA_DAMAGED', `${finding}. ${remedy}`, { ...place, finding });
+  return new SwarmError('DATA_DAMAGED', finding + REMEDY, place);
+}
+
+/** The message of a `damageError` if peers repair the data, so that the user has nothing to do. */
+export function withoutRemedy({ message }: SwarmError): string {
+  return message.replace(REMEDY, '');
 }
 
 /** The first valid record from `from` on with at least this group number. */
