@@ -9,7 +9,13 @@ import { executorOf, loadRoster, type Roster } from '../swarm/data-dir/roster.ts
 import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
 import type { Swarm } from '../swarm/port.ts';
 import { savedCommentsUpTo } from '../swarm/worker/claim-steps.ts';
-import { type Attempt, openAttempt, type WorktreeTask } from '../swarm/worker/open-attempt.ts';
+import {
+  type Attempt,
+  beginAttempt,
+  type OpenedAttempt,
+  openAttempt,
+  type WorktreeTask,
+} from '../swarm/worker/open-attempt.ts';
 import type { AttemptHost } from '../swarm/worker/port.ts';
 import { confinementOf } from '../swarm/worker/task-confinement.ts';
 import type { TaskFence, TaskSpec } from '../tasks/command.ts';
@@ -51,13 +57,14 @@ export async function withClaimAttempt<T>(
   const { claim, spec, task } = claimed;
   const lease = new RemoteLease(claimLogOf(context.swarm), claim, task, context);
   const { signal } = lease;
-  let attempt: Attempt | undefined;
+  let opened: OpenedAttempt | undefined;
   try {
     await lease.renew();
     const roster = await settingsFor(context, task);
     const { env, envFrom } = await variablesOf(context, task);
     const worktreeTask = { ...task, env, worktree: spec, ...present({ envFrom }) };
-    attempt = await openAttempt(lease, await claimHostOf(context, roster, worktreeTask), worktreeTask);
+    opened = await openAttempt(lease, await claimHostOf(context, roster, worktreeTask), worktreeTask);
+    const attempt = beginAttempt(opened);
     lease.commentsUpTo = await savedCommentsUpTo(attempt);
     return await use(attempt);
   } catch (error) {
@@ -65,7 +72,7 @@ export async function withClaimAttempt<T>(
     if (signal.reason instanceof SwarmError) throw signal.reason;
     throw new SwarmError('STOPPED', `interrupted while working on ${task.id}; its worktree is kept`);
   } finally {
-    attempt?.worktree.release();
+    opened?.worktree.release();
     await lease.close();
   }
 }

@@ -26,7 +26,7 @@ import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
 import { untrackedFollowUpOf } from './comments.ts';
 import { type AssignedTask, LocalLease } from './local-lease.ts';
-import { type Attempt, attemptEnvironment, openAttempt } from './open-attempt.ts';
+import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from './open-attempt.ts';
 import type { AttemptOutcome, Failed } from './outcome.ts';
 import type { AttemptHost } from './port.ts';
 import { instanceVariables } from './queue-workspace.ts';
@@ -59,7 +59,7 @@ class WorkerAttempt {
   readonly #hooks: HookRecord[] = [];
   readonly #measure: Measure;
   /** Undefined for a task without a worktree. */
-  #attempt: Attempt | undefined;
+  #attempt: OpenedAttempt | undefined;
   #sandbox: AttemptSandbox | undefined;
 
   constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask) {
@@ -210,7 +210,7 @@ class WorkerAttempt {
       isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
     });
     if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
-    return new AttemptDriver(this.#attempt, {
+    return new AttemptDriver(beginAttempt(this.#attempt), {
       last: merge?.result ?? last,
       run: (message) => rounds.run(message),
     }).run();

@@ -29,9 +29,20 @@ import { missingIncludeText } from './worktree-feedback.ts';
 export type WorktreeTask = TaskDetail & Pick<TaskSpec, 'env' | 'envFrom'> & { readonly worktree: WorktreeSpec };
 
 /** An attempt whose worktree is open and locked. */
-export interface Attempt extends Pick<AttemptHost, 'confinement'>, Pick<TaskLease, 'signal'> {
+export interface OpenedAttempt {
   readonly lease: TaskLease;
   readonly host: AttemptHost;
+  readonly task: WorktreeTask;
+  readonly worktree: TaskWorktree;
+  readonly merger: Merger;
+  readonly measure: Measure;
+}
+
+/** An attempt whose work has begun. */
+export interface Attempt
+  extends Omit<OpenedAttempt, 'task'>,
+    Pick<AttemptHost, 'confinement'>,
+    Pick<TaskLease, 'signal'> {
   readonly task: Omit<TaskDetail, 'prompt' | 'source'> & {
     /** Undefined for a command. */
     readonly prompt: string | undefined;
@@ -39,13 +50,10 @@ export interface Attempt extends Pick<AttemptHost, 'confinement'>, Pick<TaskLeas
     readonly source: string | undefined;
   };
   readonly spec: WorktreeSpec;
-  readonly worktree: TaskWorktree;
-  readonly merger: Merger;
   /** Present if `spec.review` is. */
   readonly reviewer: Reviewer | undefined;
   /** Environment of `setup` and of git hooks. */
   readonly environment: Readonly<Record<string, string>>;
-  readonly measure: Measure;
   /** Whether the user asked for exactly this change, so that the tests it removes need no approval. */
   isRequested?(commit: string): Promise<boolean>;
   /** Writes to the progress output and the transcript. */
@@ -57,8 +65,8 @@ export interface Attempt extends Pick<AttemptHost, 'confinement'>, Pick<TaskLeas
  *
  * @throws SwarmError STALE_FENCE; BAD_INPUT if this machine lacks the repository; the reason of the lease's signal.
  */
-export async function openAttempt(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Promise<Attempt> {
-  const { claimant, confinement, transcript } = host;
+export async function openAttempt(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Promise<OpenedAttempt> {
+  const { claimant } = host;
   const measure = host.trace?.measure ?? unmeasured;
   const merger = mergerOf(lease, host, task);
   const open = () => openTaskWorktree(lease, host, task, merger);
@@ -66,31 +74,34 @@ export async function openAttempt(lease: TaskLease, host: AttemptHost, task: Wor
   const worktree = await measure('worktree', claimant === undefined ? () => merger.patiently(open) : open, () => ({}));
   try {
     for (const pattern of worktree.missing) lease.showProgress(missingIncludeText(pattern));
-    const attempt = {
-      confinement,
-      host,
-      lease,
-      measure,
-      merger,
-      worktree,
-      signal: lease.signal,
-      spec: task.worktree,
-      task: {
-        ...task,
-        prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
-        source: task.source ?? undefined,
-      },
-      environment: attemptEnvironment(lease, host, task, worktree),
-      report(text: string): void {
-        transcript?.record({ type: 'check', text });
-        lease.showProgress(text);
-      },
-    };
-    return { ...attempt, reviewer: task.worktree.review && reviewerOf(attempt, task) };
+    return { host, lease, measure, merger, task, worktree };
   } catch (error) {
     worktree.release();
     throw error;
   }
+}
+
+/** Reads the host's variables and budget, which may have changed during a pre hook, and adds the reviewer. */
+export function beginAttempt(opened: OpenedAttempt): Attempt {
+  const { host, lease, task, worktree } = opened;
+  const { confinement, transcript } = host;
+  const attempt = {
+    ...opened,
+    confinement,
+    signal: lease.signal,
+    spec: task.worktree,
+    task: {
+      ...task,
+      prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
+      source: task.source ?? undefined,
+    },
+    environment: attemptEnvironment(lease, host, task, worktree),
+    report(text: string): void {
+      transcript?.record({ type: 'check', text });
+      lease.showProgress(text);
+    },
+  };
+  return { ...attempt, reviewer: task.worktree.review && reviewerOf(attempt, task) };
 }
 
 /** The environment of a task's commands in this attempt. */

@@ -27,6 +27,8 @@ interface Plan {
   readonly files?: Readonly<Record<string, string>>;
   readonly verify?: string;
   readonly setup?: string;
+  /** The script of the agent's pre hook. */
+  readonly preHook?: string;
   readonly agents?: number;
   readonly history?: 'linear' | 'merge';
   readonly batch?: number;
@@ -51,6 +53,9 @@ export class WorktreeSwarm {
   readonly #spec: Readonly<Record<string, unknown>>;
   readonly #verifyJobs: number | undefined;
   readonly #environment: Plan['environment'];
+  readonly #preHook: string | undefined;
+  /** The Raft term that the workers see. */
+  term = 1;
   /** The tasks in the order in which agents were called for them. */
   readonly calls: string[] = [];
   readonly scripts = new Map<string, Script>();
@@ -65,10 +70,12 @@ export class WorktreeSwarm {
     level = 6,
     verifyJobs,
     environment,
+    preHook,
     ...steps
   }: Plan = {}) {
     this.#verifyJobs = verifyJobs;
     this.#environment = environment;
+    this.#preHook = preHook;
     this.repository = TestRepository.withFiles(files);
     const base = this.repository.git('rev-parse', 'HEAD');
     const remote = machines === 'one' ? {} : { remote: 'origin' };
@@ -139,7 +146,8 @@ export class WorktreeSwarm {
   #employ(instanceId: string, workspace: string): Worker {
     const { machine } = this.log;
     const session = { execute: this.execute } as never;
-    const definition = agentOf('---\nname: coder\ndescription: writes code\n---\nWrite code.\n');
+    const hooks = this.#preHook === undefined ? '' : `hooks:\n  pre: ${JSON.stringify(this.#preHook)}\n`;
+    const definition = agentOf(`---\nname: coder\ndescription: writes code\n${hooks}---\nWrite code.\n`);
     const attempts: AttemptOptions = {
       instanceId,
       definition,
@@ -152,7 +160,7 @@ export class WorktreeSwarm {
       workspace,
       verifyJobs: this.#verifyJobs,
       environment: { PATH, HOME: this.repository.folder, ...this.#environment },
-      status: () => ({ term: 1, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
+      status: () => ({ term: this.term, leaderId: instanceId, role: 'leader', configuration: {}, peers: [] }) as never,
     };
     const services: InstanceServices = {
       session,
