@@ -31,7 +31,7 @@ export async function planGoal(goal: string, options: PlanGoalOptions = {}): Pro
   const plan = await draftPlan({ ...request, onEvent }, context).finally(() => signal?.throwIfAborted());
   if (target === undefined) return { ...plan, file: null };
   try {
-    return { ...plan, ...(await savePlan(plan.text, target, context)) };
+    return { ...plan, ...savePlan(plan.text, target, context) };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     throw reworded(error, error.message, { ...error.details, plan });

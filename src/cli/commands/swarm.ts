@@ -26,7 +26,8 @@ export function defineSwarm(swarm: Command): void {
     .action(async (options: RunChoice & { readonly reason: string }) => {
       const { reason } = options;
       const { run } = await chosenRun(options, 'running');
-      await run.execute({ kind: 'pause', reason });
+      // `Run.execute` would limit the length of the reason.
+      await run.connect((client) => client.execute({ kind: 'pause', reason }));
       printResult(options, { paused: reason }, 'paused');
     });
   swarm

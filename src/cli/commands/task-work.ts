@@ -122,7 +122,9 @@ async function withClaimContext<T>(run: Run, use: (context: ClaimContext) => Pro
     if (process.stderr.isTTY) process.stderr.write(`${plainLines(text).join('\n')}${text.endsWith('\n') ? '\n' : ''}`);
   };
   try {
-    return await use({ swarm: run, folder: run.folder, onOutput, environment: process.env, signal: interrupts.signal });
+    return await run.connect((swarm) =>
+      use({ swarm, folder: run.folder, onOutput, environment: process.env, signal: interrupts.signal }),
+    );
   } finally {
     interrupts.close();
   }

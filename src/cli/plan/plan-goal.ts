@@ -70,7 +70,7 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   const request = present({ goal, from, into, review, sandbox, sandboxHosts, setup, verify });
   const plan = await draft(request, invocation).catch(reportInterrupt);
   if (plan === undefined) return;
-  const { file, text } = await save(plan, overwrite, invocation);
+  const { file, text } = save(plan, overwrite, invocation);
   if (flags.run) return runPlan(plan, invocation);
   printResult(flags, { file, ...plan, text }, () => [
     '',
@@ -181,11 +181,11 @@ function reportInterrupt(error: unknown): undefined {
 }
 
 /** If the file has appeared or become unwritable meanwhile, the plan is kept elsewhere. */
-async function save(plan: GoalPlan, overwrite: boolean, { context, flags }: Invocation): Promise<SavedPlan> {
+function save(plan: GoalPlan, overwrite: boolean, { context, flags }: Invocation): SavedPlan {
   try {
-    return await savePlan(plan.text, { path: flags.out, overwrite }, context);
+    return savePlan(plan.text, { path: flags.out, overwrite }, context);
   } catch (error) {
-    const { file } = await savePlan(plan.text, { path: join(tmpdir(), `plan-${randomUUID()}.yaml`) }, context);
+    const { file } = savePlan(plan.text, { path: join(tmpdir(), `plan-${randomUUID()}.yaml`) }, context);
     throw new SwarmError('BAD_INPUT', `${messageOf(error)}. The new plan is in ${file}`);
   }
 }
@@ -218,7 +218,7 @@ async function runPlan(drafted: GoalPlan, invocation: Invocation): Promise<void>
         const revised = await draft({ revise: { plan: { ...plan, text: before }, text } }, invocation);
         // An edit in another window must not be overwritten.
         const now = await readTaskText(flags.out).catch(() => undefined);
-        await save(revised, now === before, invocation);
+        save(revised, now === before, invocation);
         plan = revised;
       },
       report: ({ message }) => warn(printable(message)),

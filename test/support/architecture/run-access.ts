@@ -4,11 +4,14 @@ import { resolveImport, type Source } from './source.ts';
 
 /** What `Project` and `Run` are made of. */
 const INTERNALS = [
+  'src/runs/archive-log.ts',
   'src/runs/catalog.ts',
   'src/runs/connect.ts',
   'src/runs/log-reader.ts',
   'src/runs/names.ts',
+  'src/runs/run-log.ts',
   'src/runs/run-store.ts',
+  'src/runs/stopped-log.ts',
   'src/tasks/task-lookup.ts',
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];

@@ -41,7 +41,7 @@ echo 99 > price.txt; git commit -qam mine; git update-ref refs/heads/main HEAD`;
   expect(plan).toMatchObject({ ...PLAN, goal: 'Sell roses', stages: [['price'], ['cart']] });
   expect(plan.choices.map(({ value }) => value)).toEqual([request.executor, null, 'make test']);
 
-  const { file: path } = await savePlan(plan.text, { path: 'plan.yaml' }, context);
+  const { file: path } = savePlan(plan.text, { path: 'plan.yaml' }, context);
   const { settings, tasks } = await planRun({ path }, BOOTSTRAP_DEFAULTS, context);
   expect(settings.roster.executor).toBe(request.executor);
   expect(tasks[0]).toMatchObject({
@@ -218,15 +218,17 @@ test('a plan replaces a file only if asked to, and is never written through a li
   const context = bench.context();
   checkPlanPath({ path: 'new/plan.yaml' }, context.cwd);
   expect(existsSync(join(top, 'new'))).toBe(false);
-  const saved = await savePlan('one', { path: 'new/plan.yaml' }, context);
+  const saved = savePlan('one', { path: 'new/plan.yaml' }, context);
   expect(saved.text).toBe('# yaml-language-server: $schema=../.raft-manager/task-file.schema.json\none');
   expect(readFileSync(saved.file, 'utf8')).toBe(saved.text);
 
   const file = join(top, 'private.yaml');
   writeFileSync(file, 'mine', { mode: 0o600 });
-  await expect(savePlan('two', { path: file }, context)).rejects.toMatchObject({ details: { exists: true } });
+  expect(() => savePlan('two', { path: file }, context)).toThrow(
+    expect.objectContaining({ details: { file, exists: true } }),
+  );
   expect(readFileSync(file, 'utf8')).toBe('mine');
-  const { text } = await savePlan('two', { path: file, overwrite: true }, context);
+  const { text } = savePlan('two', { path: file, overwrite: true }, context);
   expect([readFileSync(file, 'utf8'), statSync(file).mode & 0o777]).toEqual([text, 0o600]);
 
   symlinkSync(bench.out, join(top, 'link'));
