@@ -7,8 +7,7 @@ import { isPrompt, type TaskJson } from '../tasks/task.ts';
 import type { UsageLimits } from '../tasks/usage.ts';
 import { cancelRun } from './cancel.ts';
 import type { RunContext } from './context.ts';
-import type { Decided } from './decide.ts';
-import { decideTask } from './decide.ts';
+import { type Decided, decideTask } from './decide.ts';
 import {
   checkAgentVariables,
   type DelegatedPlan,
@@ -18,19 +17,15 @@ import {
   withPromptExecutor,
 } from './delegated-plan.ts';
 import { detachRun, UNATTENDED } from './detach.ts';
-import type { LandOptions } from './land-ended.ts';
-import { landEndedRun } from './land-ended.ts';
+import { type LandOptions, landEndedRun } from './land-ended.ts';
 import type { Landing } from './landing.ts';
 import { checkNotWorker } from './own-work.ts';
-import type { PlannedRun } from './plan.ts';
-import { planRun } from './plan.ts';
+import { type PlannedRun, planRun } from './plan.ts';
 import { Project } from './project.ts';
 import { planResume } from './resume.ts';
-import type { Revert } from './revert.ts';
-import { startRevert } from './revert.ts';
+import { type Revert, startRevert } from './revert.ts';
 import { planRevert } from './revert-plan.ts';
-import type { TellRequest, Told } from './tell.ts';
-import { tellTask } from './tell.ts';
+import { type TellRequest, type Told, tellTask } from './tell.ts';
 
 /** The session on whose behalf runs are started. */
 export interface Delegate {

@@ -4,11 +4,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import { hasCode } from '../protocol/errors.ts';
-import type { Swarm } from '../swarm/port.ts';
+import type { TaskClient } from '../swarm/client/run-view.ts';
 import type { SubmitCommand } from '../tasks/command.ts';
 import type { TaskDetail } from '../tasks/task.ts';
-
-type TaskClient = Pick<Swarm, 'execute' | 'query'>;
 
 export interface TaskListEntry {
   readonly title: string;
