@@ -16,7 +16,7 @@ const INTERNALS = [
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
 
-const OPENS_CLIENT = ['ClusterClient', 'openClientLink', 'withClient', 'withSwarm'];
+const OPENS_CLIENT = ['ClusterClient', 'openClientLink', 'subscribe', 'withClient', 'withSwarm'];
 /** The clients of an MCP session and of a hook. */
 const BORROWS_CLIENT = ['.linked', '.siblings', '.withNode', 'withNode', 'NodeLink'];
 
@@ -32,7 +32,6 @@ const CLIENT_OWNERS = [
   'src/cli/commands/bench.ts',
   'src/cli/commands/crdt.ts',
   'src/cli/commands/log.ts',
-  'src/cli/commands/members.ts',
   'src/cli/commands/quorum.ts',
   'src/cli/commands/security.ts',
   'src/cli/commands/security-access.ts',
@@ -147,7 +146,8 @@ function taskRequestOf(node: ts.Node): string | undefined {
 }
 
 function subscriptionOf(node: ts.Node): string | undefined {
-  if (!(ts.isCallExpression(node) || ts.isNewExpression(node)) || !OPENS_CLIENT.includes(calleeOf(node)))
-    return undefined;
-  return node.arguments?.[0]?.getText().match(/\bonNotice\b/)?.[0];
+  if (!ts.isObjectLiteralExpression(node)) return undefined;
+  const { parent } = node;
+  const isArgument = ts.isCallExpression(parent) || ts.isNewExpression(parent);
+  return isArgument && OPENS_CLIENT.includes(calleeOf(parent)) ? node.getText().match(/\bonNotice\b/)?.[0] : undefined;
 }
