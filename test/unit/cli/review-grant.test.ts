@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
 import { decidedLines, listedLines } from '../../../src/cli/view/review.ts';
-import { checkChoice, checkGrant, checkMayDecide } from '../../../src/runs/decide.ts';
+import { checkChoice, checkDecision, checkMayDecide } from '../../../src/runs/decide.ts';
 import type { Decision } from '../../../src/tasks/decision.ts';
 import type { TaskDetail } from '../../../src/tasks/task.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
@@ -59,7 +59,8 @@ test("the agent's words are not repeated as its last note", () => {
 });
 
 test('a grant is rejected with its cause', () => {
-  const grant = (command: string) => () => checkGrant(DENIED, { choice: 'grant', commands: [command], scope: 'task' });
+  const grant = (command: string) => () =>
+    checkDecision(DENIED, { choice: 'grant', commands: [command], scope: 'task' }, 'user');
   expect(grant('git push')).toThrow('cannot grant git push to pack: a deny rule forbids it');
   expect(grant('npm *')).toThrow('not denied exactly this command');
   expect(() => checkChoice({ ...DENIED, deniedCommands: ['git push'] }, 'grant')).toThrow('a deny rule forbids it');
