@@ -69,7 +69,7 @@ export function checkDecision(task: TaskJson, decision: Decision, by: string): v
   parseCommand(commandFor(task.id, decision, by));
 }
 
-export function checkGrant(task: TaskJson, decision: Decision): void {
+function checkGrant(task: TaskJson, decision: Decision): void {
   if (decision.choice !== 'grant') return;
   if (decision.scope === 'run' && task.runId == null) {
     throw new SwarmError('WRONG_STATE', `${task.id} belongs to no run; grant the command for the task`);
