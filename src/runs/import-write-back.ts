@@ -40,6 +40,7 @@ export async function markWhenCompleted(run: Run, job: WriteBackJob): Promise<Fo
   const { context, signal } = job;
   const marking = new ItemMarking(job, await revertedTasks(context, run.record));
   const followed = new Map<string, TaskJson>();
+  // A notice may be older than the list that was read before it.
   const isCurrent = ({ changedIndex = 0, id }: TaskJson): boolean => {
     const known = followed.get(id);
     return known?.state !== 'completed' && changedIndex >= (known?.changedIndex ?? 0);
@@ -48,9 +49,9 @@ export async function markWhenCompleted(run: Run, job: WriteBackJob): Promise<Fo
     const { hasStopped, tasks } = await stateAfter(run, change);
     const changed = tasks.filter((task) => marking.isFollowed(task) && isCurrent(task));
     for (const task of changed) followed.set(task.id, task);
-    await marking.mark(
-      [...new Map(changed.map((task) => [task.id, task])).values()].filter(({ state }) => state === 'completed'),
-    );
+    // A notice has a task once for each of its events.
+    const distinct = new Map(changed.map((task) => [task.id, task]));
+    await marking.mark([...distinct.values()].filter(({ state }) => state === 'completed'));
     const mayBeOver = changed.length > 0 || change.type === 'resync';
     return { isOver: hasStopped || (mayBeOver && !canProgress([...followed.values()])) };
   };
