@@ -4,7 +4,7 @@ import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
 import { gitIn, isAncestor, type Worktree } from './place.ts';
 import { readRecord } from './record.ts';
 import { ownStart } from './task-start.ts';
-import { isFile, modeOf, objectOf, type Sides, setEntries, unmergedPaths, type Version } from './versions.ts';
+import { isFile, modeOf, objectOf, readBlob, type Sides, setEntries, unmergedPaths, type Version } from './versions.ts';
 
 /**
  * The tree or commit that the work up to `commit` is compared with. If the task itself has merged its base, this is its
@@ -41,7 +41,7 @@ async function mergeBlobs(worktree: Worktree, sides: Sides, folder: string): Pro
     const blob = objectOf(version);
     if (blob === undefined || !isFile(version)) return undefined;
     const file = join(folder, String(files.length));
-    await writeFile(file, (await gitIn(worktree, ['cat-file', 'blob', blob])).stdout, { mode: 0o600 });
+    await writeFile(file, await readBlob(worktree, blob), { mode: 0o600 });
     files.push(file);
   }
   const [ancestor = '', ours = '', theirs = ''] = files;

@@ -13,7 +13,7 @@ import { changeRecord, readRecord } from './record.ts';
 import { attach, currentBranch, hasOnlyCommits, mergeHeads, readReflog, setCheckpoint } from './reflog.ts';
 import { removeReplacedFiles } from './replaced-files.ts';
 import { describeOpen, unresolved } from './resolution.ts';
-import { commitSettings } from './signing.ts';
+import { commitSettings, signingOption } from './signing.ts';
 import type { Step } from './step.ts';
 import { ownStart, START_TRAILER, taskOf } from './task-start.ts';
 import { unmergedPaths } from './versions.ts';
@@ -164,7 +164,17 @@ async function supersede(
 ): Promise<string> {
   const { identity, isSigned } = await commitSettings(worktree);
   const message = startMessage(worktree, `Replace ${before.slice(0, 12)} with ${resultBranch(worktree.place.run)}`);
-  const args = ['commit-tree', signing(isSigned), '-p', start, '-p', before, '-m', message, `${start}^{tree}`];
+  const args = [
+    'commit-tree',
+    signingOption({ isSigned }),
+    '-p',
+    start,
+    '-p',
+    before,
+    '-m',
+    message,
+    `${start}^{tree}`,
+  ];
   return (await gitIn(worktree, args, { environment: identity, signal })).stdout.trim();
 }
 
@@ -175,7 +185,17 @@ async function merge(
 ): Promise<boolean> {
   await removeReplacedFiles(worktree, commit);
   const { identity, isSigned } = await commitSettings(worktree);
-  const args = ['merge', '--quiet', '--ff', '--no-edit', '--no-log', signing(isSigned), '-m', message, commit];
+  const args = [
+    'merge',
+    '--quiet',
+    '--ff',
+    '--no-edit',
+    '--no-log',
+    signingOption({ isSigned }),
+    '-m',
+    message,
+    commit,
+  ];
   const { exitCode, output: said } = await gitIn(worktree, args, {
     // The common ancestor shows what each side has changed.
     settings: ['merge.conflictStyle=diff3'],
@@ -186,10 +206,6 @@ async function merge(
   if (exitCode === 0) return true;
   if ((await unmergedPaths(worktree, { signal })).size > 0) return false;
   throw gitError(`git merge failed in ${worktree.path}`, { exitCode, output: said });
-}
-
-function signing(isSigned: boolean): string {
-  return isSigned ? '--gpg-sign' : '--no-gpg-sign';
 }
 
 function mergeSubject({ place }: TaskWorktree, base: string): string {

@@ -12,6 +12,7 @@ import { isLockFile, type LockTool, type LockVersions, lockToolOf, lostUpgrades 
 import { gitIn, type Worktree } from './place.ts';
 import { readStored, writeStored } from './record.ts';
 import type { Step } from './step.ts';
+import { readBlob } from './versions.ts';
 
 export { isLockFile };
 
@@ -266,10 +267,6 @@ async function stagesOf(worktree: Worktree, path: string): Promise<readonly (str
   const fields = entries.map((entry) => entry.split(/[ \t]/, 3));
   const areFiles = fields.every(([mode]) => mode?.startsWith('100'));
   return ['1', '2', '3'].map((stage) => (areFiles ? fields.find((entry) => entry[2] === stage)?.[1] : undefined));
-}
-
-async function readBlob(worktree: Worktree, blob: string | undefined): Promise<string> {
-  return blob === undefined ? '' : (await gitIn(worktree, ['cat-file', 'blob', blob])).stdout;
 }
 
 async function gitOn(worktree: Worktree, args: readonly string[], path: string): Promise<string> {

@@ -2,7 +2,7 @@ import { invariant } from '../protocol/errors.ts';
 import { gitIn } from './place.ts';
 import { changeRecord, readRecord } from './record.ts';
 import { setCheckpoint } from './reflog.ts';
-import { type CommitSettings, commitSettings } from './signing.ts';
+import { type CommitSettings, commitSettings, signingOption } from './signing.ts';
 import type { TaskWorktree } from './worktree.ts';
 
 export interface Commit {
@@ -134,10 +134,6 @@ async function writeCommit(
     signal,
   });
   return stdout.trim();
-}
-
-export function signingOption({ isSigned }: CommitSettings): string {
-  return isSigned ? '-S' : '--no-gpg-sign';
 }
 
 function authorOf({ author }: Commit): Readonly<Record<string, string>> {

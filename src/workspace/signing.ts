@@ -151,3 +151,7 @@ async function signWithGnupg({ format, key, program }: Signer, { committer, cwd 
   if (end.kind === 'timed-out') return 'timed-out';
   return end.kind === 'exited' && end.exitCode === 0 ? 'signed' : 'failed';
 }
+
+export function signingOption({ isSigned }: Pick<CommitSettings, 'isSigned'>): string {
+  return isSigned ? '-S' : '--no-gpg-sign';
+}

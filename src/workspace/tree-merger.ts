@@ -4,7 +4,7 @@ import { mkdir, rm } from '../shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '../shell/git.ts';
 import { lastValue } from '../shell/git-settings.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { type CommitSettings, commitSettings } from './signing.ts';
+import { type CommitSettings, commitSettings, signingOption } from './signing.ts';
 
 export interface Commit {
   readonly id: string;
@@ -90,7 +90,7 @@ export class TreeMerger {
   /** Writes a commit, which is signed if the user's commits are. */
   async write({ author, message, parents, tree }: Draft): Promise<Tip> {
     const { identity, isSigned } = await this.#commitSettings();
-    const args = ['commit-tree', isSigned ? '-S' : '--no-gpg-sign', ...parents.flatMap((id) => ['-p', id]), tree];
+    const args = ['commit-tree', signingOption({ isSigned }), ...parents.flatMap((id) => ['-p', id]), tree];
     const { stdout } = await this.git(args, { input: message, environment: { ...identity, ...author } });
     return { id: stdout.trim(), tree };
   }

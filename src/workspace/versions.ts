@@ -213,3 +213,8 @@ function countLines(text: string): Map<string, number> {
   for (const line of text.split(/\r?\n/)) if (line !== '') counts.set(line, (counts.get(line) ?? 0) + 1);
   return counts;
 }
+
+/** The content of a blob; empty for none. */
+export async function readBlob(worktree: Worktree, blob: string | undefined): Promise<string> {
+  return blob === undefined ? '' : (await gitIn(worktree, ['cat-file', 'blob', blob])).stdout;
+}

@@ -1,10 +1,10 @@
 /** Builds the tree that has a task's source and the tests from before the task. */
 import { posix } from 'node:path';
 import { baselineOf } from '../baseline.ts';
-import { Objects } from '../held/objects.ts';
+import { type Entry, isPresent, Objects } from '../held/objects.ts';
 import { gitIn, type Worktree } from '../place.ts';
 import { readRecord } from '../record.ts';
-import { editTree, isFile, modeOf, objectOf, type Version } from '../versions.ts';
+import { editTree, isFile, modeOf, objectOf, readBlob, type Version } from '../versions.ts';
 import { withEarlierModules } from './rust-modules.ts';
 import { isTestFile, testFileKind } from './test-files.ts';
 
@@ -35,10 +35,16 @@ export async function findTestEdits(
 ): Promise<TestEdits | undefined> {
   const hasBase = (await readRecord(worktree.record))?.base !== undefined;
   const baseline = hasBase ? await baselineOf(worktree, commit) : start;
+  const objects = new Objects(worktree.place, undefined);
   // Earlier checks have read this list. Finding renames takes another process.
-  const changedPaths = await new Objects(worktree.place, undefined).changes(baseline, commit);
+  const changedPaths = await objects.changes(baseline, commit);
   if (!changedPaths.some(({ before, path }) => before.length > 0 && testsIn(path) !== 'none')) return undefined;
-  const changes = await changesWithRenames(worktree, baseline, commit);
+  const changes = (await objects.changesWithRenames(baseline, commit)).map(({ before: [before], ...after }) => ({
+    from: (before ?? after).path,
+    to: after.path,
+    before: versionOf(before),
+    after: versionOf(after),
+  }));
   const files = changes.filter(isEditedTest).map(({ from }) => from);
   const sources = new Map<string, { readonly mode: string; readonly text: string }>();
   for (const change of changes) {
@@ -83,18 +89,8 @@ export async function commitTree(worktree: Worktree, tree: string, parent: strin
   return (await gitIn(worktree, args, { settings })).stdout.trim();
 }
 
-async function changesWithRenames(worktree: Worktree, baseline: string, commit: string): Promise<readonly Change[]> {
-  const args = ['diff-tree', '-r', '-z', '--raw', '--no-abbrev', '-M', '--ignore-submodules=none', baseline, commit];
-  const fields = (await gitIn(worktree, args)).stdout.split('\0');
-  const changes: Change[] = [];
-  for (let at = 0; at + 1 < fields.length; ) {
-    const [oldMode, newMode, oldId, newId, status = ''] = (fields[at++] ?? '').slice(1).split(' ');
-    const from = fields[at++] ?? '';
-    const to = status.startsWith('R') ? (fields[at++] ?? '') : from;
-    const before = status === 'A' ? undefined : `${oldMode} ${oldId}`;
-    changes.push({ from, to, before, after: status === 'D' ? undefined : `${newMode} ${newId}` });
-  }
-  return changes;
+function versionOf(entry: Entry | undefined): Version {
+  return entry !== undefined && isPresent(entry) ? `${entry.mode} ${entry.id}` : undefined;
 }
 
 /** Which part of a file may be tests. */
@@ -137,17 +133,13 @@ async function namesIn(worktree: Worktree, changes: readonly Change[], commands:
     for (const [word] of text.matchAll(/[\p{L}\p{N}_.+@-]+/gu)) names.add(word);
   };
   add(commands);
-  for (const { after } of files.slice(0, MAX_CONFIGURATIONS)) add(await readBlob(worktree, after));
+  for (const { after } of files.slice(0, MAX_CONFIGURATIONS)) add(await readBlob(worktree, objectOf(after)));
   return names;
 }
 
 async function restoreRustSource(worktree: Worktree, { after, before, from, to }: Change): Promise<string | undefined> {
   const isSource = testsIn(from) === 'rust-modules' && to.endsWith('.rs');
   if (!isSource || !isFile(before) || !isFile(after) || before === after) return undefined;
-  const earlier = await readBlob(worktree, before);
-  return earlier.includes('test') ? withEarlierModules(earlier, await readBlob(worktree, after)) : undefined;
-}
-
-async function readBlob(worktree: Worktree, version: Version): Promise<string> {
-  return (await gitIn(worktree, ['cat-file', 'blob', objectOf(version) ?? ''])).stdout;
+  const earlier = await readBlob(worktree, objectOf(before));
+  return earlier.includes('test') ? withEarlierModules(earlier, await readBlob(worktree, objectOf(after))) : undefined;
 }

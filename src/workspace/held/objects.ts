@@ -1,5 +1,6 @@
 /** Reads trees and blobs in bulk, as git stores them: no filter or diff driver runs. */
 import { randomUUID } from 'node:crypto';
+import { asLines } from '../../tasks/text.ts';
 import { factAbout } from '../known-facts.ts';
 import { gitAt, type RunPlace } from '../place.ts';
 
@@ -44,6 +45,11 @@ export class Objects {
   async changes(from: string, to: string): Promise<readonly Change[]> {
     const about = { repository: this.#place.repository, question: 'changes', commits: [from, to] };
     return parseRaw(await factAbout(about, () => this.#git(['diff-tree', ...RAW, from, to]))).get('') ?? [];
+  }
+
+  /** As `changes`, but a renamed file is one change, whose `before` has the former path. */
+  async changesWithRenames(from: string, to: string): Promise<readonly Change[]> {
+    return parseRaw(await this.#git(['diff-tree', ...RAW, '-M', from, to])).get('') ?? [];
   }
 
   /** What each commit adds to all of its parents. */
@@ -102,7 +108,7 @@ export class Objects {
   }
 
   async #git(args: readonly string[], lines: readonly string[] = [], exitCodes: readonly number[] = []) {
-    const input = lines.map((line) => `${line}\n`).join('');
+    const input = asLines(lines);
     // A push sends the real objects, whatever `git replace` shows in their place.
     const environment = { GIT_NO_REPLACE_OBJECTS: '1' };
     return (await gitAt(this.#place, args, { environment, exitCodes, input, signal: this.#signal })).stdout;
@@ -128,11 +134,12 @@ function parseRaw(output: string): ReadonlyMap<string, readonly Change[]> {
     const count = (words.length - 1) / 2;
     const entries = words.slice(0, count).map((mode, at) => ({ path, mode, id: words[count + at] ?? '' }));
     const after = entries.pop();
-    if (after !== undefined) commits.get(commit)?.push({ ...after, before: entries.filter(isPresent) });
+    const newPath = words.at(-1)?.startsWith('R') ? (fields.next().value ?? '') : path;
+    if (after !== undefined) commits.get(commit)?.push({ ...after, path: newPath, before: entries.filter(isPresent) });
   }
   return commits;
 }
 
-function isPresent({ mode }: Entry): boolean {
+export function isPresent({ mode }: Entry): boolean {
   return mode !== '000000';
 }

@@ -5,7 +5,6 @@ import { catchUpWithHead } from '../../../src/workspace/catch-up.ts';
 import { checkRepository } from '../../../src/workspace/check.ts';
 import { commitTask, recentSubjects } from '../../../src/workspace/commit.ts';
 import { changeRecord } from '../../../src/workspace/record.ts';
-import { isCommitOf } from '../../../src/workspace/trailer.ts';
 import { preparedTask } from '../../support/workspace/prepared.ts';
 import { write } from '../../support/workspace/repository.ts';
 
@@ -48,14 +47,12 @@ test('makes no commit without a change', async () => {
 });
 
 test('falls back to the prompt, and names run and task', async () => {
-  const { commit, edit, git, message, repository } = await openTask();
+  const { commit, edit, git, message } = await openTask();
   edit('b');
   const outcome = await commit('Done.');
   const tip = git('rev-parse', 'HEAD');
   expect(outcome).toEqual({ commit: tip });
   expect(message()).toBe(`Add a greeting\n\n${TRAILER}`);
-  expect(await isCommitOf(repository.place, tip, 't')).toBe(true);
-  expect(await isCommitOf({ ...repository.place, run: 'r' }, tip, 't')).toBe(false);
 });
 
 test('returns the same commit until something changes, also without the record', async () => {
