@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
-import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { MAX_AGENT_FILE_BYTES } from '../protocol/limits.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { open } from '../shell/files.ts';
 import { type AgentDefinition, type AgentOrigin, defineAgent } from './definition.ts';
 import { type Diagnostic, type Finding, isRefusedFor, toDiagnostics } from './diagnostic.ts';
@@ -61,7 +61,7 @@ export async function lintAgentFile(path: string): Promise<LintResult> {
   if (bytes.byteLength > MAX_AGENT_FILE_BYTES) return refused(path, TOO_LARGE);
   const text = decode(bytes);
   if (text === undefined) return refused(path, NOT_UTF8);
-  return lintAgent({ path, text, sha256: createHash('sha256').update(bytes).digest('hex') });
+  return lintAgent({ path, text, sha256: sha256Of(bytes) });
 }
 
 /** Non-blocking, because opening a named pipe would wait for its writer. */

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { systemClock } from '../node/clock.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { type BashRun, runBash } from '../shell/bash.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { makeTemporaryFolder, rm, writeFile } from '../shell/files.ts';
 import { OutputTail } from '../shell/output.ts';
 import { failureOf } from '../shell/program.ts';
@@ -67,7 +67,7 @@ async function runScripts(run: HookRun, environment: Readonly<Record<string, str
     durationMs: Math.round(systemClock.now() - begun),
   });
   for (const script of scripts) {
-    scriptHashes.push(createHash('sha256').update(script).digest('hex'));
+    scriptHashes.push(sha256Of(script));
     const left = Math.max(1, timeoutMs - (systemClock.now() - begun));
     const result = await runBash({ ...run, script, environment, timeoutMs: left });
     stdout.add(result.stdout);

@@ -1,7 +1,7 @@
 /** The registries that a repository's files name. They count only after the user has allowed the file. */
-import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import type { HookSource } from '../hooks/trust.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { readSettings, unique } from './paths.ts';
 import { REPOSITORY_SETTINGS, registriesIn } from './registries.ts';
 
@@ -14,7 +14,7 @@ export function readRegistryFile(path: string): RegistryFile | undefined {
   const isSettings = REPOSITORY_SETTINGS.some((name) => path.endsWith(`/${name}`));
   const bytes = isSettings ? readSettings(path) : undefined;
   if (bytes === undefined) return undefined;
-  const sha256 = createHash('sha256').update(bytes).digest('hex');
+  const sha256 = sha256Of(bytes);
   return { path, sha256, hosts: registriesIn(basename(path), bytes.toString()) };
 }
 

@@ -9,6 +9,7 @@ import {
   testsText,
 } from './evidence-text.ts';
 import type { TaskJson } from './task.ts';
+import { counted } from './text.ts';
 
 type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
 
@@ -36,7 +37,7 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   const tasks = all.filter(({ state }) => state === 'completed');
   const total = (text: string, isCounted: (task: Task) => boolean): readonly string[] => {
     const count = tasks.filter(isCounted).length;
-    return count === 0 ? [] : [text.replace('%', tasksText(count))];
+    return count === 0 ? [] : [text.replace('%', counted(count, 'task'))];
   };
   const totals = [
     ...total('% not verified: no verify command was set', isUnverified),
@@ -65,7 +66,7 @@ function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
   return all.map(({ count, first, largest, last }, at) => ({
     command: last.command,
     tree: last.tree,
-    tasks: tasksText(count) + (largest > 1 ? ` in batches of up to ${largest}` : ''),
+    tasks: counted(count, 'task') + (largest > 1 ? ` in batches of up to ${largest}` : ''),
     tests: testsText(last.tests, first.parentTests) + (at === hinted ? '; go test -v counts single tests' : ''),
   }));
 }
@@ -87,8 +88,4 @@ function notesOf(tasks: readonly Task[]): EvidenceSummary['notes'] {
 function rankOf({ label }: EvidenceLine): number {
   if (label === EDITED_TESTS.label) return 0;
   return label === 'reviewer' || label === 'comment' ? 2 : 1;
-}
-
-function tasksText(count: number): string {
-  return `${count} ${count === 1 ? 'task' : 'tasks'}`;
 }

@@ -2,10 +2,10 @@
  * Finds and ends the processes that `setup` and `verify` leave outside their process group. They are known by variables
  * that they inherit, so any process can end them after a crash, and none of the user's is mistaken for one. Linux only.
  */
-import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { ifCode } from '../protocol/errors.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { listeningPorts } from '../shell/listening.ts';
 import { endMarked, findMarked, type Mark, variablesOf } from '../shell/processes.ts';
 import { lockOneOf } from './locks.ts';
@@ -32,7 +32,7 @@ export function daemonMark({ record }: Checkout, starter?: Starter): Mark {
 function stepMark(starter: Starter): Mark {
   if (starter === 'verify') return { RAFT_STEP_ID: starter };
   const { command, directory = '' } = starter;
-  return { RAFT_STEP_ID: createHash('sha256').update(`${directory}\0${command}`).digest('hex') };
+  return { RAFT_STEP_ID: sha256Of(`${directory}\0${command}`) };
 }
 
 /** Ends the daemons of a checkout: all, or those of `starter`. */

@@ -2,8 +2,8 @@
  * The names of the directories in which commands run. They have only letters, digits, `.`, `_` and `-`, because tools put
  * their working directory into regular expressions, globs and URLs without escaping it.
  */
-import { createHash } from 'node:crypto';
 import { basename, dirname, join, relative } from 'node:path';
+import { sha256Of } from '../shell/digest.ts';
 import { refName } from './place.ts';
 
 /** A regular expression for the directory of a merge checkout, also as releases before 0.4.0 named it. */
@@ -29,7 +29,7 @@ export function directoryName(id: string): string {
 export function rootName(name: string): string {
   const words = name.match(/[\w.-]+/g) ?? [];
   if (words[0] === name) return `${name}.worktrees`;
-  return `${[...words, createHash('sha256').update(name).digest('hex').slice(0, 8)].join('-')}.worktrees`;
+  return `${[...words, sha256Of(name).slice(0, 8)].join('-')}.worktrees`;
 }
 
 /** Every path that `defaultRoot` may return for `repository` or has returned in any release. Reads no file. */

@@ -4,10 +4,10 @@
  * A receipt in the git directory of the checkout identifies the content of a file that has no other changes. Any further
  * edit invalidates it.
  */
-import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifMissing, orElse } from '../protocol/errors.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { mkdirSync, writeFileSync } from '../shell/files.ts';
 import { gitFolderOf, runGit } from '../shell/git.ts';
 
@@ -71,13 +71,9 @@ function hasReceipt(checkout: string, change: FileChange): boolean {
 }
 
 function receiptFile(checkout: string, path: string): string {
-  return join(gitFolderOf(checkout) ?? checkout, 'raft-manager', 'marks', sha256(path));
+  return join(gitFolderOf(checkout) ?? checkout, 'raft-manager', 'marks', sha256Of(path));
 }
 
 function receiptOf(checkout: string, { blob, path }: FileChange): string {
-  return `${blob} ${sha256(readFileSync(join(checkout, path)))}\n`;
-}
-
-function sha256(content: string | Buffer): string {
-  return createHash('sha256').update(content).digest('hex');
+  return `${blob} ${sha256Of(readFileSync(join(checkout, path)))}\n`;
 }

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { durationText } from '../protocol/duration.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { timeoutReason } from '../protocol/reasons.ts';
 import { withSandboxCause } from '../sandbox/blocked.ts';
 import { runBash } from '../shell/bash.ts';
+import { sha256Of } from '../shell/digest.ts';
 import { failureOf, type ProgramResult } from '../shell/program.ts';
 import type { Confinement } from './confinement.ts';
 import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
@@ -123,7 +123,7 @@ const DEPENDENCIES = [
 export async function runSetup(worktree: Worktree, step: Step): Promise<StepResult> {
   const paths = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
   const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...paths], { signal: step.signal });
-  const prepared = createHash('sha256').update(`${step.command}\0${stdout}`).digest('hex');
+  const prepared = sha256Of(`${step.command}\0${stdout}`);
   const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
   if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
   await endDaemons(worktree);

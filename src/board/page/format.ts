@@ -1,6 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
-import { listText } from '../../tasks/text.ts';
+import { counted, listText } from '../../tasks/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */
@@ -44,11 +44,6 @@ const MAX_LISTED = 5;
 /** `a, b, c, d, e and 3 more`. */
 export function listed(names: readonly string[]): string {
   return listText(names, MAX_LISTED);
-}
-
-/** `1 file`, `2 files`. */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** The holder of a merge queue, and its tasks that are in other columns. */

@@ -14,6 +14,7 @@ import {
   type QuorumStatus,
 } from '../../siblings/quorum-manager/requests.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
+import { counted } from '../../tasks/text.ts';
 import { parseInteger, parseTime, type ReachOptions, readGiven, withReach } from '../options.ts';
 import { printResult, tableLines, withSwarm } from '../reach.ts';
 import type { Column } from '../view/table.ts';
@@ -224,7 +225,7 @@ function statusLines(status: QuorumStatus): readonly string[] {
 function worth({ commitMs, quorum, survives, survivesDomains, voters }: QuorumStatus): string {
   const votes = `quorum is ${quorum} of ${voters.length} voters`;
   if (survives < 0) return `${votes}, but only ${quorum + survives} are currently available`;
-  const losses = `${lossesOf(survives, 'more failure', 'more failures')} and the loss of ${lossesOf(survivesDomains, 'failure domain', 'failure domains')}`;
+  const losses = `${counted(survives, 'more failure')} and the loss of ${counted(survivesDomains, 'failure domain')}`;
   return `${votes}; tolerates ${losses}; a commit takes about ${time(commitMs)}`;
 }
 
@@ -247,7 +248,7 @@ function planLines(plan: Plan, wish: PlanOptions = {}): readonly string[] {
 }
 
 function policyLine({ auto, coolDownMs, replaceAfterMs, stableMs, strategy, survive, voters }: Policy): string {
-  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, tolerate at least ${lossesOf(survive, 'failure', 'failures')}; replace after ${durationText(replaceAfterMs)} unreachable, promote after ${durationText(stableMs)}, cool-down ${durationText(coolDownMs)}`;
+  return `auto ${auto ? 'on' : 'off'}: ${voters} voters, ${strategy}, tolerate at least ${counted(survive, 'failure')}; replace after ${durationText(replaceAfterMs)} unreachable, promote after ${durationText(stableMs)}, cool-down ${durationText(coolDownMs)}`;
 }
 
 function adjustmentLine({ at, by, leader, outcome, voters, why }: Adjustment): string {
@@ -258,10 +259,6 @@ function partOf({ isLeader, transient, voter }: MemberView): string {
   if (isLeader) return 'leader';
   if (voter) return 'voter';
   return transient ? 'guest' : 'learner';
-}
-
-function lossesOf(count: number, one: string, many: string): string {
-  return `${count} ${count === 1 ? one : many}`;
 }
 
 function time(ms: number | null): string {

@@ -9,6 +9,7 @@ import type { TaskSpec } from '../../tasks/command.ts';
 import { isQueueNotable, stateAndPhase } from '../../tasks/queue-text.ts';
 import { hasEnded, type RunJson, type RunState } from '../../tasks/run.ts';
 import { countsText } from '../../tasks/task.ts';
+import { counted } from '../../tasks/text.ts';
 import { costText, tokensOf } from '../../tasks/usage.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
@@ -155,11 +156,10 @@ export function detachedLines(
     ['follow', `task watch --run ${id}`],
     ['cancel', `runs cancel ${id}`],
   ];
-  return [`${options.verb} run ${id} in the background (${tasksText(totalOf(counts))})`, ...nextLines(steps, options)];
-}
-
-function tasksText(count: number): string {
-  return `${count} ${count === 1 ? 'task' : 'tasks'}`;
+  return [
+    `${options.verb} run ${id} in the background (${counted(totalOf(counts), 'task')})`,
+    ...nextLines(steps, options),
+  ];
 }
 
 /** The output of `run --dry-run`. */
@@ -184,7 +184,7 @@ export function previewLines(
     ...table(rows, columns, options),
     '',
     ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
-    `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${tasksText(tasks.length)}); nothing was started`,
+    `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${counted(tasks.length, 'task')}); nothing was started`,
   ];
 }
 

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { writeFile } from '../../shell/files.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
@@ -281,5 +281,5 @@ function tailOf(text: string): string {
 function markOf({ execution }: ClientCall): Readonly<Record<string, string>> {
   const { cwd, environment, taskId } = execution;
   const work = JSON.stringify([environment.RAFT_MANAGER_DIR, taskId, cwd]);
-  return { [WORK_VARIABLE]: createHash('sha256').update(work).digest('hex') };
+  return { [WORK_VARIABLE]: sha256Of(work) };
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type {
   ContentBlock,
   MessageParam,
@@ -9,6 +8,7 @@ import type {
 } from '@anthropic-ai/sdk/resources/messages';
 import * as z from 'zod';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import type { Situation } from '../prompt.ts';
 import type { ToolOutcome } from './tools/tool.ts';
 
@@ -34,7 +34,7 @@ export function settingOf(setting: {
   readonly system: string;
   readonly tools: readonly Tool[];
 }): string {
-  return createHash('sha256').update(JSON.stringify(setting)).digest('hex');
+  return sha256Of(JSON.stringify(setting));
 }
 
 /** Appends a completed turn: the model's message and the results of its tool calls. */

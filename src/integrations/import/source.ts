@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { placesIn } from '../../agents/diagnostic.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { isId } from '../../protocol/ids.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { Problem } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
@@ -92,7 +92,7 @@ export function keyIn(origin: string, source: string | null | undefined): string
 }
 
 export function hashOf(text: string, digits = 6): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, digits);
+  return sha256Of(text).slice(0, digits);
 }
 
 const MAX_ID_CHARS = 64;

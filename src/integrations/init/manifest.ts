@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import type { Json } from './json-document.ts';
 
 /** The record of what `init` wrote, relative to the repository root. It is committed with the other files. */
@@ -62,7 +62,7 @@ export function printManifest(manifest: Manifest): string {
 }
 
 export function fingerprintOf(text: string): string {
-  return createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('hex');
+  return sha256Of(text.replaceAll('\r\n', '\n'));
 }
 
 /** The manifest while the files are being written. After an interruption, the next `init` completes them. */

@@ -9,6 +9,7 @@ import { keeperOf } from '../../swarm/cluster/background-swarm.ts';
 import { hasLiveProcess, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';
+import { counted } from '../../tasks/text.ts';
 
 export interface Remainder {
   readonly kind: 'runs' | 'swarm' | 'worktrees' | 'branches' | 'state' | 'trust';
@@ -52,7 +53,7 @@ function processesOf(top: string, environment: NodeJS.ProcessEnv): readonly Rema
   const runs = runFolders(project).filter((run) => hostOf(run) !== undefined || hasLiveProcess(run)).length;
   const remains: Remainder[] = [];
   if (runs > 0) {
-    const what = `${counted(runs, 'run', 'runs')} in progress; "raft-manager runs list" shows the names`;
+    const what = `${counted(runs, 'run')} in progress; "raft-manager runs list" shows the names`;
     remains.push({ kind: 'runs', what, remove: 'raft-manager runs cancel RUN' });
   }
   if (keeperOf(standingSwarm(project)) !== undefined) {
@@ -69,7 +70,7 @@ async function workOf(top: string): Promise<readonly Remainder[]> {
   const runs = [...new Set(entries.map(({ run }) => run))];
   const remains: Remainder[] = [];
   if (worktrees > 0) {
-    const what = `${counted(worktrees, 'worktree', 'worktrees')}; "raft-manager worktrees list" shows the paths`;
+    const what = `${counted(worktrees, 'worktree')}; "raft-manager worktrees list" shows the paths`;
     remains.push({ kind: 'worktrees', what, remove: 'raft-manager worktrees clean' });
   }
   if (runs.length > 0) {
@@ -77,8 +78,4 @@ async function workOf(top: string): Promise<readonly Remainder[]> {
     remains.push({ kind: 'branches', what, remove: 'raft-manager worktrees clean' });
   }
   return remains;
-}
-
-function counted(count: number, one: string, several: string): string {
-  return `${count} ${count === 1 ? one : several}`;
 }

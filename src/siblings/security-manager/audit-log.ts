@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
@@ -69,14 +69,10 @@ function chainRecords(head: ChainEnd, events: readonly AuditEvent[], at: number)
     const sequence = end.sequence + 1;
     const words = { by: truncate(by), subject: truncate(subject), kind, count, detail: truncate(detail) };
     const text = JSON.stringify({ sequence, at, ...words, prev: end.hash } satisfies AuditRecord);
-    end = { sequence, hash: hashOf(text) };
+    end = { sequence, hash: sha256Of(text) };
     return { sequence, text };
   });
   return { texts, head: end };
-}
-
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex');
 }
 
 function truncate(text: string): string {
@@ -110,7 +106,7 @@ export function verifyChain(stored: readonly StoredValue[]): ChainVerdict {
   for (const { place, value } of inSequence(stored)) {
     const why = whyBroken(end, { place, value });
     if (why !== undefined) return broken(end.sequence + 1, why);
-    end = { sequence: place, hash: hashOf(value) };
+    end = { sequence: place, hash: sha256Of(value) };
   }
   if (end.sequence < head.sequence) {
     return broken(end.sequence + 1, `the latest records are missing, up to record ${head.sequence}`);
@@ -251,7 +247,7 @@ function writesFor(stored: readonly RawRecord[], events: readonly AuditEvent[], 
   while (head.sequence - last.sequence > MAX_AUDIT_RECORDS) {
     const oldest = find(`${last.sequence + 1}`);
     if (oldest === undefined || dropped.length >= MAX_AUDIT_BATCH) break;
-    last = { sequence: last.sequence + 1, hash: hashOf(oldest.value) };
+    last = { sequence: last.sequence + 1, hash: sha256Of(oldest.value) };
     dropped.push({ namespace: AUDIT_NAMESPACE, key: oldest.key, expect: oldest.version });
   }
   if (dropped.length > 0) ends.push(put(ANCHOR_KEY, JSON.stringify(last), find(ANCHOR_KEY)?.version ?? 0));

@@ -1,5 +1,4 @@
 import {
-  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
@@ -13,6 +12,7 @@ import { join } from 'node:path';
 import { messageOf, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_CERTIFICATE_DAYS } from '../../protocol/limits.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';
 import { readIfThere, writeWhole } from '../../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
@@ -77,7 +77,7 @@ export function matchesKey(certificate: string, key: string): boolean {
 /** SHA-256 of a certificate, hexadecimal. */
 export function fingerprintOf(certificate: string | X509Certificate): string {
   const { raw } = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
-  return createHash('sha256').update(raw).digest('hex');
+  return sha256Of(raw);
 }
 
 /** Creates a self-signed authority with a new key. */

@@ -1,6 +1,7 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
 import { type Outcome, SwarmError } from '../../protocol/errors.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import { distrustOf, type Trust } from '../../swarm/data-dir/link-credentials.ts';
 import { type Claim, certifiedIdentity, type LinkRole } from '../../transport/port.ts';
@@ -113,7 +114,7 @@ export function newSecret(): string {
 
 /** The form in which the log stores a secret. */
 export function hashSecret(secret: string): string {
-  return createHash('sha256').update(secret).digest('hex');
+  return sha256Of(secret);
 }
 
 /** Compares in constant time. `hash`: a result of `hashSecret`. */

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import * as z from 'zod';
@@ -6,6 +5,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { ClusterId } from '../../protocol/ids.ts';
 import type { LogPosition } from '../../protocol/state.ts';
 import { checkFormat } from '../../protocol/stored-format.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { decodeSnapshot } from '../../storage/offline-log.ts';
 import { TaskMachine } from '../../tasks/machine.ts';
 import { parseRoster, type Roster } from '../data-dir/roster.ts';
@@ -103,8 +103,4 @@ export function initialStateOf(path: string, { roster, snapshot, blobs }: Backup
   restoration.finish();
   const last = { index: meta.index, term: meta.term };
   return { machine, last, blobs, incomplete: completeState(machine, { snapshot: meta, base: last, entries: [] }) };
-}
-
-function sha256Of(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
 }

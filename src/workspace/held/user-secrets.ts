@@ -1,9 +1,9 @@
 /** Reads the secret files of the user's checkout. What it learns stays in memory. */
-import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ifCode } from '../../protocol/errors.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { Pauses } from '../changes.ts';
 import { isDependencyPath } from '../dependency-folders.ts';
@@ -47,7 +47,7 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
     const text = withoutNul(bytes.toString());
     const isCertificate = /^-----BEGIN (?:CERTIFICATE|PUBLIC KEY)/m.test(text) && !text.includes('PRIVATE KEY');
     if (!isCertificate && text.trim().length >= MIN_COPY_CHARS[isSecretFile ? 'secret' : 'included']) {
-      copies.set(digestOf(normalized(text)), source).set(digestOf(bytes), source);
+      copies.set(sha256Of(normalized(text)), source).set(sha256Of(bytes), source);
     }
     values.push(...secretValuesOf(text, { source, isSecretFile }).slice(0, MAX_VALUES - values.length));
     await pauses.take();
@@ -56,7 +56,7 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
     // A template is judged by its values alone.
     originalOf: (path, text) => {
       if (copies.size === 0 || TEMPLATE.test(path) || text.length > 2 * MAX_FILE_BYTES) return undefined;
-      return copies.get(/^version \S+\noid sha256:(\w{64})\n/.exec(text)?.[1] ?? digestOf(normalized(text)));
+      return copies.get(/^version \S+\noid sha256:(\w{64})\n/.exec(text)?.[1] ?? sha256Of(normalized(text)));
     },
     valuesIn: searchFor(values),
   };
@@ -64,10 +64,6 @@ export async function readUserSecrets(checkout: string, signal: AbortSignal | un
 
 function normalized(text: string): string {
   return text.replaceAll('\r', '').trim();
-}
-
-function digestOf(data: string | Buffer): string {
-  return createHash('sha256').update(data).digest('hex');
 }
 
 function isSecretPath(path: string): boolean {

@@ -2,11 +2,12 @@
 import { lstatSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { orElse } from '../../protocol/errors.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { gitFolderOf } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { gitAt, gitFolder, gitIn, isAncestor, type Worktree } from '../place.ts';
 import { ifUnreadable } from './snapshot.ts';
-import { type Finding, hashOf, readText } from './store.ts';
+import { type Finding, readText } from './store.ts';
 
 const OWN_BRANCH = /^refs\/heads\/raft\//;
 const MAX_LISTED_REFS = 10;
@@ -22,7 +23,7 @@ export function refsFingerprint(common: string): string {
       for (const child of orElse(() => readdirSync(join(common, name)), ifUnreadable) ?? []) visit(`${name}/${child}`);
   };
   for (const name of ['packed-refs', 'refs/heads', 'refs/tags', 'logs/refs/stash', 'reftable/tables.list']) visit(name);
-  return hashOf(stamps.join('\n'));
+  return sha256Of(stamps.join('\n'));
 }
 
 /**

@@ -2,8 +2,9 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifCode, orElse } from '../../protocol/errors.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { globalConfigFiles } from '../../shell/git-settings.ts';
-import { draftOf, hashOf, type Version } from './store.ts';
+import { draftOf, type Version } from './store.ts';
 
 export interface WatchedFile extends Version {
   /** For a link, its target. */
@@ -58,7 +59,7 @@ export function readWatched(path: string): WatchedFile | undefined {
     const content = isLink ? readlinkSync(path, 'buffer') : readFileSync(path);
     // A sandbox creates empty read-only files in place of missing ones.
     if (content.length === 0 && (stat.mode & 0o222) === 0) return undefined;
-    return { content, hash: hashOf(content), mode: isLink ? 'link' : stat.mode & 0o777 };
+    return { content, hash: sha256Of(content), mode: isLink ? 'link' : stat.mode & 0o777 };
   }, ifUnreadable);
 }
 

@@ -2,12 +2,12 @@
  * What is stored about the shared state of one repository. It is outside the repository, because hooks are restored from
  * it: neither a sandboxed agent nor a copied repository may supply it.
  */
-import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { ifMissing, orElse } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { sha256Of } from '../../shell/digest.ts';
 import { chmodSync, mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from '../../shell/files.ts';
 import { machineFolder } from '../locks.ts';
 
@@ -78,7 +78,7 @@ export class SharedStore {
 
   /** `common`: the git directory that all worktrees share. */
   constructor(common: string) {
-    this.folder = join(machineFolder('shared-state'), hashOf(common).slice(0, 16));
+    this.folder = join(machineFolder('shared-state'), sha256Of(common).slice(0, 16));
   }
 
   /** Undefined if it is missing or corrupt. @throws SwarmError DATA_FOREIGN when a later release wrote it. */
@@ -110,7 +110,7 @@ export class SharedStore {
 
   /** Returns the path of the copy. */
   keepCopy(path: string, content: Buffer): string {
-    const copy = this.copyOf(path, { hash: hashOf(content) });
+    const copy = this.copyOf(path, { hash: sha256Of(content) });
     if (!existsSync(copy)) replaceFile(copy, content, { flush: true });
     return copy;
   }
@@ -126,10 +126,6 @@ export class SharedStore {
       if (now.getTime() - statSync(join(folder, name)).mtimeMs > KEEP_COPIES_MS) rmSync(join(folder, name));
     }
   }
-}
-
-export function hashOf(content: string | Buffer): string {
-  return createHash('sha256').update(content).digest('hex');
 }
 
 export function readText(path: string): string | undefined {

@@ -3,7 +3,8 @@
  * more: `*` is a wildcard in it, and it also matches the command behind a wrapper or as a part of a compound one.
  * Deny rules, ask rules and other hooks take precedence over the hook. Source: https://code.claude.com/docs/en/hooks
  */
-import { createHash } from 'node:crypto';
+
+import { sha256Of } from '../../../shell/digest.ts';
 import { shellWord } from '../../../shell/processes.ts';
 import type { Settings } from './parent-settings.ts';
 
@@ -41,11 +42,10 @@ if (tool_name === "Bash" && Object.keys(output).length > 0)
 
 /** The settings that install the hook. It is inline, so the agent cannot add to it by editing a file. */
 export function grantHook({ allowsAll = false, commands, outside }: HookRules): Settings {
-  const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex');
   const words = [
     ...(allowsAll ? ['all'] : []),
-    ...commands.map(digestOf),
-    ...(outside === undefined ? [] : ['confined', ...outside.map((one) => `outside:${digestOf(one)}`)]),
+    ...commands.map(sha256Of),
+    ...(outside === undefined ? [] : ['confined', ...outside.map((one) => `outside:${sha256Of(one)}`)]),
   ];
   if (words.length === 0) return {};
   // The task's NODE_OPTIONS may load files that the agent can change.

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { GEMINI_LOGINS } from '../../../sandbox/credentials.ts';
+import { sha256Of } from '../../../shell/digest.ts';
 import { writeFile } from '../../../shell/files.ts';
 import type { Environment } from '../client.ts';
 import { filesIn, homeOf, readSettingsText } from '../settings-files.ts';
@@ -42,7 +42,7 @@ async function sessionDirectory(parent: string, cwd: string): Promise<string> {
   for (const directory of await filesIn(parent)) {
     if ((await readSettingsText(join(directory, MARKER))).trim() === cwd) return directory;
   }
-  const name = `raft-manager-${createHash('sha256').update(cwd).digest('hex').slice(0, 16)}`;
+  const name = `raft-manager-${sha256Of(cwd).slice(0, 16)}`;
   const directory = await privateDirectory(join(parent, name));
   await writeFile(join(directory, MARKER), cwd);
   return directory;

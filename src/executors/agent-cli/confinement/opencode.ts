@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import { isAbsolute, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse as parseJsonc } from 'jsonc-parser';
+import { sha256Of } from '../../../shell/digest.ts';
 import type { Environment } from '../client.ts';
 import { homeOf, readSettingsFile, table } from '../settings-files.ts';
 import {
@@ -52,7 +52,7 @@ export const openCodeHome: ClientHome = {
     const { cache, config, data, state } = directoriesOf(user);
     for (const directory of [cache, config, state]) await privateDirectory(directory);
     // The user's database also has the permissions and start-up commands of their projects.
-    const name = createHash('sha256').update(cwd).digest('hex').slice(0, 16);
+    const name = sha256Of(cwd).slice(0, 16);
     const sessions = await privateDirectory(join(data, 'raft-manager', name));
     const login = join(data, 'auth.json');
     const accounts = await readSettingsFile(login);

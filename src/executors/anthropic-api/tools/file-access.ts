@@ -1,8 +1,9 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { constants, existsSync, type Stats } from 'node:fs';
 import { lstat, readlink, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ifSwarmError, orElse, SwarmError } from '../../../protocol/errors.ts';
+import { sha256Of } from '../../../shell/digest.ts';
 import { mkdir, open, rename, rm, withFile } from '../../../shell/files.ts';
 import { git } from '../../../shell/git.ts';
 import { mayMean } from '../../../tasks/glob.ts';
@@ -65,7 +66,7 @@ export async function readText(target: WorkspacePath, maxBytes = MAX_TEXT_BYTES)
   if (bytes.subarray(0, PROBE_BYTES).includes(0)) {
     throw new SwarmError('BAD_INPUT', `${target.relativePath} is not a text file: it contains binary data`);
   }
-  return { text: decode(bytes, target), sha256: hashOf(bytes) };
+  return { text: decode(bytes, target), sha256: sha256Of(bytes) };
 }
 
 /** Non-blocking, because opening a named pipe would wait for its writer. */
@@ -133,11 +134,7 @@ async function replaceText({ real }: WorkspacePath, text: string): Promise<strin
   } finally {
     await rm(temporary, { force: true });
   }
-  return hashOf(Buffer.from(text));
-}
-
-function hashOf(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
+  return sha256Of(Buffer.from(text));
 }
 
 /** Commands that can give a file another name, `git mv` included. */
