@@ -111,8 +111,7 @@ async function submit(source: Source, options: ImportOptions, stop: AbortControl
       void interrupts.first.then(() => stop.abort());
     }
     if (json) return;
-    const summary = summaryLines(result, { willMark: willFollow, wouldPrune: prune === true && dryRun === true });
-    printLines([...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summary]);
+    printLines([...(dryRun ? planLines(result.plan, tableOptions()) : []), ...summaryLines(result, options)]);
   };
   const follow = willFollow ? { signal: stop.signal, onProgress: json ? () => undefined : printLine } : undefined;
   const request = { onImported, ...present({ dryRun, follow, prune, run }), ...keyOptionsOf(options) };

@@ -142,15 +142,14 @@ async function importInto(target: Target, job: Import): Promise<ImportResult> {
     return { ...base, plan: { ...(await planForSwarm(client, parsed)), added: [], changed: [] } };
   }
   const { isChosen, notes, placement } = await placementOf(target, job, earlier.at(-1));
+  const planned = await planForSwarm(client, parsed, placement);
   // Only new tasks are checked: the directory of completed ones may be gone.
   const isChecked = placement.ofNew !== undefined || placement.fieldsOfNew?.sandbox === 'strict';
-  const checked = isChecked ? (await planForSwarm(client, parsed, placement)).added : [];
-  const placed = await checkPlacement(target, context, checked);
+  const placed = await checkPlacement(target, context, isChecked ? planned.added : []);
   if (isFromTask(context)) {
-    const { added, changed } = await planForSwarm(client, parsed, placement);
-    checkNotLoosened([...added, ...changed], await defaultsFor(target, context), context);
+    checkNotLoosened([...planned.added, ...planned.changed], await defaultsFor(target, context), context);
   }
-  const plan = await (request.dryRun ? planForSwarm : applyImport)(client, parsed, placement);
+  const plan = request.dryRun ? planned : await applyImport(client, parsed, placement, planned);
   const touched = [...plan.added, ...plan.changed];
   const branch = touched.find(({ worktree }) => worktree !== undefined)?.worktree?.run;
   const isShared = !isChosen && placement.ofNew === undefined && plan.added.length > 0;

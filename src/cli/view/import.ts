@@ -9,13 +9,10 @@ import { type Column, type TableOptions, table } from './table.ts';
 
 const NOTHING_ENDED: PruneResult = { completed: [], cancelled: [], kept: [] };
 
-/**
- * The result of an import as text. `willMark`: the items of completed tasks are about to be marked as done. `wouldPrune`:
- * this is a dry run of `--prune`.
- */
+/** The result of an import with these options, as text. */
 export function summaryLines(
   { branch, ended, plan, parsed, runId, target }: ImportResult,
-  { willMark = false, wouldPrune = false } = {},
+  { dryRun, prune, writeBack }: Partial<Record<'dryRun' | 'prune' | 'writeBack', boolean>> = {},
 ): readonly string[] {
   const { added, changed, completed, gone, reordered } = plan;
   const counts = {
@@ -28,7 +25,7 @@ export function summaryLines(
   };
   const some = Object.entries(counts).filter(([, count]) => count > 0);
   const { cancelled, kept, ...rest } = ended ?? NOTHING_ENDED;
-  const pruning = `${wouldPrune ? '--prune would' : 'use --prune to'} cancel or complete its task`;
+  const pruning = `${prune && dryRun ? '--prune would' : 'use --prune to'} cancel or complete its task`;
   const endedIds = new Set([...cancelled, ...kept, ...rest.completed]);
   return [
     `${parsed.origin}${runId === undefined ? '' : ` in run ${runId}`}: ${some.length === 0 ? 'nothing to import' : some.map(([name, count]) => `${count} ${name}`).join(', ')}`,
@@ -39,7 +36,10 @@ export function summaryLines(
       target === 'file' ? [] : reordered,
       'should now depend on new tasks, but the dependencies of a submitted task cannot be changed',
     ),
-    ...idsLine(willMark ? [] : completed, 'completed, but still open at the source; use --write-back to mark as done'),
+    ...idsLine(
+      writeBack && !dryRun ? [] : completed,
+      'completed, but still open at the source; use --write-back to mark as done',
+    ),
     ...gone
       .filter(({ id }) => !endedIds.has(id))
       .map(({ id, why }) => `${id} ${why}; ${target === 'file' ? 'removed from the file' : pruning}`),

@@ -37,10 +37,18 @@ export async function planForSwarm(client: Client, parsed: ParsedSource, placeme
 
 const MAX_ROUNDS = 3;
 
-/** Adds and revises tasks. Returns the applied plan, which omits tasks that a concurrent import added first. */
-export async function applyImport(client: Client, parsed: ParsedSource, placement?: Placement): Promise<ImportPlan> {
+/**
+ * Adds and revises tasks. Returns the applied plan, which omits tasks that a concurrent import added first.
+ * `planned` is the result of `planForSwarm`, if the caller has it.
+ */
+export async function applyImport(
+  client: Client,
+  parsed: ParsedSource,
+  placement?: Placement,
+  planned?: ImportPlan,
+): Promise<ImportPlan> {
   for (let round = 1; ; round += 1) {
-    const plan = await planForSwarm(client, parsed, placement);
+    const plan = round === 1 && planned !== undefined ? planned : await planForSwarm(client, parsed, placement);
     try {
       if (plan.added.length > 0) {
         await execute(client, { kind: 'submit', key: randomUUID(), tasks: plan.added });

@@ -1,4 +1,4 @@
-import { MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
@@ -7,7 +7,7 @@ import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';
 import type { CustomStatuses } from './beads-statuses.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';
-import { emptySource, type Item, idFrom, type ParsedSource, type Reason } from './source.ts';
+import { emptySource, excessMessage, type Item, idFrom, type ParsedSource, type Reason } from './source.ts';
 
 const PRIORITIES: readonly Priority[] = ['critical', 'high', 'medium', 'low', 'low'];
 
@@ -39,10 +39,8 @@ export function itemsOfBeads(
     if (reason !== undefined) skipped.set(issue, reason);
   }
   const candidates = open.filter((issue) => !skipped.has(issue));
-  if (candidates.length > MAX_TASKS_PER_SUBMISSION) {
-    const message = `${candidates.length} open issues exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; export fewer issues`;
-    return { ...emptySource(BEADS), problems: [{ at: 0, message }] };
-  }
+  const excess = excessMessage(candidates, 'issues', 'export fewer issues');
+  if (excess !== undefined) return { ...emptySource(BEADS), problems: [{ at: 0, message: excess }] };
   const partsOf = ({ id }: Issue): readonly Issue[] => graph.childrenOf(id).filter((one) => !kindReason(one));
   for (const issue of candidates) {
     const reason = graph.add(issue, partsOf(issue));

@@ -12,7 +12,15 @@ import { doneInTables } from './checklist-tables.ts';
 import { CRITERIA, isNumber, unindented } from './checklist-text.ts';
 import { unreadLines } from './checklist-unread.ts';
 import { indentedCodeLines } from './markdown-blocks.ts';
-import { emptySource, type Item, idFrom, type ParsedSource, type SkippedItem, slugOf } from './source.ts';
+import {
+  emptySource,
+  excessMessage,
+  type Item,
+  idFrom,
+  type ParsedSource,
+  type SkippedItem,
+  slugOf,
+} from './source.ts';
 
 export interface ListOptions {
   /** The path of the file in its repository. */
@@ -39,9 +47,9 @@ export function itemsOfChecklist(
   if (!includesOptional) for (const box of all) if (box.isOptional) excluded.set(box, OPTIONAL);
   const isAwaited = (box: Box): boolean => !isClosed(box) && !excluded.has(box);
   const awaited = all.filter(isAwaited);
-  if (awaited.length > MAX_TASKS_PER_SUBMISSION) {
-    const message = `${awaited.length} open items exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; split the file`;
-    return { ...emptySource(origin), problems: [{ at: awaited[MAX_TASKS_PER_SUBMISSION]?.at ?? 0, message }] };
+  const excess = excessMessage(awaited, 'items', 'split the file');
+  if (excess !== undefined) {
+    return { ...emptySource(origin), problems: [{ at: awaited[MAX_TASKS_PER_SUBMISSION]?.at ?? 0, message: excess }] };
   }
   const imported = awaited.filter(({ state }) => state === 'open');
   const isOrdered = all.some(({ isParallel, label }) => isParallel || isNumber(label)) || haveIds(roots);

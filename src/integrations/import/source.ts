@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { placesIn } from '../../agents/diagnostic.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { isId } from '../../protocol/ids.ts';
+import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { Problem } from '../../swarm/task-file/problems.ts';
@@ -220,4 +221,10 @@ export function problemsError(path: string, problems: readonly LocatedProblem[])
     .map(({ line, column, message }) => `${path}${line === undefined ? '' : `:${line}:${column}`}: ${plain(message)}`);
   if (sorted.length > MAX_PROBLEMS) lines.push(`${path}: and ${sorted.length - MAX_PROBLEMS} more errors`);
   return new SwarmError('BAD_INPUT', lines.join('\n'), { file: path, problems: sorted });
+}
+
+/** The message for more open items than one submission can have. `noun` is the plural that the source uses. */
+export function excessMessage({ length }: readonly unknown[], noun: string, remedy: string): string | undefined {
+  if (length <= MAX_TASKS_PER_SUBMISSION) return undefined;
+  return `${length} open ${noun} exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; ${remedy}`;
 }

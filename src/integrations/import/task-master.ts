@@ -1,6 +1,6 @@
 import { placesIn } from '../../agents/diagnostic.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
+import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted, whileFew } from '../../swarm/task-file/problems.ts';
 import type { Priority } from '../../tasks/command.ts';
@@ -10,6 +10,7 @@ import { SUBTASKS_NOTE } from './checklist-items.ts';
 import { type JsonNode, memberOf } from './json-tree.ts';
 import {
   emptySource,
+  excessMessage,
   type Item,
   idFrom,
   type Marker,
@@ -60,10 +61,8 @@ export function itemsOfTaskMaster(
     if (reason === undefined) ready.push(entry);
     else skipped.set(entry, reason);
   }
-  if (ready.length > MAX_TASKS_PER_SUBMISSION) {
-    const message = `${ready.length} open tasks and subtasks exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; move some to another tag`;
-    return { ...source, problems: [{ at: 0, message }] };
-  }
+  const excess = excessMessage(ready, 'tasks and subtasks', 'move some to another tag');
+  if (excess !== undefined) return { ...source, problems: [{ at: 0, message: excess }] };
   const prompts = new Prompts(text, list.tag, options.origin);
   const items = ready.map(
     (entry): Item => ({

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/limits.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
 import { type Cycle, type Graph, reportedCycles } from '../../tasks/cycles.ts';
-import { type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
+import { excessMessage, type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
 
 /**
  * Checks that `items`, which belong to `parsed`, can become tasks.
@@ -17,13 +17,10 @@ import { type Item, type LocatedProblem, type ParsedSource, problemsError, sourc
  * @throws SwarmError BAD_INPUT with the lines of the invalid items in the source file.
  */
 export function checkItems({ file, origin }: ParsedSource, items: readonly Item[]): void {
-  const at = ({ line }: Item, message: string): LocatedProblem =>
+  const at = ({ line }: Partial<Item>, message: string): LocatedProblem =>
     line === undefined ? { message } : { line, column: 1, message };
-  const excess = items[MAX_TASKS_PER_SUBMISSION];
-  if (excess !== undefined) {
-    const message = `${items.length} open items exceed the limit of ${MAX_TASKS_PER_SUBMISSION}; import them in parts`;
-    throw problemsError(file ?? origin, [at(excess, message)]);
-  }
+  const excess = excessMessage(items, 'items', 'import them in parts');
+  if (excess !== undefined) throw problemsError(file ?? origin, [at(items[MAX_TASKS_PER_SUBMISSION] ?? {}, excess)]);
   const byKey = new Map(items.map((item) => [item.key, item]));
   const graph = new Map(items.map((item) => [item, item.after.flatMap((key) => byKey.get(key) ?? [])]));
   const problems = [
