@@ -11,6 +11,7 @@ import { Violation } from '../violation.ts';
 import type { Attempts, Script } from './attempts.ts';
 import type { Crews } from './crews.ts';
 import { PATHS } from './ledger.ts';
+import { Participant } from './participant.ts';
 
 export interface HostOptions {
   readonly name: string;
@@ -63,7 +64,7 @@ type Act = keyof typeof ACTS;
 const ACT_LIST = (Object.keys(ACTS) as Act[]).flatMap((act) => Array.from({ length: ACTS[act] }, () => act));
 
 /** Starts one run after another, and does to each what its host and its users do. */
-export class Host {
+export class Host extends Participant {
   readonly #options: HostOptions;
   readonly #acts: Readonly<Record<Act, (run: Hosted, held: RunFence) => Promise<unknown>>> = {
     close: (run, held) => this.#close(run, held),
@@ -78,31 +79,20 @@ export class Host {
     linger: (run) => this.#linger(run),
     cancel: ({ client }, { runId }) => client.execute({ kind: 'cancel-run', runId, reason: 'not needed' }),
   };
-  #isOpen = true;
   #sequence = 0;
-  /** What it is doing now; undefined when its last run has ended. */
-  doing: string | undefined = 'nothing yet';
 
   constructor(options: HostOptions) {
+    super(options.onAlarm);
     this.#options = options;
   }
 
-  begin(): void {
-    this.#live().catch((error: unknown) => this.#options.onAlarm(error));
-  }
-
-  /** It finishes its run, and starts no other. */
-  leave(): void {
-    this.#isOpen = false;
-  }
-
-  async #live(): Promise<void> {
+  protected async live(): Promise<void> {
     const { chance, clock, crews, openClient, pauseMs } = this.#options;
-    while (this.#isOpen) {
+    while (this.isOpen) {
       const run: Hosted = { key: this.#newKey(), client: openClient(), tasks: [], held: undefined, former: [] };
       let ended: RunJson | undefined;
       while (ended === undefined) {
-        await pause(clock, this.#isOpen ? chance.integer(pauseMs.min, Math.ceil(pauseMs.max / 4)) : 200);
+        await pause(clock, this.isOpen ? chance.integer(pauseMs.min, Math.ceil(pauseMs.max / 4)) : 200);
         ended = await this.#try('step', () => this.#step(run));
       }
       crews.dismiss(run.key);
@@ -145,7 +135,7 @@ export class Host {
     if (known !== undefined && hasEnded(known.state)) return known;
     if (held === undefined || known?.state !== 'running' || known.fence !== held.fence) await this.#start(run, known);
     else if (run.tasks.length === 0) await this.#add(run);
-    else if (this.#isOpen) await this.#act(run, held);
+    else if (this.isOpen) await this.#act(run, held);
     else await this.#finish(run, held);
     return undefined;
   }

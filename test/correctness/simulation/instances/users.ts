@@ -11,6 +11,7 @@ import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts, Script } from './attempts.ts';
 import { type Ledger, PATHS } from './ledger.ts';
+import { Participant } from './participant.ts';
 
 /** What all users together have been told. */
 export class Book {
@@ -109,7 +110,7 @@ type Act = keyof typeof ACTS;
 const ACT_LIST = (Object.keys(ACTS) as Act[]).flatMap((act) => Array.from({ length: 2 * ACTS[act] }, () => act));
 
 /** A person or a program that uses the swarm through the product's own client. */
-export class User {
+export class User extends Participant {
   readonly #options: UserOptions;
   readonly #acts: Readonly<Record<Act, () => Promise<void>>> = {
     submit: () => this.#submit(),
@@ -131,25 +132,15 @@ export class User {
     read: () => this.#read(),
     checkpoint: () => this.#checkpoint(),
   };
-  #isOpen = true;
-  /** What it is doing now; undefined when it has gone. */
-  doing: string | undefined = 'nothing yet';
 
   constructor(options: UserOptions) {
+    super(options.onAlarm);
     this.#options = options;
   }
 
-  begin(): void {
-    this.#live().catch((error: unknown) => this.#options.onAlarm(error));
-  }
-
-  leave(): void {
-    this.#isOpen = false;
-  }
-
-  async #live(): Promise<void> {
+  protected async live(): Promise<void> {
     const { chance, client, clock, count, note, name, pauseMs } = this.#options;
-    while (this.#isOpen) {
+    while (this.isOpen) {
       await pause(clock, chance.integer(pauseMs.min, pauseMs.max));
       const act = chance.pick(ACT_LIST);
       this.doing = act;
