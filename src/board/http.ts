@@ -77,9 +77,13 @@ export function statusOf({ code, details }: SwarmError): number {
   return STATUS[code] ?? (RETRY_SAFETY[code] === 'useless' ? 400 : 503);
 }
 
-export function refuse(response: ServerResponse, { error, status }: Refusal, code: ErrorCode): void {
+export function refuse(
+  response: ServerResponse,
+  { status, ...body }: Refusal & Pick<Refused, 'problems'>,
+  code: ErrorCode,
+): void {
   // Close the connection, because the request body may not have been read in full.
-  sendJson(response, status, { error, code } satisfies Refused, { connection: 'close' });
+  sendJson(response, status, { ...body, code } satisfies Refused, { connection: 'close' });
 }
 
 export function sendJson(

@@ -13,7 +13,7 @@ import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';
 import type { LineStream } from './line-stream.ts';
 import type { DraftedPlan, PlanMessage } from './plan-wire.ts';
-import { executorSchema, PLAN_NAME } from './run-actions.ts';
+import { executorSchema, PLAN_NAME, planProblemsOf } from './run-actions.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
@@ -75,7 +75,7 @@ export async function streamPlan({ context, signal }: Actor, request: GoalReques
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     const { missingClient } = error.details;
-    const failure = { type: 'failed', error: error.message, code: error.code } as const;
+    const failure = { type: 'failed', error: error.message, code: error.code, ...planProblemsOf(error) } as const;
     send(typeof missingClient === 'string' ? { ...failure, missingClient } : failure);
   }
   stream.end();

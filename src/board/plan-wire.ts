@@ -7,9 +7,10 @@
  * | POST /api/plans       | `PlanRequest` → stream of `PlanMessage`. Closing the connection stops the planner |
  * | POST /api/plan-checks | `EditedPlan` → `DraftedPlan` |
  *
- * An invalid task file is refused with lines of the form `plan.yaml:LINE:COLUMN: PROBLEM`.
+ * An invalid task file is refused with `Refused.problems`.
  */
 import type { PlannedTask } from '../runs/planning/planned-task.ts';
+import type { Refused } from './wire.ts';
 
 export type PlanRequest =
   | {
@@ -28,7 +29,7 @@ export type PlanMessage =
   | { readonly type: 'progress'; readonly text: string }
   | { readonly type: 'plan'; readonly plan: DraftedPlan }
   /** `missingClient`: the error without its advice for the CLI, if the user must name a client. */
-  | { readonly type: 'failed'; readonly error: string; readonly code: string; readonly missingClient?: string };
+  | (Refused & { readonly type: 'failed'; readonly missingClient?: string });
 
 interface EditedPlan {
   /** The task file. */

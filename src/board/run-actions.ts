@@ -23,7 +23,7 @@ import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import { type PublicRun, publicRun } from '../tasks/run.ts';
 import { microsOf } from '../tasks/usage.ts';
 import type { Actor } from './actions.ts';
-import type { Landed } from './wire.ts';
+import type { Landed, Refused } from './wire.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
@@ -31,6 +31,11 @@ export const executorSchema = z.union([z.enum(EXECUTOR_NAMES), z.templateLiteral
 
 /** The name of a task file that is sent as text, in messages and in the id of its run. */
 export const PLAN_NAME = 'plan.yaml';
+
+/** The positions in an error about that task file. */
+export function planProblemsOf({ details: { file, problems } }: SwarmError): Pick<Refused, 'problems'> {
+  return file === PLAN_NAME && Array.isArray(problems) ? { problems } : {};
+}
 
 /** The options of a start that also apply to a resumed run. */
 const hosting = {

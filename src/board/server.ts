@@ -6,6 +6,7 @@ import { HEADERS, httpError, notAllowed, readBody, refuse, sendJson, statusOf } 
 import type { BoardMetrics } from './metrics.ts';
 import { LAUNCH_FILES, type PageFile } from './page-files.ts';
 import { dispatch, type Services } from './routes.ts';
+import { planProblemsOf } from './run-actions.ts';
 
 /** Enough for several browsers of one user, with six connections each. */
 const MAX_CONNECTIONS = 100;
@@ -70,7 +71,7 @@ class RequestHandler {
   #fail(response: ServerResponse, error: unknown): void {
     if (response.headersSent) response.destroy();
     else if (error instanceof SwarmError)
-      refuse(response, { status: statusOf(error), error: error.message }, error.code);
+      refuse(response, { status: statusOf(error), error: error.message, ...planProblemsOf(error) }, error.code);
     else
       refuse(
         response,

@@ -238,4 +238,13 @@ export interface Landed {
 export interface Refused {
   readonly error: string;
   readonly code: string;
+  /** The problems that `error` describes, if it is about the task file of a plan. */
+  readonly problems?: readonly PlanProblem[];
+}
+
+/** Lines and columns are counted from 1. */
+export interface PlanProblem {
+  readonly line: number;
+  readonly column: number;
+  readonly message: string;
 }

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { visible } from './format.ts';
 import { closeDialog, DialogError, Modal } from './modal.tsx';
-import { PlanEditor, problemsIn } from './plan-editor.tsx';
+import { PlanEditor } from './plan-editor.tsx';
 import {
   changeDraft,
   discardPlan,
@@ -13,6 +13,7 @@ import {
   planActivity,
   planDraft,
   planError,
+  planProblems,
   startPlan,
 } from './plan-state.ts';
 import { PlanSummary } from './plan-summary.tsx';
@@ -85,7 +86,7 @@ function Goal(): JSX.Element {
 function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
   const { budget, revision } = planDraft.value;
   const isBusy = planActivity.value !== undefined;
-  const problems = problemsIn(planError.value);
+  const problems = planProblems.value;
   const top = useRef<HTMLHeadingElement>(null);
   // The focus is on no button, so that a stray keystroke cannot start the run.
   useLayoutEffect(() => top.current?.focus(), [plan]);

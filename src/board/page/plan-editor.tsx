@@ -2,25 +2,11 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { DraftedPlan } from '../plan-wire.ts';
+import type { PlanProblem } from '../wire.ts';
 import { visible } from './format.ts';
-import { changeDraft, checkPlan, planActivity, planDraft, planError } from './plan-state.ts';
+import { changeDraft, checkPlan, planActivity, planDraft } from './plan-state.ts';
 
-interface Problem {
-  /** Counted from 1. Undefined for a line of the error that has no position. */
-  readonly position: { readonly line: number; readonly column: number } | undefined;
-  readonly message: string;
-}
-
-/** The lines of an error about the task file; none for any other error. */
-export function problemsIn(error = ''): readonly Problem[] {
-  const problems = error.split('\n').map((text): Problem => {
-    const [, line, column, message = text] = /^plan\.yaml:(\d+):(\d+): (.*)$/s.exec(text) ?? [];
-    return { position: line === undefined ? undefined : { line: Number(line), column: Number(column) }, message };
-  });
-  return problems.some(({ position }) => position !== undefined) ? problems : [];
-}
-
-export function PlanEditor({ plan, problems }: { plan: DraftedPlan; problems: readonly Problem[] }): JSX.Element {
+export function PlanEditor({ plan, problems }: { plan: DraftedPlan; problems: readonly PlanProblem[] }): JSX.Element {
   const { text } = planDraft.value;
   const box = useRef<HTMLDetailsElement>(null);
   const field = useRef<HTMLTextAreaElement>(null);
@@ -30,7 +16,7 @@ export function PlanEditor({ plan, problems }: { plan: DraftedPlan; problems: re
     if (box.current === null || problems.length === 0) return;
     box.current.open = true;
     list.current?.scrollIntoView({ block: 'center' });
-  }, [planError.value]);
+  }, [problems]);
   return (
     <>
       <details ref={box}>
@@ -45,14 +31,12 @@ export function PlanEditor({ plan, problems }: { plan: DraftedPlan; problems: re
           onInput={({ currentTarget }) => changeDraft({ text: currentTarget.value })}
         />
         <div class="error" role="alert" ref={list}>
-          {problems.map(({ message, position }, index) => (
+          {problems.map((problem, index) => (
             <p key={index}>
-              {position !== undefined && (
-                <button type="button" class="link" onClick={() => moveCaret(field.current, position)}>
-                  Line {position.line}, column {position.column}
-                </button>
-              )}
-              {visible(message)}
+              <button type="button" class="link" onClick={() => moveCaret(field.current, problem)}>
+                Line {problem.line}, column {problem.column}
+              </button>
+              {visible(problem.message)}
             </p>
           ))}
         </div>
@@ -67,7 +51,7 @@ export function PlanEditor({ plan, problems }: { plan: DraftedPlan; problems: re
   );
 }
 
-function moveCaret(field: HTMLTextAreaElement | null, { column, line }: NonNullable<Problem['position']>): void {
+function moveCaret(field: HTMLTextAreaElement | null, { column, line }: PlanProblem): void {
   if (field === null) return;
   const before = field.value.split('\n').slice(0, line - 1);
   const offset = before.reduce((sum, text) => sum + text.length + 1, column - 1);

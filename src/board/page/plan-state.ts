@@ -1,6 +1,7 @@
 /** The goal that is being planned. Planning continues while its dialog is closed, and a plan survives a reload. */
 import { effect, signal } from '@preact/signals';
 import type { DraftedPlan, PlanMessage, PlanRequest } from '../plan-wire.ts';
+import type { PlanProblem } from '../wire.ts';
 import { messageOf, RequestError, request, stream } from './requests.ts';
 import { dialog, notice, showRun } from './state.ts';
 
@@ -38,6 +39,8 @@ effect(() => {
 /** The request in flight. Only the planner can be cancelled. */
 export const planActivity = signal<{ readonly text: string; cancel?(): void } | undefined>(undefined);
 export const planError = signal<string | undefined>(undefined);
+/** Those of `planError`, if it is about the task file. */
+export const planProblems = signal<readonly PlanProblem[]>([]);
 /** Whether the latest request failed because no client was found. */
 export const lacksClient = signal(false);
 
@@ -49,6 +52,7 @@ export function changeDraft(changed: Partial<Draft>): void {
 export function discardPlan(): void {
   if (planActivity.value !== undefined) return;
   planError.value = undefined;
+  planProblems.value = [];
   changeDraft(NO_PLAN);
 }
 
@@ -69,11 +73,17 @@ export function draftPlan(): Promise<void> {
   });
 }
 
-function planningError({ code, error, missingClient }: Extract<PlanMessage, { type: 'failed' }>): RequestError {
+function planningError({
+  code,
+  error,
+  missingClient,
+  problems,
+}: Extract<PlanMessage, { type: 'failed' }>): RequestError {
   lacksClient.value = missingClient !== undefined;
   return new RequestError(
     code,
     lacksClient.value ? `${missingClient}, or enter one in "Client" under "Options"` : error,
+    problems,
   );
 }
 
@@ -125,10 +135,12 @@ async function perform(activity: NonNullable<typeof planActivity.value>, send: (
   planActivity.value = activity;
   lacksClient.value = false;
   planError.value = undefined;
+  planProblems.value = [];
   try {
     await send();
   } catch (error) {
     planError.value = messageOf(error);
+    if (error instanceof RequestError) planProblems.value = error.problems;
     if (dialog.value?.kind !== 'plan') notice.value = { text: `Request failed: ${planError.value}`, kind: 'error' };
   } finally {
     planActivity.value = undefined;

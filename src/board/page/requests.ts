@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { Refused } from '../wire.ts';
+import type { PlanProblem, Refused } from '../wire.ts';
 
 /** The server sends a heartbeat every 15 s. After a suspend, a dead connection can still appear open. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -8,10 +8,12 @@ const IDLE_TIMEOUT_MS = 30_000;
 /** An error response with the server's code and message. The code is `UNREACHABLE` if there was no response. */
 export class RequestError extends Error {
   readonly code: string;
+  readonly problems: readonly PlanProblem[];
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, problems: readonly PlanProblem[] = []) {
     super(message);
     this.code = code;
+    this.problems = problems;
   }
 }
 
@@ -85,6 +87,7 @@ async function fetchOk(path: string, init: RequestInit): Promise<Response> {
   throw new RequestError(
     refused?.code ?? String(response.status),
     refused?.error ?? `the board server returned HTTP ${response.status}`,
+    refused?.problems,
   );
 }
 

@@ -30,9 +30,12 @@ test('a plan is drafted, checked after an edit, and revised by the same planner'
   const { choices } = await ask<DraftedPlan>('/api/plan-checks', edited);
   expect(choices).toEqual([...plan.choices.slice(0, 2), expect.objectContaining({ value: 'make check' })]);
   const broken = { text: 'tasks:\n  - id: a\n    promt: x\n' };
-  for (const path of ['/api/plan-checks', '/api/runs']) {
-    expect((await ask(path, broken)).error).toMatch(/^plan\.yaml:3:5: /m);
-  }
+  const refused = {
+    error: expect.stringMatching(/^plan\.yaml:3:5: /m),
+    problems: expect.arrayContaining([{ line: 3, column: 5, message: expect.stringContaining('`promt`') }]),
+  };
+  for (const path of ['/api/plan-checks', '/api/runs']) expect(await ask(path, broken)).toMatchObject(refused);
+  expect(await last({ plan: broken, revision: 'fix it' })).toMatchObject(refused);
 
   expect(await last({ plan: edited, revision: 'add a changelog' })).toMatchObject({
     plan: { text: expect.stringContaining('make check'), stages: [[{}, { id: 'changelog' }], [{}]] },
