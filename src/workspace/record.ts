@@ -178,6 +178,12 @@ export async function readStored<T>(path: string, schema: z.ZodType<T>, remedy =
 export async function writeStored(path: string, fields: object | undefined): Promise<void> {
   if (fields === undefined) return rm(path, { force: true });
   const draft = join(dirname(path), `draft-${randomUUID()}`);
-  await writeFile(draft, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
-  await rename(draft, path);
+  try {
+    await writeFile(draft, JSON.stringify({ format: 1, ...fields }), { mode: 0o600, flush: true });
+    await rename(draft, path);
+  } catch (error) {
+    // Callers try again while the disk is full.
+    await rm(draft, { force: true });
+    throw error;
+  }
 }
