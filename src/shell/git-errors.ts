@@ -8,11 +8,16 @@ const DISK_FULL = /No space left on device|Disk quota exceeded/;
 const NO_CONNECTION =
   /^(?:fatal: unable to access '\w+:|ssh: ).*(?:resolve host|connect to|Connection reset|timed out|Empty reply|error: 5\d\d)/m;
 
-/** The kind of the failure for which git printed `output`. */
-export function gitFailureKind(output: string): ErrorKind {
+export const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
+
+/**
+ * The kind of the failure for which git printed `output`. Only one of the `REMOTE_COMMANDS` can be `unavailable`, for which
+ * callers wait without a limit: a filter may report a host that a commit has named, and that does not exist.
+ */
+export function gitFailureKind(output: string, subcommand = ''): ErrorKind {
   if (DISK_FULL.test(output)) return 'disk-full';
   if (LOCK_FILE.test(output)) return 'contention';
-  return NO_CONNECTION.test(output) ? 'unavailable' : 'git';
+  return REMOTE_COMMANDS.includes(subcommand) && NO_CONNECTION.test(output) ? 'unavailable' : 'git';
 }
 
 /** The error `SUMMARY: OUTPUT` for a git command whose caller has checked the exit code. */

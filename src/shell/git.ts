@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { externalError, hasKind, ifSwarmError, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { basicVariables, connectionVariables } from './git-environment.ts';
-import { gitFailureKind } from './git-errors.ts';
+import { gitFailureKind, REMOTE_COMMANDS } from './git-errors.ts';
 import { isQuery, namesScripts } from './git-scripts.ts';
 import {
   cachedSettings,
@@ -144,8 +144,6 @@ const PLAIN_SETTINGS = [
   'merge.verifySignatures=false',
 ];
 
-const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
-
 /** Whether a command gets the user's credentials. It never does if the repository's hooks run. */
 function mayConnect(subcommand: string, { access, cwd, environment, hooks }: GitRun): boolean {
   if (hooks === 'configured') return false;
@@ -258,20 +256,20 @@ export async function runGit(args: readonly string[], run: GitRun): Promise<GitA
       else printed.push(text);
     },
   });
-  const command = `git ${subcommand}`;
   if (tooMuch.signal.aborted) {
-    throw externalError('git', `${command} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
+    throw externalError('git', `git ${subcommand} in ${cwd} printed more than ${MAX_OUTPUT_BYTES} characters`);
   }
   if (end.kind === 'exited' && (end.exitCode === 0 || exitCodes.includes(end.exitCode))) {
     return { exitCode: end.exitCode, stdout: printed.join(''), output };
   }
-  throw failureOf(end, { command, cwd, said: stderr.trim() || output.trim(), timeoutMs });
+  throw failureOf(end, { subcommand, cwd, said: stderr.trim() || output.trim(), timeoutMs });
 }
 
 function failureOf(
   end: ProgramEnd,
-  { command, cwd, said, timeoutMs }: { command: string; cwd: string; said: string; timeoutMs: Millis },
+  { subcommand, cwd, said, timeoutMs }: { subcommand: string; cwd: string; said: string; timeoutMs: Millis },
 ): SwarmError {
+  const command = `git ${subcommand}`;
   switch (end.kind) {
     case 'timed-out':
       return new SwarmError('TIMEOUT', `${command} in ${cwd} timed out after ${timeoutMs / 1000} s`, {
@@ -284,7 +282,7 @@ function failureOf(
     case 'signalled':
       return externalError('killed', `${command} in ${cwd} was killed by ${end.signal}`);
     case 'exited': {
-      const kind = gitFailureKind(said);
+      const kind = gitFailureKind(said, subcommand);
       const code = kind === 'disk-full' ? 'DISK_FULL' : 'BAD_INPUT';
       const reason = said === '' ? `exit code ${end.exitCode}` : said;
       return new SwarmError(code, `${command} in ${cwd}: ${reason}`, { exitCode: end.exitCode, output: said }, kind);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { git, runGit } from '../../../src/shell/git.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
+import { TestRepository } from '../../support/workspace/repository.ts';
 
 function repository(): string {
   const cwd = ownFolder();
@@ -44,4 +45,17 @@ test.each([
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a.git`;
   const run = { cwd: repository(), settings: ['http.proxy='], environment: { LC_ALL: 'C' } };
   await expect(runGit(['ls-remote', url], run)).rejects.toMatchObject({ code: 'BAD_INPUT', kind });
+});
+
+test('a host that a filter cannot reach is no outage of the remote', async () => {
+  const filtered = new TestRepository();
+  filtered.commit({ '.gitattributes': '*.bin filter=large\n', 'a.bin': 'a\n' });
+  const said = 'ssh: Could not resolve hostname store.invalid';
+  const settings = [`filter.large.smudge=echo ${said} >&2; exit 1`, 'filter.large.required=true'];
+  const checkout = runGit(['checkout-index', '--prefix=copy/', 'a.bin'], {
+    cwd: filtered.top,
+    hooks: 'configured',
+    settings,
+  });
+  await expect(checkout).rejects.toMatchObject({ kind: 'git', message: expect.stringContaining(said) });
 });
