@@ -44,7 +44,6 @@ export async function openHosting(options: HostingOptions): Promise<Hosting> {
 /** The project of one run, and the executions of that run in this process. */
 export class Hosting {
   readonly context: RunContext;
-  readonly project: Project;
   readonly #location: 'here' | 'detached';
   /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
   readonly #executions = new Set<Promise<void>>();
@@ -54,7 +53,11 @@ export class Hosting {
   constructor(context: RunContext, location: 'here' | 'detached') {
     this.#location = location;
     this.context = context;
-    this.project = new Project({ ...context, resume: (run, options) => this.start(run, options) });
+  }
+
+  /** A new one for each call: the program may have changed a stopped run since the last, without yielding to the event loop. */
+  get project(): Project {
+    return new Project({ ...this.context, resume: (run, options) => this.start(run, options) });
   }
 
   /** Applies to later starts. @throws SwarmError BAD_INPUT if they are detached. */

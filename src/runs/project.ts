@@ -42,7 +42,10 @@ export interface FoundTask {
   readonly shown: TaskDetail;
 }
 
-/** Reading needs no running swarm, and always returns the current state. A project does not have to be closed. */
+/**
+ * Reading needs no running swarm. Reads that directly follow each other share one copy of a stopped log or an archive. A
+ * project does not have to be closed.
+ */
 export class Project {
   readonly context: StartContext;
   readonly #connection: ProjectConnection | undefined;
