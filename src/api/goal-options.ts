@@ -1,32 +1,14 @@
 /** Validates the arguments of `planGoal`, and translates them for the service. */
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { EXECUTOR_NAMES, isExecutorName } from '../agents/executor-name.ts';
-import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import type { GoalRequest } from '../runs/planning/goal-plan.ts';
-import { shapeOf } from '../swarm/task-file/surface-schemas.ts';
+import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import type { PlanGoalOptions } from './goal-port.ts';
-
-const text = z.string().min(1);
-const callback = z.custom((value) => typeof value === 'function', 'expected a function');
-const executor = z.custom(
-  (value) => typeof value === 'string' && isExecutorName(value),
-  `expected ${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`,
-);
-
-const keys = shapeOf('api');
+import { callback, checkArguments, executorName, modelName, text } from './run-options.ts';
 
 /** A revision keeps what these have written. */
-const NEW_PLAN_OPTIONS = {
-  from: text,
-  setup: z.string(),
-  verify: z.string(),
-  into: keys.into,
-  review: z.boolean(),
-  sandbox: keys.sandbox,
-  sandboxHosts: keys.sandboxHosts,
-};
+const NEW_PLAN_OPTIONS = { from: text, ...shapeOf('plan') };
 
 /** The longest delay of a timer. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
@@ -36,10 +18,9 @@ const optionsSchema = z
     ...NEW_PLAN_OPTIONS,
     cwd: text,
     dir: text,
-    executor,
-    planner: executor,
-    // An executor's command line must not take it for an option.
-    model: text.regex(/^[^-]/, 'expected a model name such as sonnet'),
+    executor: executorName,
+    planner: executorName,
+    model: modelName,
     revise: z.looseObject({ text }, 'expected a plan that planGoal has returned'),
     out: text,
     overwrite: z.boolean(),
@@ -61,16 +42,10 @@ const optionsSchema = z
 
 /** @throws SwarmError BAD_INPUT that names each invalid or unknown option. */
 export function goalRequestOf(goal: string, options: PlanGoalOptions): GoalRequest {
-  const { error } = z.object({ goal: z.string(), options: optionsSchema }).safeParse({ goal, options });
-  if (error !== undefined) {
-    const faults = error.issues.map(({ message, path }) => ({ path: path.join('.'), message }));
-    const lines = faults.map(({ message, path }) => `${path}: ${message}`);
-    throw new SwarmError('BAD_INPUT', `planGoal: ${lines.join('; ')}`, { faults });
-  }
-  const { cwd = '.', from, into, model, out, planner, review, revise, sandbox, sandboxHosts, setup, verify } = options;
-  const { signal, timeoutMs } = options;
-  const planning = present({ executor: options.executor, model, out, planner, signal, timeoutMs });
+  checkArguments('planGoal', z.object({ goal: z.string(), options: optionsSchema }), { goal, options });
+  const { cwd = '.', executor, from, model, out, planner, revise, signal, timeoutMs } = options;
+  const planning = present({ executor, model, out, planner, signal, timeoutMs });
   if (revise !== undefined) return { ...planning, revise: { plan: revise, text: goal } };
   const request = from === undefined ? { goal } : { from: resolve(cwd, from), ...(goal.trim() !== '' && { goal }) };
-  return { ...planning, ...request, ...present({ into, review, sandbox, sandboxHosts, setup, verify }) };
+  return { ...planning, ...request, ...readOptions('plan', options) };
 }

@@ -15,10 +15,14 @@ import { microsOf, type UsageLimits, usdOf } from '../tasks/usage.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
 
-const text = z.string().min(1);
+export const text = z.string().min(1);
 const isFunction = (value: unknown): boolean => typeof value === 'function';
 const isExecutor = (value: unknown): boolean => typeof value === 'string' && isExecutorName(value);
 const EXECUTORS = `${EXECUTOR_NAMES.join(', ')}, or "exec: COMMAND"`;
+export const callback: z.ZodType = z.custom(isFunction, 'expected a function');
+export const executorName: z.ZodType = z.custom(isExecutor, `expected ${EXECUTORS}`);
+/** An executor's command line must not take it for an option. */
+export const modelName = text.regex(/^[^-]/, 'expected a model name such as sonnet');
 const signal = z.instanceof(AbortSignal);
 const budget = z
   .strictObject({
@@ -27,8 +31,8 @@ const budget = z
   })
   .partial();
 
-const project = z.strictObject({ cwd: text, dir: text, onWarning: z.custom(isFunction, 'expected a function') });
-const open = project.extend({ executor: z.custom(isFunction, 'expected a function'), signal, detach: z.boolean() });
+const project = z.strictObject({ cwd: text, dir: text, onWarning: callback });
+const open = project.extend({ executor: callback, signal, detach: z.boolean() });
 
 const SCHEMAS = {
   listRuns: project,
@@ -37,13 +41,9 @@ const SCHEMAS = {
     name: text,
     executor: z.custom((value) => isFunction(value) || isExecutor(value), `expected a function, ${EXECUTORS}`),
     agents: z.int().min(1).max(limits.MAX_LOCAL_INSTANCES),
-    workers: z
-      .array(z.custom(isExecutor, `expected ${EXECUTORS}`))
-      .min(1)
-      .max(limits.MAX_LOCAL_INSTANCES),
+    workers: z.array(executorName).min(1).max(limits.MAX_LOCAL_INSTANCES),
     agentFiles: z.array(text).min(1),
-    // An executor's command line must not take it for an option.
-    model: text.regex(/^[^-]/, 'expected a model name such as sonnet'),
+    model: modelName,
     maxTurns: z.int().min(1).max(limits.MAX_TURNS),
     budget,
     ...shapeOf('api'),
@@ -64,9 +64,14 @@ const SCHEMAS = {
 /** @throws SwarmError BAD_INPUT that names each invalid or unknown option. */
 export function checkOptions(call: keyof typeof SCHEMAS, options: unknown): void {
   const schema: z.ZodObject = SCHEMAS[call];
-  const { error } = schema.partial().safeParse(options);
+  checkArguments(call, z.object({ options: schema.partial() }), { options });
+}
+
+/** @throws SwarmError BAD_INPUT with the path of each invalid value in the `named` arguments. */
+export function checkArguments(call: string, schema: z.ZodType, named: object): void {
+  const { error } = schema.safeParse(named);
   if (error === undefined) return;
-  const faults = error.issues.map(({ message, path }) => ({ path: ['options', ...path].join('.'), message }));
+  const faults = error.issues.map(({ message, path }) => ({ path: path.join('.'), message }));
   const lines = faults.map(({ message, path }) => `${path}: ${message}`);
   throw new SwarmError('BAD_INPUT', `${call}: ${lines.join('; ')}`, { faults });
 }

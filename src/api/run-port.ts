@@ -33,10 +33,7 @@ export interface OpenRunOptions extends ProjectOptions {
   readonly detach?: boolean;
 }
 
-/**
- * Keys of the plan, except `directory` and `maxFileSize`, replace those at its top level. `review: false` also applies to
- * tasks that have their own.
- */
+/** Keys of the plan replace those at its top level. `review: false` also applies to tasks that have their own. */
 export interface RunPlanOptions extends Omit<OpenRunOptions, 'executor'>, Omit<TaskPlan, 'tasks'> {
   /** For a plan that is an object: the start of the run's id. Default: `plan`. */
   readonly name?: string;

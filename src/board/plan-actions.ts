@@ -7,7 +7,7 @@ import { draftPlan } from '../runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '../runs/planning/goal-plan.ts';
 import { readPlan } from '../runs/planning/read-plan.ts';
 import { plainLines } from '../shell/plain-text.ts';
-import { SANDBOX_MODES } from '../tasks/sandbox.ts';
+import { shapeOf } from '../swarm/task-file/surface-schemas.ts';
 import { usageSchema } from '../tasks/schema.ts';
 import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';
@@ -38,10 +38,7 @@ const newPlan = z.strictObject({
   executor: executorSchema.exactOptional(),
   planner: executorSchema.exactOptional(),
   model: text.exactOptional(),
-  setup: z.string().exactOptional(),
-  verify: z.string().exactOptional(),
-  into: text.exactOptional(),
-  sandbox: z.enum(SANDBOX_MODES).exactOptional(),
+  ...shapeOf('boardPlan'),
 });
 
 const revisedPlan = z.strictObject({ plan: editedPlan, revision: text });

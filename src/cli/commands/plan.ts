@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { EXECUTOR_NAMES } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
+import { fieldOf, keysOf } from '../../swarm/task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { parseExecutor, parseTime, withPlace } from '../options.ts';
@@ -9,7 +10,7 @@ import { withRunFlags } from '../run-flags.ts';
 import { withWorktrees } from '../worktree-options.ts';
 
 /** Options of `run` that the task file records, or that planning itself uses. The others need `--run`. */
-const WITHOUT_RUN = 'json dir executor model setup verify into sandbox sandboxHosts review worktrees'.split(' ');
+const WITHOUT_RUN = ['json', 'dir', 'executor', 'model', 'worktrees', ...keysOf('plan').map(fieldOf)];
 
 /** Where `plan` has other defaults than `run`. */
 const DESCRIPTIONS: Readonly<Record<string, string>> = {

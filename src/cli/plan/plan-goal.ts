@@ -12,11 +12,12 @@ import type { PlannedRun, PlanOptions } from '../../runs/plan.ts';
 import { planRun } from '../../runs/plan.ts';
 import { defaultTarget, deliveryWarnings } from '../../runs/planning/delivery.ts';
 import { draftPlan } from '../../runs/planning/draft.ts';
-import type { GoalPlan, GoalRequest, SavedPlan } from '../../runs/planning/goal-plan.ts';
+import type { GoalPlan, GoalRequest, PlanningKeys, SavedPlan } from '../../runs/planning/goal-plan.ts';
 import { readPlan } from '../../runs/planning/read-plan.ts';
 import { checkPlanPath, savePlan } from '../../runs/planning/save.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
+import { fieldOf, keysOf, pickFields, writeKeys } from '../../swarm/task-file/fields.ts';
 import { readTaskText } from '../../swarm/task-file/task-file.ts';
 import { EXIT, Interrupts, printable, reportError, warn } from '../exit.ts';
 import { ownCommand } from '../own-package.ts';
@@ -65,9 +66,9 @@ export async function planGoal(goal: string | undefined, flags: PlanFlags): Prom
   checkUsage(goal, flags);
   const overwrite = await mayOverwrite(invocation);
   const into = await targetOf(invocation);
-  if (flags.run) await rehearse(into, invocation);
-  const { from, review, sandbox, sandboxHosts, setup, verify } = flags;
-  const request = present({ goal, from, into, review, sandbox, sandboxHosts, setup, verify });
+  const keys = pickFields(keysOf('plan'), present({ ...flags, into }));
+  if (flags.run) await rehearse(keys, invocation);
+  const request = present({ goal, from: flags.from, ...keys });
   const plan = await draft(request, invocation).catch(reportInterrupt);
   if (plan === undefined) return;
   const { file, text } = save(plan, overwrite, invocation);
@@ -128,9 +129,10 @@ async function targetOf({ context, flags: { into, pr } }: Invocation): Promise<s
 }
 
 /** Validates the options of the run with a placeholder task, so that they cannot fail after the planner has been paid. */
-async function rehearse(into: string | undefined, { context, flags }: Invocation): Promise<void> {
-  const { executor, review = true, sandbox, sandboxHosts } = flags;
-  const keys = { goal: 'goal', workspace: 'worktree', verify: 'true', executor, into, review, sandbox, sandboxHosts };
+async function rehearse(given: PlanningKeys, { context, flags }: Invocation): Promise<void> {
+  // The commands may be empty, which a task file does not allow.
+  const written = { review: true, ...writeKeys(keysOf('plan'), given), setup: undefined, verify: 'true' };
+  const keys = { goal: 'goal', workspace: 'worktree', executor: flags.executor, ...written };
   const plan = { ...keys, tasks: [{ id: 'planned', prompt: 'prompt' }] };
   try {
     await planRun({ name: flags.out, plan }, runOptionsOf(flags), { ...context, warn: () => undefined });
@@ -144,7 +146,8 @@ async function rehearse(into: string | undefined, { context, flags }: Invocation
 
 /** Without the flags that became keys of the file, which would otherwise override an edit of it. */
 function runOptionsOf(flags: PlanFlags): PlanOptions {
-  const { executor, into, review, sandbox, sandboxHosts, setup, verify, ...options } = flags;
+  const { executor, into: _into, ...options } = flags;
+  for (const key of keysOf('plan')) Reflect.deleteProperty(options, fieldOf(key));
   // The executor of an agent file takes precedence over that of the task file, but not over the flag.
   return flags.agentFile === undefined && flags.worker === undefined
     ? options

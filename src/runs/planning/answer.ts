@@ -1,10 +1,11 @@
 /** Reads the tasks in a planner's answer. */
 import * as z from 'zod';
 import type { ExecutionResult } from '../../executors/port.ts';
-import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { invariant } from '../../protocol/errors.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { isTruncated } from '../../shell/output.ts';
+import { KEYS, type KeyOf, keysOf, type Written } from '../../swarm/task-file/fields.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
-import { PRIORITIES } from '../../tasks/command.ts';
 
 /** More than a user reads before approving them. */
 export const MAX_PLANNED_TASKS = 100;
@@ -14,16 +15,13 @@ export const MAX_ANSWER_CHARS = MAX_OUTPUT_CHARS;
 
 const MAX_ERRORS = 20;
 
-const texts = (description: string) => ({ type: 'array', items: { type: 'string' }, description });
-
-const TASK_PROPERTIES = {
-  id: { type: 'string', description: 'Unique and short, such as "parse-dates": 1 to 64 of A-Z a-z 0-9 . _ -' },
-  title: { type: 'string', description: 'One line in the imperative.' },
-  prompt: { type: 'string', description: 'Self-contained instructions for the coding agent.' },
-  acceptance: texts('Criteria that a reviewer can check, one sentence each.'),
-  dependsOn: texts('The ids of the tasks that must be merged first.'),
-  files: texts('Paths or globs from the top of the repository that the task is expected to change.'),
-};
+const TASK_PROPERTIES = Object.fromEntries(
+  keysOf('planner').flatMap((name) => {
+    const { plannerHint: description, type } = KEYS[name];
+    const schema = type.form.kind === 'list' ? { type: 'array', items: { type: 'string' } } : { type: 'string' };
+    return description === undefined ? [] : [[name, { ...schema, description }]];
+  }),
+);
 
 /** For structured output. Every property is required and none is added, as OpenAI's strict mode demands. */
 export const PLAN_SCHEMA = {
@@ -57,18 +55,19 @@ const list = (item: z.ZodType<string>) =>
     .nullish()
     .transform((items) => items ?? []);
 
-const taskSchema = z.strictObject(
-  {
-    id,
-    title: text.max(MAX_LINE_CHARS, `has more than ${MAX_LINE_CHARS} characters`).nullish(),
-    prompt: text,
-    acceptance: list(text),
-    dependsOn: list(id),
-    files: list(text),
-    priority: z.enum(PRIORITIES, `must be one of ${PRIORITIES.join(', ')}`).nullish(),
-  },
-  'must be an object',
-);
+/** Unlike a task file, an answer must have a prompt, and may have null for any other key but the id. */
+function answerSchemaOf(name: KeyOf<'planner'>): z.ZodType {
+  const { form } = KEYS[name].type;
+  if (name === 'id') return id;
+  if (name === 'prompt') return text;
+  if (form.kind === 'list') return list(name === 'dependsOn' ? id : text);
+  if (form.kind === 'choice') return z.enum(form.choices, `must be one of ${form.choices.join(', ')}`).nullish();
+  invariant(form.kind === 'text' && form.max !== undefined, 'a planner sets only lists, choices and bounded text');
+  return text.max(form.max, `has more than ${form.max} characters`).nullish();
+}
+
+const taskShape = Object.fromEntries(keysOf('planner').map((name) => [name, answerSchemaOf(name)]));
+const taskSchema = z.strictObject(taskShape, 'must be an object').transform((task) => task as AnsweredTask);
 
 const planSchema = z.strictObject(
   {
@@ -81,7 +80,9 @@ const planSchema = z.strictObject(
 );
 
 /** A task with only the keys that a planner may set. The task file's reader has yet to check ids and dependencies. */
-export type AnsweredTask = z.output<typeof taskSchema>;
+export type AnsweredTask = { readonly id: string } & {
+  readonly [Name in KeyOf<'planner'>]?: Written<Name>[Name] | null;
+};
 
 export type Answer = ({ readonly tasks: readonly AnsweredTask[] } | { readonly errors: readonly string[] }) & {
   /** The message of a planner that gave no tasks. */
@@ -108,7 +109,7 @@ function describe(issue: z.core.$ZodIssue): readonly string[] {
   );
   const where = path.join('') || 'the answer';
   if (issue.code !== 'unrecognized_keys') return [`${where} ${issue.message}`];
-  const allowed = path.length === 0 ? ['tasks'] : Object.keys(taskSchema.shape);
+  const allowed = path.length === 0 ? ['tasks'] : keysOf('planner');
   return issue.keys.map((key) => `${where} has the key ${quoted(key)}; a planner may set only ${allowed.join(', ')}`);
 }
 

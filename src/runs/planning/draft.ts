@@ -148,7 +148,7 @@ async function newDraft(planning: Planning, { client, directory, goal, specifica
 }
 
 /** Stands in for the tasks while the settings of a new plan are checked. */
-const SAMPLE: AnsweredTask = { id: 'sample', prompt: 'sample', acceptance: [], dependsOn: [], files: [] };
+const SAMPLE: AnsweredTask = { id: 'sample', prompt: 'sample' };
 
 interface Consulted {
   readonly agent: ConsultedAgent;

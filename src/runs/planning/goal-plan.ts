@@ -2,13 +2,16 @@
 import type { Readable } from 'node:stream';
 import type { ExecutorName } from '../../agents/executor-name.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import type { SandboxMode } from '../../tasks/sandbox.ts';
+import type { Fields, KeyOf } from '../../swarm/task-file/fields.ts';
 import type { Usage } from '../../tasks/usage.ts';
 import type { Choice } from './detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
 
+/** Written to a new plan. By default, `review` is true, and `setup` and `verify` are detected; empty means none. */
+export type PlanningKeys = Fields<KeyOf<'plan'>>;
+
 /** Needs `goal`, `from` or `revise`. */
-export interface GoalRequest {
+export interface GoalRequest extends PlanningKeys {
   readonly goal?: string;
   /** A specification file, relative to the working directory; `-` reads `stdin`. With `goal`, both apply. */
   readonly from?: string;
@@ -19,15 +22,6 @@ export interface GoalRequest {
   readonly model?: string;
   /** The executor of the planner. Default: that of the tasks. */
   readonly planner?: ExecutorName;
-  /** Default: detected from the project's files. An empty string means none. */
-  readonly setup?: string;
-  /** As `setup`. */
-  readonly verify?: string;
-  readonly into?: string;
-  readonly sandbox?: SandboxMode;
-  readonly sandboxHosts?: readonly string[];
-  /** Default: true. */
-  readonly review?: boolean;
   /** The parent directory of the planner's checkout. Default: that of a run's worktrees. */
   readonly worktrees?: string;
   /** The name of the task file in its comments and in messages. Default: `plan.yaml`. */

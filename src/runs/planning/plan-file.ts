@@ -7,14 +7,14 @@ import { present } from '../../protocol/present.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
-import type { TaskKey } from '../../swarm/task-file/fields.ts';
+import { keysOf, writeKeys } from '../../swarm/task-file/fields.ts';
 import type { AnsweredTask } from './answer.ts';
 import type { Choice } from './detect/choice.ts';
-import type { GoalRequest } from './goal-plan.ts';
+import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
 import type { PlannedTask } from './planned-task.ts';
 import { editableYaml, textNode, yamlText } from './yaml-text.ts';
 
-export interface PlanSettings extends Pick<GoalRequest, 'executor' | 'into' | 'review' | 'sandbox' | 'sandboxHosts'> {
+export interface PlanSettings extends PlanningKeys, Pick<GoalRequest, 'executor'> {
   /** The name of the file. */
   readonly name: string;
   readonly goal: string;
@@ -24,7 +24,9 @@ export interface PlanSettings extends Pick<GoalRequest, 'executor' | 'into' | 'r
 
 /** A task file with these settings and an empty list of tasks. */
 export function emptyPlan(settings: PlanSettings): string {
-  const { choices, directory, executor, goal, into, name, review = true, sandbox, sandboxHosts = [] } = settings;
+  const { choices, directory, executor, goal, name } = settings;
+  // `choices` has the commands, with their reasons.
+  const { setup: _setup, verify: _verify, ...keys } = writeKeys(keysOf('plan', ['into']), settings);
   const document = editableYaml('');
   const root = new YAMLMap();
   let comments: string[] = [];
@@ -36,14 +38,18 @@ export function emptyPlan(settings: PlanSettings): string {
     comments = [];
     root.add(new Pair(node, typeof value === 'string' ? textNode(value) : value));
   };
-  add('goal', goal);
-  add('executor', executor);
-  add('workspace', 'worktree');
-  add('directory', directory);
-  add('review', new Scalar(String(review)));
-  add('into', into);
-  add('sandbox', sandbox);
-  add('sandboxHosts', sandboxHosts.length === 0 ? undefined : listNode(sandboxHosts, 'flow'));
+  for (const [key, value] of Object.entries({
+    goal,
+    executor,
+    workspace: 'worktree',
+    directory,
+    review: true,
+    ...keys,
+  })) {
+    if (typeof value === 'string' || value === undefined) add(key, value);
+    else if (!Array.isArray(value)) add(key, new Scalar(String(value)));
+    else if (value.length > 0) add(key, listNode(value, 'flow'));
+  }
   for (const { reason, value, what } of choices.filter((choice) => choice.what !== 'client')) {
     comments.push(value === null ? `No ${what} command (${reason}). ${PURPOSES[what]}` : `${what}: ${reason}`);
     add(what, value ?? undefined);
@@ -75,16 +81,8 @@ function listNode(items: readonly string[], style: 'block' | 'flow'): YAMLSeq {
   return list;
 }
 
-/** The keys that a planner sets, in the order of the file. */
-const PLANNER_KEYS = [
-  'id',
-  'title',
-  'priority',
-  'dependsOn',
-  'files',
-  'prompt',
-  'acceptance',
-] as const satisfies TaskKey[];
+/** In the order of the file, where short values come first. */
+const PLANNER_KEYS = keysOf('planner', ['id', 'title', 'priority', 'dependsOn', 'files']);
 
 export interface ChangedPlan {
   readonly text: string;

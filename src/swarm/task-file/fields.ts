@@ -66,13 +66,12 @@ export const WORKTREE_KEYS = namesOf(KEYS, ['verify', 'setup', ...STEP_KEYS, ...
   (name) => KEYS[name].worktree !== undefined,
 );
 
-const OPTION_KEYS = FILE_KEYS.filter((name): name is OptionKey => {
-  const { flag, surfaces = [] } = KEYS[name];
-  return flag !== undefined || surfaces.some((surface) => surface !== 'mcpTask');
-});
+const RUN_OPTIONS: readonly KeyName[] = [...keysOf('api'), ...keysOf('board'), ...keysOf('mcpRun')];
+const OPTION_KEYS = FILE_KEYS.filter((name): name is OptionKey => 'flag' in KEYS[name] || RUN_OPTIONS.includes(name));
 
-export function keysOf<Where extends Surface>(surface: Where): readonly KeyOf<Where>[] {
-  return namesOf(KEYS).filter((name): name is KeyOf<Where> => KEYS[name].surfaces?.includes(surface) === true);
+/** The keys that `surface` accepts, starting with those among `first`. */
+export function keysOf<Where extends Surface>(surface: Where, first: readonly KeyName[] = []): readonly KeyOf<Where>[] {
+  return namesOf(KEYS, first).filter((name): name is KeyOf<Where> => KEYS[name].surfaces?.includes(surface) === true);
 }
 
 export function fieldOf(name: KeyName): string {
@@ -108,8 +107,15 @@ export function mergeOptionsOf(options: MergeOptions = {}): MergeOptions {
   return pickFields(MERGE_KEYS, options);
 }
 
-/** The error for the flag of `key` if no task runs in a worktree. */
+/** The problem of a key that is set for tasks outside worktrees. */
+export function keyNeedsWorktrees(key: string): string {
+  return `\`${key}\` applies only to tasks that run in a worktree; add \`workspace: worktree\``;
+}
+
+/** The error for the option `key` if no task runs in a worktree. */
 export function flagNeedsWorktrees(key: string): SwarmError {
+  const hasNoFlag = WORKTREE_KEYS.some((name) => name === key && KEYS[name].flag === undefined);
+  if (hasNoFlag) return new SwarmError('BAD_INPUT', keyNeedsWorktrees(key));
   const flag = key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   return new SwarmError('BAD_INPUT', `--${flag} requires tasks that run in worktrees; add --workspace worktree`);
 }

@@ -8,8 +8,13 @@ import { SANDBOX_MODES } from '../../tasks/sandbox.ts';
 import type { WorktreeSpec } from '../../tasks/worktree.ts';
 import * as types from './value-types.ts';
 
-/** The options of `runPlan`, of the board's new run and of `run_start`; and a task in MCP. */
-export type Surface = 'api' | 'board' | 'mcpRun' | 'mcpTask';
+export type Surface =
+  // The options of a run: in `runPlan`, on the board, and in `run_start`.
+  | ('api' | 'board' | 'mcpRun')
+  // The options that planning writes to the file: in `plan` and `planGoal`, and on the board.
+  | ('plan' | 'boardPlan')
+  // A task from a model: in MCP, and in a planner's answer.
+  | ('mcpTask' | 'planner');
 
 export interface Key {
   readonly type: types.ValueType;
@@ -39,6 +44,8 @@ export interface Key {
   readonly forms?: { readonly [Name in Surface | 'flag']?: types.Form };
   /** The description in MCP. Every session has it in its context, so it is a few words at most. */
   readonly hint?: string;
+  /** The description in the schema of a planner's answer. The planner is not asked for a key without one. */
+  readonly plannerHint?: string;
 }
 
 export type Keys = Readonly<Record<string, Key>>;
@@ -84,8 +91,8 @@ export const FILE_ONLY = {
     worktree: 'setting',
     aliases: ['branch'],
     flag: ['--into <branch>', 'merge the result into this branch (default: leave it on the result branch)'],
-    surfaces: ['api', 'board', 'mcpRun'],
-    forms: { api: { kind: 'text' } },
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'plan'],
+    forms: { api: { kind: 'text' }, plan: { kind: 'text' } },
     hint: 'branch to land on when all tasks complete',
   },
   history: {
@@ -151,7 +158,7 @@ export const SHARED = {
     worktree: 'setting',
     aliases: ['cwd', 'dir', 'working-directory'],
     isFreeText: true,
-    surfaces: ['mcpTask'],
+    surfaces: ['api', 'mcpTask'],
     hint: 'from repository top',
   },
   setup: {
@@ -161,7 +168,7 @@ export const SHARED = {
     aliases: ['prepare', 'install'],
     isFreeText: true,
     flag: ['--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"'],
-    surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
     hint: 'command that prepares a worktree',
   },
   verify: {
@@ -172,7 +179,7 @@ export const SHARED = {
     aliases: ['test', 'tests', 'check'],
     isFreeText: true,
     flag: ['--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"'],
-    surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
     hint: 'command that must pass to merge',
   },
   testReport: {
@@ -216,7 +223,7 @@ export const SHARED = {
     aliases: ['reviewer'],
     flag: ['--review', 'have a reviewer agent approve the work of each task before it is merged'],
     negatedFlag: ['--no-review', 'use no reviewer agent, even if the task file asks for one'],
-    surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
+    surfaces: ['api', 'board', 'mcpRun', 'mcpTask', 'plan'],
     hint: 'reviewer agent',
   },
   maxFileSize: {
@@ -226,6 +233,7 @@ export const SHARED = {
     page: 'reference/held-back.md',
     field: 'maxFileBytes',
     worktree: 'setting',
+    surfaces: ['api'],
   },
   sandbox: {
     type: types.choice(SANDBOX_MODES),
@@ -234,7 +242,7 @@ export const SHARED = {
       "`auto` confines the agent's commands that no rule allows. `strict` confines everything that the task executes.",
     page: 'guides/sandbox.md',
     flag: ['--sandbox <mode>', 'how the commands of every task are confined; overrides the task file'],
-    surfaces: ['api', 'mcpRun'],
+    surfaces: ['api', 'boardPlan', 'mcpRun', 'plan'],
     forms: { mcpRun: { kind: 'choice', choices: ['strict'] } },
     hint: 'confine everything',
   },
@@ -244,7 +252,7 @@ export const SHARED = {
       'Hosts that confined commands may connect to besides the package registries, such as `api.example.com`, `*.example.com` or `127.0.0.1:5000`.',
     aliases: ['hosts', 'allowedDomains'],
     flag: ['--sandbox-host <host>', 'host that confined commands may connect to (repeatable)'],
-    surfaces: ['api'],
+    surfaces: ['api', 'plan'],
   },
 } satisfies Keys;
 
@@ -255,7 +263,8 @@ export const TASK_ONLY = {
     required: true,
     description: 'The name of the task in commands and in `dependsOn`. It must be unique in its run.',
     aliases: ['name'],
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Unique and short, such as "parse-dates": 1 to 64 of A-Z a-z 0-9 . _ -',
   },
   title: {
     type: types.LINE,
@@ -263,14 +272,16 @@ export const TASK_ONLY = {
     description: 'A short description for lists and the board.',
     isFreeText: true,
     flag: ['--title <text>', 'task title'],
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'One line in the imperative.',
   },
   prompt: {
     type: types.WORK,
     description: 'Instructions for an agent. A task needs `prompt` or `run`.',
     isFreeText: true,
     flag: ['--prompt <text>', 'prompt for a model; "-" reads standard input'],
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Self-contained instructions for the coding agent.',
   },
   run: {
     type: types.WORK,
@@ -287,16 +298,18 @@ export const TASK_ONLY = {
     description: 'Criteria that the work must meet. They are appended to `prompt`, and count towards its limit.',
     aliases: ['acceptanceCriteria', 'acceptance_criteria', 'criteria'],
     isFreeText: true,
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
     hint: 'criteria',
+    plannerHint: 'Criteria that a reviewer can check, one sentence each.',
   },
   dependsOn: {
     type: types.list('task ids', limits.MAX_DEPENDENCIES),
     description: 'Tasks that must be completed first. In a worktree, the task starts from their merged work.',
     aliases: ['needs', 'after'],
     flag: ['--depends-on <id>', 'run only after this task has completed; repeatable'],
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
     hint: 'task ids',
+    plannerHint: 'The ids of the tasks that must be merged first.',
   },
   files: {
     type: types.PATTERNS,
@@ -304,15 +317,16 @@ export const TASK_ONLY = {
       'What the task expects to change, from the top of the repository. It only affects the order of assignment; the agent may change other files.',
     aliases: ['paths'],
     isFreeText: true,
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
     hint: 'paths or globs it will change',
+    plannerHint: 'Paths or globs from the top of the repository that the task is expected to change.',
   },
   priority: {
     type: types.choice(PRIORITIES),
     default: '`normal`',
     description: 'Ready tasks with a higher priority are assigned first. `medium` equals `normal`.',
     flag: ['--priority <priority>', 'critical, high, medium, normal or low (default: normal)'],
-    surfaces: ['mcpTask'],
+    surfaces: ['mcpTask', 'planner'],
     forms: { flag: { kind: 'text' }, mcpTask: { kind: 'choice', choices: ['critical', 'high', 'normal', 'low'] } },
   },
   requires: {

@@ -10,6 +10,7 @@ import {
   fieldOf,
   KEYS,
   type KeyName,
+  keyNeedsWorktrees,
   MERGE_KEYS,
   pickFields,
   type StepKey,
@@ -101,9 +102,7 @@ export function readTask(
 export function rejectWorktreeKeys(entries: YamlEntries, keys: readonly KeyName[], problems: Problem[]): void {
   const name = WORKTREE_KEYS.find((key) => entries.has(key) && keys.includes(key));
   const entry = name && entries.get(name);
-  if (entry === undefined) return;
-  const message = `\`${name}\` applies only to tasks that run in a worktree; add \`workspace: worktree\``;
-  problems.push({ at: entry.keyAt, message });
+  if (entry !== undefined) problems.push({ at: entry.keyAt, message: keyNeedsWorktrees(entry.key) });
 }
 
 /** The problems of the list have been reported already. */

@@ -6,6 +6,7 @@ import { type Fields, fieldOf, KEYS, type KeyName, type KeyOf, keysOf, type Writ
 import { valueAt } from './inline-tasks.ts';
 import type { Surface } from './keys.ts';
 import type { Problem } from './problems.ts';
+import { DIRECTORY } from './value-types.ts';
 
 type Shape<Names extends KeyName> = {
   [Name in Names]: z.ZodExactOptional<z.ZodType<Required<Written<KeyName>>[Name]>>;
@@ -33,9 +34,14 @@ export function readOptions<Where extends Surface>(
   const problems: Problem[] = [];
   const entries = keysOf(surface)
     .filter((name) => options[name] !== undefined)
-    .map((name) => [fieldOf(name), fieldOf(name) === name ? options[name] : readValue(name, options[name], problems)]);
+    .map((name) => [fieldOf(name), isConverted(name) ? readValue(name, options[name], problems) : options[name]]);
   if (problems.length > 0) throw new SwarmError('BAD_INPUT', problems.map(({ message }) => message).join('\n'));
   return Object.fromEntries(entries);
+}
+
+/** Whether the field has another unit or spelling than the user's value. */
+function isConverted(name: KeyName): boolean {
+  return fieldOf(name) !== name || KEYS[name].type === DIRECTORY;
 }
 
 function readValue(key: KeyName, value: unknown, problems: Problem[]): unknown {
@@ -52,7 +58,7 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
   };
   switch (form.kind) {
     case 'text':
-      return textSchema(surface, form.max);
+      return textSchema(name, surface, form.max);
     case 'integer': {
       const integer = form.min === undefined ? z.int() : z.int().min(form.min);
       return form.max === undefined ? integer : integer.max(form.max);
@@ -81,7 +87,10 @@ function schemaOf(name: KeyName, surface: Surface): z.ZodType {
   }
 }
 
-function textSchema(surface: Surface, max = Number.POSITIVE_INFINITY): z.ZodType {
-  if (surface === 'api') return z.string().min(1).max(max);
-  return surface === 'board' ? z.string().trim().min(1, 'must not be empty') : z.string();
+function textSchema(name: KeyName, surface: Surface, max = Number.POSITIVE_INFINITY): z.ZodType {
+  const isPlanning = surface === 'plan' || surface === 'boardPlan';
+  // Planning detects these commands unless they are given, so an empty one means none.
+  if (isPlanning && (name === 'setup' || name === 'verify')) return z.string();
+  if (surface === 'api' || surface === 'plan') return z.string().min(1).max(max);
+  return surface === 'board' || surface === 'boardPlan' ? z.string().trim().min(1, 'must not be empty') : z.string();
 }

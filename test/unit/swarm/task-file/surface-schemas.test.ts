@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import * as z from 'zod';
-import { TASK_KEYS, writeKeys } from '../../../../src/swarm/task-file/fields.ts';
+import { keysOf, TASK_KEYS, writeKeys } from '../../../../src/swarm/task-file/fields.ts';
 import { readOptions, shapeOf } from '../../../../src/swarm/task-file/surface-schemas.ts';
 
 test.each([
@@ -21,4 +21,13 @@ test('keys with a unit are read into their fields, and written back', () => {
   expect(fields).toEqual({ timeoutMs: 1_500, maxCostMicros: 250_000, retries: 0 });
   expect(writeKeys(TASK_KEYS, fields)).toEqual(keys);
   expect(() => readOptions('mcpTask', { timeout: 'soon' })).toThrow('`timeout` must be seconds');
+});
+
+test.each([
+  { surface: 'planner', keys: 'id title prompt acceptance dependsOn files priority' },
+  { surface: 'mcpRun', keys: 'goal workspace setup verify review sandbox into history batch' },
+  { surface: 'board', keys: 'retries workspace setup verify review into' },
+  { surface: 'boardPlan', keys: 'setup verify sandbox into' },
+] as const)('$surface accepts only $keys', ({ keys, surface }) => {
+  expect(keysOf(surface)).toEqual(keys.split(' '));
 });
