@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { buildTask } from '../swarm/client/task-requests.ts';
+import { SwarmError } from '../protocol/errors.ts';
+import { newId } from '../shell/random-id.ts';
 import { KEYS, TASK_KEYS } from '../swarm/task-file/fields.ts';
 import type { TaskSpec } from '../tasks/command.ts';
 import { bareId } from '../tasks/task-id.ts';
@@ -17,15 +18,23 @@ export async function submitThrough(
 ): Promise<readonly string[]> {
   const { candidates, run, swarm } = connection;
   const { key = randomUUID(), onWarning = (text) => process.emitWarning(text) } = options;
-  const specs = tasks.map(buildTask);
+  const specs = tasks.map(withId);
   const isPlain = run.id === null && options.onWarning === undefined && !tasks.some(hasFileKey);
-  // `execute` validates them, and fills in their defaults.
+  // `execute` validates them by the rules of the log, which accepts more than `admitTasks`, such as the id `RUN/TASK`.
   if (isPlain) return (await swarm.execute({ kind: 'submit', key, tasks: specs as readonly TaskSpec[] })).taskIds;
   if (candidates.length > 0) throw severalRuns(candidates);
   const { submitTasks } = await import('../runs/submit.ts');
   const { taskIds, warnings } = await submitTasks(connection.projectOfSwarm(), { key, tasks: specs });
   for (const warning of warnings) onWarning(warning);
   return run.id === null ? taskIds : taskIds.map(bareId);
+}
+
+/** @throws SwarmError BAD_INPUT if it has neither `prompt` nor `run`. */
+function withId(task: NewTask): NewTask {
+  if (task.prompt !== undefined || task.run !== undefined) return { ...task, id: task.id ?? newId('task') };
+  const name = task.id ?? task.title;
+  const subject = name === undefined ? 'a task' : `task ${name}`;
+  throw new SwarmError('BAD_INPUT', `${subject} requires a prompt or a run command`);
 }
 
 function hasFileKey(task: NewTask): boolean {

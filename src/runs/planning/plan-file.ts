@@ -147,17 +147,11 @@ function replace(entry: YAMLMap, key: string, node: Node): void {
 /** The tasks of a valid task file, as they are written. */
 export function plannedTasks(text: string): readonly PlannedTask[] {
   return tasksIn(editableYaml(text)).entries.map((entry) => {
-    const [id = '', title = id, prompt = '', run, setup, verify] = [
-      'id',
-      'title',
-      'prompt',
-      'run',
-      'setup',
-      'verify',
-    ].map((key) => textAt(entry, key));
-    const [acceptance = [], dependsOn = [], files = []] = ['acceptance', 'dependsOn', 'files'].map((key) =>
-      textsAt(entry, key),
-    );
+    const [id = '', title = id, prompt = ''] = ['id', 'title', 'prompt'].map((key) => textAt(entry, key));
+    const [run, setup, verify] = ['run', 'setup', 'verify'].map((key) => textAt(entry, key));
+    const acceptance = textsAt(entry, 'acceptance');
+    const dependsOn = textsAt(entry, 'dependsOn');
+    const files = textsAt(entry, 'files');
     return { id, title, prompt, acceptance, dependsOn, files, ...present({ run, setup, verify }) };
   });
 }

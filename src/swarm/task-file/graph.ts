@@ -2,6 +2,7 @@
 import { reportedCycles } from '../../tasks/cycles.ts';
 import { firstUse, type Positions, type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
+import { reject } from './values.ts';
 
 type Tasks = ReadonlyMap<string, PlacedTask>;
 
@@ -18,10 +19,7 @@ export function checkGraph(
     if (earlier === undefined) first.set(task.spec.id, task);
     else {
       const used = firstUse(place(earlier.at).line);
-      problems.push({
-        at: task.at,
-        message: `duplicate id ${quoted(task.spec.id)}, ${used}; give each task a unique id`,
-      });
+      reject(task, `duplicate id ${quoted(task.spec.id)}, ${used}; give each task a unique id`, problems);
     }
   }
   if (known !== 'any') findUnknown(first, new Set(known), problems);

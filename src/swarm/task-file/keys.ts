@@ -31,7 +31,7 @@ export interface Key {
    * judged: the log omits `false` and `hold`, and a task cannot loosen it for the tasks that it submits.
    */
   readonly worktree?: 'check' | 'setting';
-  /** Its names in other tools, for which a message suggests it. */
+  /** Its names in other tools, for which a message suggests it. Other spellings, such as `max_turns`, need none. */
   readonly aliases?: readonly string[];
   /** The value may contain ` #`, at which YAML cuts unquoted text. */
   readonly isFreeText?: true;
@@ -363,7 +363,6 @@ export const TASK_ONLY = {
   envFrom: {
     type: types.VARIABLE_NAMES,
     description: "Variables to take from the worker's environment. The log stores only their names.",
-    aliases: ['env_from'],
     flag: [
       '--env-from <name>',
       "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
@@ -382,7 +381,6 @@ export const TASK_ONLY = {
     type: types.integer(1, limits.MAX_TURNS),
     default: '`--max-turns`, otherwise that of the executor',
     description: 'The most exchanges with the model in one attempt.',
-    aliases: ['max_turns'],
     flag: ['--max-turns <n>', 'maximum number of model turns per attempt'],
     surfaces: ['mcpTask'],
     forms: { mcpTask: { kind: 'integer' } },
@@ -390,7 +388,6 @@ export const TASK_ONLY = {
   maxTokens: {
     type: types.integer(1, limits.MAX_USAGE),
     description: 'A budget in tokens for all attempts, including cached tokens. The task is parked when it is reached.',
-    aliases: ['max_tokens'],
     flag: ['--max-tokens <n>', 'park the task when its attempts have used this many tokens'],
     surfaces: ['mcpTask'],
     forms: { mcpTask: { kind: 'integer' } },
