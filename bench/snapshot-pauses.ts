@@ -1,7 +1,7 @@
 import { logIndex, term } from '../src/protocol/ids.ts';
-import { encodeEnvelope } from '../src/tasks/codec.ts';
-import { TaskMachine } from '../src/tasks/machine.ts';
-import { parseCommand } from '../src/tasks/schema.ts';
+import { encodeEnvelope } from '../src/tasks/commands/codec.ts';
+import { parseCommand } from '../src/tasks/commands/schema.ts';
+import { TaskMachine } from '../src/tasks/machine/machine.ts';
 
 /**
  * How long a snapshot of the task log blocks the event loop: capturing the state, encoding or decoding one chunk, and

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode } from '../src/protocol/errors.ts';
 import type { ClusterClient } from '../src/swarm/client/client.ts';
-import type { TaskFence, TaskSpec } from '../src/tasks/command.ts';
+import type { TaskFence, TaskSpec } from '../src/tasks/commands/command.ts';
 import { Service } from './soak/service.ts';
 import { bullJobs, type JobsPerSecond, startBull } from './tasks/bull.ts';
 

@@ -60,8 +60,8 @@ import type { AttemptOptions, InstanceServices } from './swarm/worker/attempt-op
 import { agentsOf, attemptSettings, workerSettings } from './swarm/worker/instance-agents.ts';
 import { mergeSettingsOf, resultPlaceOf } from './swarm/worker/queue-workspace.ts';
 import { Worker, type WorkerOptions } from './swarm/worker/worker.ts';
-import { LATEST_LEVEL } from './tasks/level.ts';
-import { type ApplyResult, TaskMachine } from './tasks/machine.ts';
+import { LATEST_LEVEL } from './tasks/commands/level.ts';
+import { type ApplyResult, TaskMachine } from './tasks/machine/machine.ts';
 import type { ClientConnection, ClientHandlers } from './transport/client-connection.ts';
 import type { Transport } from './transport/port.ts';
 import { openTransportServer } from './transport/server.ts';

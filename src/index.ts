@@ -104,8 +104,10 @@ export type {
   Swarm,
 } from './swarm/port.ts';
 export { type HookOccasion, runHooks } from './swarm/worker/hook-policy.ts';
-export type { TaskEvent } from './tasks/change.ts';
-export type { ResultValues, TaskCommand, TaskSpec } from './tasks/command.ts';
+export type { ResultValues, TaskCommand, TaskSpec } from './tasks/commands/command.ts';
+export type { TaskEvent } from './tasks/machine/change.ts';
+export type { QueueJson, QueueView } from './tasks/queue/queue-view.ts';
+export type { RunState } from './tasks/run/run.ts';
 export type {
   AgentResult,
   Approval,
@@ -117,8 +119,6 @@ export type {
   ReviewSpec,
   TestCounts,
   Verification,
-} from './tasks/evidence.ts';
-export type { QueueJson, QueueView } from './tasks/queue-view.ts';
-export type { RunState } from './tasks/run.ts';
-export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task.ts';
-export type { Usage } from './tasks/usage.ts';
+} from './tasks/task/evidence.ts';
+export type { TaskDetail, TaskJson, TaskState, WorkPhase } from './tasks/task/task.ts';
+export type { Usage } from './tasks/task/usage.ts';

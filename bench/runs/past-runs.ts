@@ -5,8 +5,8 @@ import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { saveRunCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { historyName, TranscriptFolder } from '../../src/swarm/data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../../src/swarm/data-dir/transcript-writer.ts';
-import type { TaskSpec } from '../../src/tasks/command.ts';
-import { NO_USAGE } from '../../src/tasks/usage.ts';
+import type { TaskSpec } from '../../src/tasks/commands/command.ts';
+import { NO_USAGE } from '../../src/tasks/task/usage.ts';
 
 const TASKS = ['api', 'docs', 'tests'];
 const PROMPT = 'Implement the change that the issue describes. '.repeat(10);

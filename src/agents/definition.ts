@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { isId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
 import type { Standing } from '../protocol/state.ts';
-import { PRIORITIES, type Priority } from '../tasks/command.ts';
-import { SANDBOX_MODES, type SandboxMode } from '../tasks/sandbox.ts';
+import { PRIORITIES, type Priority } from '../tasks/commands/command.ts';
+import { SANDBOX_MODES, type SandboxMode } from '../tasks/task/sandbox.ts';
 import { reportKeys } from './client-view.ts';
 import {
   type AgentHooks,

@@ -2,9 +2,9 @@ import type { Millis } from '../protocol/ids.ts';
 import type { OpenedClaim } from '../runs/claim.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Overview } from '../swarm/port.ts';
-import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/command.ts';
-import type { TaskDetail } from '../tasks/task.ts';
-import type { Usage } from '../tasks/usage.ts';
+import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/commands/command.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import type { Usage } from '../tasks/task/usage.ts';
 import type { PlanTask } from './task-plan.ts';
 
 /** A task to submit. It requires `prompt` or `run`; an id is generated if none is given. */

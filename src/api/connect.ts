@@ -9,8 +9,8 @@ import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { openProject, type ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
-import { parseCommand } from '../tasks/schema.ts';
-import { bareId } from '../tasks/task-id.ts';
+import { parseCommand } from '../tasks/commands/schema.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 
 export interface ConnectOptions {
   /** State directory. Default: `RAFT_MANAGER_DIR`, or `.raft-manager` in the current project. */

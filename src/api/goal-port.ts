@@ -2,7 +2,7 @@
 import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { GoalPlan, PlanningEvent } from '../runs/planning/goal-plan.ts';
-import type { SandboxSpec } from '../tasks/sandbox.ts';
+import type { SandboxSpec } from '../tasks/task/sandbox.ts';
 import type { ProjectOptions } from './run-port.ts';
 
 /** `setup`, `verify`, `into`, `review`, `sandbox` and `sandboxHosts` are written to the task file. */

@@ -3,7 +3,7 @@ import type { Clock } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Swarm } from '../swarm/port.ts';
 import { type HeldLease, LeaseRenewer } from '../swarm/worker/lease-renewer.ts';
-import type { TaskEvent } from '../tasks/change.ts';
+import type { TaskEvent } from '../tasks/machine/change.ts';
 import type { Notices, SwarmEvent } from './notices.ts';
 
 interface KeptLease extends HeldLease {

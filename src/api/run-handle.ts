@@ -10,11 +10,11 @@ import { planRevert } from '../runs/revert-plan.ts';
 import type { NamedRun } from '../runs/run.ts';
 import { submitTasks } from '../runs/submit.ts';
 import type { Told } from '../runs/tell.ts';
-import { allCompleted } from '../tasks/completion.ts';
-import type { Decision } from '../tasks/decision.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskDetail } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import { allCompleted } from '../tasks/run/completion.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { Decision } from '../tasks/task/decision.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import type { Hosting } from './run-hosting.ts';
 import { checkOptions, limitsFrom } from './run-options.ts';
 import type {

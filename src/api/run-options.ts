@@ -10,8 +10,8 @@ import type { PlanOptions } from '../runs/plan.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
 import type { PlanSource } from '../swarm/task-file/source.ts';
 import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
-import { GRANT_SCOPES } from '../tasks/denial.ts';
-import { microsOf, type UsageLimits, usdOf } from '../tasks/usage.ts';
+import { GRANT_SCOPES } from '../tasks/task/denial.ts';
+import { microsOf, type UsageLimits, usdOf } from '../tasks/task/usage.ts';
 import type { RunBudget, RunPlanOptions } from './run-port.ts';
 import type { TaskPlan } from './task-plan.ts';
 

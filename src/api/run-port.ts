@@ -2,8 +2,8 @@
 import type { ExecutorName } from '../agents/executor-name.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { Told } from '../runs/tell.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { ExecutorChoice } from './executor.ts';
 import type { PlanTask, TaskPlan } from './task-plan.ts';
 import type { Work } from './work.ts';

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { SwarmError } from '../protocol/errors.ts';
 import { newId } from '../shell/random-id.ts';
 import { KEYS, TASK_KEYS } from '../swarm/task-file/fields.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';
 import { type Connection, severalRuns } from './connect.ts';
 

@@ -13,8 +13,8 @@ import { NO_TASK_NOW } from '../swarm/client/retry.ts';
 import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
-import type { ResultValues, TaskCommand, TaskFence } from '../tasks/command.ts';
-import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
+import type { ResultValues, TaskCommand, TaskFence } from '../tasks/commands/command.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task/task.ts';
 import type {
   Claim,
   ClaimedTask,

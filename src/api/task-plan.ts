@@ -1,9 +1,9 @@
 /** The task file, as an object. */
 
 import type { FileKey, TaskKey, Written } from '../swarm/task-file/fields.ts';
-import type { Priority } from '../tasks/command.ts';
-import type { ReviewSpec } from '../tasks/evidence.ts';
-import type { SandboxSpec } from '../tasks/sandbox.ts';
+import type { Priority } from '../tasks/commands/command.ts';
+import type { ReviewSpec } from '../tasks/task/evidence.ts';
+import type { SandboxSpec } from '../tasks/task/sandbox.ts';
 
 /** Where a task works, and how its changes are checked. */
 interface WorkspaceKeys extends SandboxSpec {

@@ -3,16 +3,16 @@ import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { clip } from '../protocol/text.ts';
 import { type AssignedWorktree, workOnClaim } from '../runs/claim.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { afterAwake } from '../shell/awake-timer.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
 import type { AttemptOutcome } from '../swarm/worker/outcome.ts';
-import type { FailCommand, ResultValues, TaskFence } from '../tasks/command.ts';
-import type { PlanContext } from '../tasks/planned.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { clip } from '../tasks/text.ts';
-import { addUsage, NO_USAGE, type Usage } from '../tasks/usage.ts';
+import type { FailCommand, ResultValues, TaskFence } from '../tasks/commands/command.ts';
+import type { PlanContext } from '../tasks/task/planned.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '../tasks/task/usage.ts';
 import type { ClaimedTask, Ending, Failure, WorkOutcome } from './client-port.ts';
 
 /** One attempt at a task, as passed to a `Work` function. */

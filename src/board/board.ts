@@ -5,11 +5,11 @@ import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.t
 import { isRetriable } from '../swarm/client/retry.ts';
 import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
-import { isQueueIdle, queueProblems, queueSummary } from '../tasks/queue-text.ts';
-import type { QueueJson } from '../tasks/queue-view.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { countsText, type TaskJson } from '../tasks/task.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { QueueJson } from '../tasks/queue/queue-view.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import { countsText, type TaskJson } from '../tasks/task/task.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
+import { isQueueIdle, queueProblems, queueSummary } from '../views/queue-text.ts';
 import { Cards, costOf } from './cards.ts';
 import { coalesce } from './coalesce.ts';
 import { DiffstatSampler } from './diffstat-sampler.ts';

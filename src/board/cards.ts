@@ -1,11 +1,11 @@
 import type { Notice, ReservationJson } from '../swarm/port.ts';
-import type { TaskEvent } from '../tasks/change.ts';
-import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/decision.ts';
-import { MERGE } from '../tasks/glob.ts';
-import { isMerging } from '../tasks/queue-text.ts';
-import { isFinished, type TaskJson } from '../tasks/task.ts';
-import { tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { TaskEvent } from '../tasks/machine/change.ts';
+import { MERGE } from '../tasks/machine/glob.ts';
+import { choicesOf, type Choice as Decided, waitsForPerson } from '../tasks/task/decision.ts';
+import { isFinished, type TaskJson } from '../tasks/task/task.ts';
+import { tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
+import { isMerging } from '../views/queue-text.ts';
 import { activityText } from './activity.ts';
 import { outputLines } from './output.ts';
 import type { Card, Choice, Column } from './wire.ts';

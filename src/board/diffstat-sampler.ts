@@ -1,6 +1,6 @@
 /** Measures the changes of running tasks, which the log records only once they are committed. */
 import type { Clock } from '../node/port.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
 
 interface SamplerOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /** Locates the comments of reviewers in the current diff of a task, which may have changed since the review. */
-import type { Review, ReviewComment } from '../tasks/evidence.ts';
-import { clip } from '../tasks/text.ts';
+import { clip } from '../protocol/text.ts';
+import type { Review, ReviewComment } from '../tasks/task/evidence.ts';
 import { readLinesAt } from '../workspace/task-work.ts';
 import type { ChangedFile, Finding } from './task-wire.ts';
 

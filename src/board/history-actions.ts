@@ -6,7 +6,7 @@ import { addFollowUp, followUpDestination } from '../runs/follow-up.ts';
 import { Project } from '../runs/project.ts';
 import { startRevert } from '../runs/revert.ts';
 import { planRevert } from '../runs/revert-plan.ts';
-import { bareId, splitTaskId } from '../tasks/task-id.ts';
+import { bareId, splitTaskId } from '../tasks/task/task-id.ts';
 import type { Actor } from './actions.ts';
 import type { Destination, RevertPreview, StartedTask } from './task-wire.ts';
 

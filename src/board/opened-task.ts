@@ -1,9 +1,9 @@
 import { terminalCommand } from '../executors/agent-cli/saved-session.ts';
-import { shownOutcome } from '../tasks/attempt-outcome.ts';
-import { whyUngrantable } from '../tasks/denial.ts';
-import { evidenceLines } from '../tasks/evidence-text.ts';
-import { isFinished, type TaskDetail } from '../tasks/task.ts';
-import { visibleCommand } from '../tasks/visible-command.ts';
+import { shownOutcome } from '../tasks/task/attempt-outcome.ts';
+import { whyUngrantable } from '../tasks/task/denial.ts';
+import { isFinished, type TaskDetail } from '../tasks/task/task.ts';
+import { visibleCommand } from '../tasks/task/visible-command.ts';
+import { evidenceLines } from '../views/evidence-text.ts';
 import { findWork } from '../workspace/task-work.ts';
 import type { OpenedTask } from './task-wire.ts';
 import type { Card } from './wire.ts';

@@ -3,7 +3,7 @@ import { callLine } from '../executors/call-line.ts';
 import type { TaskTranscript } from '../runs/transcript.ts';
 import { finalState } from '../shell/plain-text.ts';
 import type { LogLine, Notice, Swarm } from '../swarm/port.ts';
-import { bareId } from '../tasks/task-id.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import type { OutputLine, OutputPage } from './task-wire.ts';
 
 /** The maximum number of lines in a response. */

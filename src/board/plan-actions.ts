@@ -8,7 +8,7 @@ import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '../runs/pl
 import { readPlan } from '../runs/planning/read-plan.ts';
 import { plainLines } from '../shell/plain-text.ts';
 import { shapeOf } from '../swarm/task-file/surface-schemas.ts';
-import { usageSchema } from '../tasks/schema.ts';
+import { usageSchema } from '../tasks/commands/schema.ts';
 import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';
 import type { LineStream } from './line-stream.ts';

@@ -6,8 +6,8 @@ import { present } from '../protocol/present.ts';
 import { Project } from '../runs/project.ts';
 import { relativeTo } from '../runs/relative-paths.ts';
 import { openTranscript, readTranscript } from '../runs/transcript.ts';
-import { publicRun } from '../tasks/run.ts';
-import { bareId, fullIdOf } from '../tasks/task-id.ts';
+import { publicRun } from '../tasks/run/run.ts';
+import { bareId, fullIdOf } from '../tasks/task/task-id.ts';
 import {
   type Actor,
   addTask,

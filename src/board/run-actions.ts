@@ -20,8 +20,8 @@ import { planResume } from '../runs/resume.ts';
 import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
 import type { PlanSource } from '../swarm/task-file/source.ts';
 import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
-import { type PublicRun, publicRun } from '../tasks/run.ts';
-import { microsOf } from '../tasks/usage.ts';
+import { type PublicRun, publicRun } from '../tasks/run/run.ts';
+import { microsOf } from '../tasks/task/usage.ts';
 import type { Actor } from './actions.ts';
 import type { Landed, Refused } from './wire.ts';
 

@@ -1,6 +1,6 @@
 /** Builds the list of runs, and chooses the run that the board shows by default. */
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { oneLine, shortened } from '../tasks/text.ts';
+import { oneLine, shortened } from '../protocol/text.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { costOf } from './cards.ts';
 import type { Card, RunAction, RunEntry } from './wire.ts';
 

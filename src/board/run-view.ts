@@ -12,9 +12,9 @@ import type { ClusterStatus } from '../swarm/cluster/status.ts';
 import { outlineOf } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import { fullIdOf, splitTaskId } from '../tasks/task-id.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
+import { fullIdOf, splitTaskId } from '../tasks/task/task-id.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
 import { Board, type BoardSource } from './board.ts';
 import { readTaskChanges } from './changes.ts';
 

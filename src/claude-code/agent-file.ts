@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { projectAgentFolders, userAgentFolder } from '../agents/places.ts';
-import { escapeRegExp } from '../tasks/text.ts';
+import { escapeRegExp } from '../protocol/text.ts';
 import type { Session } from './session.ts';
 
 /** Name of this package's plugin, whose agents are named `raft-manager:NAME`. */

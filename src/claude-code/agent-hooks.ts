@@ -4,8 +4,8 @@ import { type HookContext, hookEnvironment, inheritedEnvironment, raftVariables 
 import { type HookPhase, runHook } from '../hooks/runner.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
+import { asData } from '../protocol/text.ts';
 import { decideHooks } from '../swarm/worker/hook-policy.ts';
-import { asData } from '../tasks/text.ts';
 import type { HookInput } from './hook-format.ts';
 import { READ_TIMEOUT, type Session } from './session.ts';
 

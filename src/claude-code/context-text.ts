@@ -1,6 +1,6 @@
+import { asData } from '../protocol/text.ts';
 import type { Brief, ReservationNotice } from '../swarm/worker/brief.ts';
-import { countsText } from '../tasks/task.ts';
-import { asData } from '../tasks/text.ts';
+import { countsText } from '../tasks/task/task.ts';
 
 // Renders the swarm's state as context for the model. Text from other agents is quoted as data.
 

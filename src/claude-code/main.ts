@@ -1,5 +1,5 @@
 import { SwarmError } from '../protocol/errors.ts';
-import { asData } from '../tasks/text.ts';
+import { asData } from '../protocol/text.ts';
 import { onFileEdit } from './events/file-edit.ts';
 import { onSessionEnd, onSessionStart } from './events/session.ts';
 import { afterAgentCall, beforeAgentCall, onSubagentStart, onSubagentStop } from './events/subagent.ts';

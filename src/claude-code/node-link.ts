@@ -8,8 +8,8 @@ import { hasLiveProcess, outlineOf, outlineOfEndpoint } from '../swarm/data-dir/
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { credentialsFor } from '../swarm/data-dir/link-credentials.ts';
 import type { Answers, Query } from '../swarm/port.ts';
-import { encodeEnvelope } from '../tasks/codec.ts';
-import type { ResultValues, TaskCommand, TaskResult } from '../tasks/command.ts';
+import { encodeEnvelope } from '../tasks/commands/codec.ts';
+import type { ResultValues, TaskCommand, TaskResult } from '../tasks/commands/command.ts';
 import { STATUS_ERROR, STATUS_OK } from '../transport/client-codec.ts';
 import { type ClientLink, openClientLink } from '../transport/client-link.ts';
 

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { fieldOf, KEYS, type KeyName } from '../swarm/task-file/fields.ts';
 import { parseFileSize } from '../swarm/task-file/file-size.ts';
 import { type Form, testReportError } from '../swarm/task-file/value-types.ts';
-import { isSandboxHost, SANDBOX_HOST_RULE } from '../tasks/sandbox.ts';
+import { isSandboxHost, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
 
 /** Adds the flags of those keys that have any. Each value is stored as the field of its key. */

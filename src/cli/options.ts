@@ -6,7 +6,7 @@ import { parseDuration } from '../protocol/duration.ts';
 import { messageOf, SwarmError } from '../protocol/errors.ts';
 import { MAX_TURNS, MAX_USAGE } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { microsOf, type UsageLimits } from '../tasks/usage.ts';
+import { microsOf, type UsageLimits } from '../tasks/task/usage.ts';
 
 /** Options that several commands share. */
 

@@ -1,9 +1,9 @@
 /** The interactive loop of `review`. */
-import { type Choice, choicesOf, type Decision } from '../tasks/decision.ts';
-import { grantableCommands } from '../tasks/denial.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../tasks/failed-verification.ts';
-import type { TaskDetail } from '../tasks/task.ts';
-import { visibleCommand } from '../tasks/visible-command.ts';
+import { type Choice, choicesOf, type Decision } from '../tasks/task/decision.ts';
+import { grantableCommands } from '../tasks/task/denial.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import { visibleCommand } from '../tasks/task/visible-command.ts';
+import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../views/failed-verification.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
 
 export interface ReviewTerminal {

@@ -1,5 +1,5 @@
 import type { Millis } from '../protocol/ids.ts';
-import { clip, oneLine } from '../tasks/text.ts';
+import { clip, oneLine } from '../protocol/text.ts';
 import { MAX_REASON_CHARS } from './failures.ts';
 import type { ExecutionResult } from './port.ts';
 

@@ -1,10 +1,10 @@
 /** Turns the final answer of an agent, structured or in prose, into the result of its task. */
 import * as z from 'zod';
+import { isMarkerLine, isStop, readFinalMessage } from '../agents/final-message.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import { type AgentResult, RESULT_STATUSES } from '../tasks/evidence.ts';
-import { isMarkerLine, isStop, readFinalMessage } from '../tasks/final-message.ts';
-import { clip } from '../tasks/text.ts';
+import { clip } from '../protocol/text.ts';
+import { type AgentResult, RESULT_STATUSES } from '../tasks/task/evidence.ts';
 import type { Execution, ExecutionResult, JsonSchema } from './port.ts';
 
 /** What an agent has answered. `structured` is absent if it answered only in prose. */

@@ -1,4 +1,4 @@
-import { clip, oneLine } from '../tasks/text.ts';
+import { clip, oneLine } from '../protocol/text.ts';
 
 /** Maximum length of a progress line, in UTF-16 code units. */
 const MAX_CALL_CHARS = 160;

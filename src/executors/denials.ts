@@ -1,5 +1,5 @@
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../tasks/denial.ts';
-import { clip } from '../tasks/text.ts';
+import { clip } from '../protocol/text.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../tasks/task/denial.ts';
 import type { Execution, ExecutionResult } from './port.ts';
 import { covers, deniedRulesOf, toolOf } from './restrictions.ts';
 

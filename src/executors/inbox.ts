@@ -1,6 +1,6 @@
 /** How an executor receives the messages that users send while its agent works. */
-import type { Note } from '../tasks/note.ts';
-import { asData } from '../tasks/text.ts';
+import { asData } from '../protocol/text.ts';
+import type { Note } from '../tasks/task/note.ts';
 
 export type UserMessage = Pick<Note, 'agent' | 'index' | 'interrupt' | 'text'>;
 

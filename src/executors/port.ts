@@ -1,13 +1,13 @@
 import type { AgentDefinition } from '../agents/definition.ts';
+import type { FinalMessage } from '../agents/final-message.ts';
 import type { Millis } from '../protocol/ids.ts';
 import type { SandboxPolicy } from '../sandbox/policy.ts';
-import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/command.ts';
-import type { Ungrantable } from '../tasks/denial.ts';
-import type { AgentResult } from '../tasks/evidence.ts';
-import type { FinalMessage } from '../tasks/final-message.ts';
-import type { PlanContext } from '../tasks/planned.ts';
-import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task.ts';
-import type { Usage, UsageLimits } from '../tasks/usage.ts';
+import type { AccountHold, ReserveCommand, TaskSpec } from '../tasks/commands/command.ts';
+import type { Ungrantable } from '../tasks/task/denial.ts';
+import type { AgentResult } from '../tasks/task/evidence.ts';
+import type { PlanContext } from '../tasks/task/planned.ts';
+import type { StateCounts, TaskDetail, TaskRecord } from '../tasks/task/task.ts';
+import type { Usage, UsageLimits } from '../tasks/task/usage.ts';
 import type { TaskHistory } from './history.ts';
 import type { Inbox } from './inbox.ts';
 

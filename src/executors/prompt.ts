@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ifMissing, orElse } from '../protocol/errors.ts';
+import { asData, asPath, withoutMiddle } from '../protocol/text.ts';
 import { sandboxRules } from '../sandbox/policy.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import type { PlanContext } from '../tasks/planned.ts';
-import { asData, asPath, withoutMiddle } from '../tasks/text.ts';
+import type { PlanContext } from '../tasks/task/planned.ts';
 import type { Execution } from './port.ts';
 
 /** Identifies an attempt to the model. Stored in saved conversations, so `coordinator` is null instead of undefined. */

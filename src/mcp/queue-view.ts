@@ -1,7 +1,7 @@
 /** Renders a merge queue for a model. */
-import { currentNotices, QUEUE_LISTS, queueProblems, queueSummary } from '../tasks/queue-text.ts';
-import type { QueueJson } from '../tasks/queue-view.ts';
-import { asData, clip } from '../tasks/text.ts';
+import { asData, clip } from '../protocol/text.ts';
+import type { QueueJson } from '../tasks/queue/queue-view.ts';
+import { currentNotices, QUEUE_LISTS, queueProblems, queueSummary } from '../views/queue-text.ts';
 
 /** These keep a result small enough for a model's context. */
 const MAX_IDS = 20;

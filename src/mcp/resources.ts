@@ -8,8 +8,8 @@ import {
 } from '@modelcontextprotocol/server';
 import { ifSwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
-import { isFinished, type TaskJson } from '../tasks/task.ts';
-import { asData } from '../tasks/text.ts';
+import { asData } from '../protocol/text.ts';
+import { isFinished, type TaskJson } from '../tasks/task/task.ts';
 import { logLines } from './log-lines.ts';
 import type { Session } from './session.ts';
 import { statusOf } from './status.ts';

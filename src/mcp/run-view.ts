@@ -1,12 +1,12 @@
 /** Renders runs for a model. Some clients show it only the data and others only the text, so both say what to do next. */
 import { present } from '../protocol/present.ts';
-import { choicesOf, waitsForPerson } from '../tasks/decision.ts';
-import { evidenceLines } from '../tasks/evidence-text.ts';
-import { isQueueNotable, stateAndPhase } from '../tasks/queue-text.ts';
-import type { RunJson } from '../tasks/run.ts';
-import { countsText, type TaskJson } from '../tasks/task.ts';
-import { asData, clip, shortened } from '../tasks/text.ts';
-import { costText, isNothing } from '../tasks/usage.ts';
+import { asData, clip, shortened } from '../protocol/text.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import { choicesOf, waitsForPerson } from '../tasks/task/decision.ts';
+import { countsText, type TaskJson } from '../tasks/task/task.ts';
+import { costText, isNothing } from '../tasks/task/usage.ts';
+import { evidenceLines } from '../views/evidence-text.ts';
+import { isQueueNotable, stateAndPhase } from '../views/queue-text.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Answer } from './tool.ts';
 

@@ -20,7 +20,7 @@ import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import { compareNodes, type Verdict } from '../swarm/server/auditor.ts';
 import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
-import type { ResultValues, TaskCommand } from '../tasks/command.ts';
+import type { ResultValues, TaskCommand } from '../tasks/commands/command.ts';
 import type { LinkedSwarm, SwarmEvent, SwarmLink } from './swarm-link.ts';
 
 /** The client that started this server. */

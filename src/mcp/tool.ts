@@ -1,7 +1,7 @@
 import type { CallToolResult, StandardSchemaWithJSON, ToolAnnotations } from '@modelcontextprotocol/server';
 import * as z from 'zod';
 import { type ErrorCode, kindOf, messageOf, SwarmError } from '../protocol/errors.ts';
-import { asData } from '../tasks/text.ts';
+import { asData } from '../protocol/text.ts';
 import type { Session } from './session.ts';
 
 export interface Call {

@@ -2,10 +2,10 @@ import { MAX_QUEUE_NOTICES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { type RunArchive, readArchive, saveArchive } from '../swarm/data-dir/run-folder.ts';
-import type { QueueRecord } from '../tasks/queue-record.ts';
-import { resultJson } from '../tasks/run.ts';
-import { bareId } from '../tasks/task-id.ts';
-import { NO_USAGE } from '../tasks/usage.ts';
+import type { QueueRecord } from '../tasks/queue/queue-record.ts';
+import { resultJson } from '../tasks/run/run.ts';
+import { bareId } from '../tasks/task/task-id.ts';
+import { NO_USAGE } from '../tasks/task/usage.ts';
 import type { HeadChange, RunLog } from './run-log.ts';
 
 /** Undefined if the directory has no archive. A caller that writes holds the lock of the run, which stands in for the fence. */

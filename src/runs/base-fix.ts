@@ -1,7 +1,7 @@
 /** Brings a fix that the user has committed into a run whose base fails `verify`. */
 
-import type { TaskSpec } from '../tasks/command.ts';
-import { canProgress } from '../tasks/completion.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { canProgress } from '../tasks/run/completion.ts';
 import { openCheckout } from '../workspace/merge-checkout.ts';
 import { isAncestor } from '../workspace/place.ts';
 import { updateResult } from '../workspace/stack.ts';

@@ -1,7 +1,7 @@
 /** Tells the user, before tasks start, that an executor cannot enforce the budget of their run. */
 import type { ExecutorName } from '../agents/executor-name.ts';
 import { createExecutor } from '../executors/registry.ts';
-import type { RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 
 /** One warning for each executor that does not report the usage that the budget limits. */
 export async function budgetWarnings(

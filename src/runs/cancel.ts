@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { hostOf, readRunOrder, runFolderOf } from '../swarm/data-dir/run-folder.ts';
-import type { RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 import { archiveRun, releaseRun } from './clean-up.ts';
 import type { RunContext } from './context.ts';
 import { keepRunCosts } from './costs.ts';

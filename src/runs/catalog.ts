@@ -6,8 +6,8 @@ import { findRun } from '../swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 import type { ReadContext } from './context.ts';
 import { SwarmLog } from './log-reader.ts';
 

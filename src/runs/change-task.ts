@@ -2,9 +2,9 @@
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
 import { execute, recordOf } from '../swarm/client/task-requests.ts';
-import type { ResultValues, TaskCommand } from '../tasks/command.ts';
-import { hasEnded } from '../tasks/run.ts';
-import type { TaskDetail } from '../tasks/task.ts';
+import type { ResultValues, TaskCommand } from '../tasks/commands/command.ts';
+import { hasEnded } from '../tasks/run/run.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
 import { checkApproval } from './own-work.ts';
 import type { FoundTask } from './project.ts';
 import type { Applied } from './run.ts';

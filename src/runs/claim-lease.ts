@@ -10,11 +10,11 @@ import { type HeldLease, LeaseRenewer } from '../swarm/worker/lease-renewer.ts';
 import { MergeLock } from '../swarm/worker/merge-lock.ts';
 import type { TaskLease } from '../swarm/worker/port.ts';
 import { ProgressFeed } from '../swarm/worker/progress-feed.ts';
-import type { TaskFence } from '../tasks/command.ts';
-import { MERGE } from '../tasks/glob.ts';
-import { LATEST_LEVEL, WORKTREE_LEVEL } from '../tasks/level.ts';
-import { isUndelivered } from '../tasks/note.ts';
-import type { TaskDetail } from '../tasks/task.ts';
+import type { TaskFence } from '../tasks/commands/command.ts';
+import { LATEST_LEVEL, WORKTREE_LEVEL } from '../tasks/commands/level.ts';
+import { MERGE } from '../tasks/machine/glob.ts';
+import { isUndelivered } from '../tasks/task/note.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
 
 /** The log as a claimant reaches it, through a client. */
 export interface ClaimLog extends CommandLog, Pick<TaskLease, 'level' | 'queueLog'> {

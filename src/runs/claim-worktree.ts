@@ -18,9 +18,9 @@ import {
 } from '../swarm/worker/open-attempt.ts';
 import type { AttemptHost } from '../swarm/worker/port.ts';
 import { confinementOf } from '../swarm/worker/task-confinement.ts';
-import type { TaskFence, TaskSpec } from '../tasks/command.ts';
-import type { TaskDetail } from '../tasks/task.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { TaskFence, TaskSpec } from '../tasks/commands/command.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { findRepository } from '../workspace/check.ts';
 import { requireConfinement } from '../workspace/confinement.ts';
 import { type Claimant, type ClaimLog, RemoteLease } from './claim-lease.ts';

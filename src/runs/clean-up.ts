@@ -15,8 +15,8 @@ import {
   removeRun,
   saveArchive,
 } from '../swarm/data-dir/run-folder.ts';
-import type { RunJson } from '../tasks/run.ts';
-import { qualifiedId } from '../tasks/task-id.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import { qualifiedId } from '../tasks/task/task-id.ts';
 import type { RunContext } from './context.ts';
 
 /** Copies a run from its private log, if it has one, so that it can still be read without that log. */

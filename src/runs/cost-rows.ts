@@ -1,7 +1,7 @@
 /** Groups and sums model usage. */
 import { dayOf } from '../shell/local-time.ts';
-import type { Spending } from '../tasks/spending.ts';
-import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/usage.ts';
+import type { Spending } from '../tasks/run/spending.ts';
+import { addUsage, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '../tasks/task/usage.ts';
 
 /** The usage of one swarm. */
 export interface SwarmCosts {

@@ -1,12 +1,12 @@
 /** Applies a user's decision to a task, wherever its run is. */
 import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '../tasks/decision.ts';
-import { whyUngrantable } from '../tasks/denial.ts';
-import { hasEnded } from '../tasks/run.ts';
-import { parseCommand } from '../tasks/schema.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import { visibleCommand } from '../tasks/visible-command.ts';
+import { parseCommand } from '../tasks/commands/schema.ts';
+import { hasEnded } from '../tasks/run/run.ts';
+import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '../tasks/task/decision.ts';
+import { whyUngrantable } from '../tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
+import { visibleCommand } from '../tasks/task/visible-command.ts';
 import { changeTask } from './change-task.ts';
 import { checkAnswer, checkApproval, checkOutsideTask } from './own-work.ts';
 import type { FoundTask } from './project.ts';

@@ -15,8 +15,8 @@ import { type Fields, type KeyOf, keysOf, pickFields, taskDefaults } from '../sw
 import { type InlineTask, inlineInput } from '../swarm/task-file/inline-tasks.ts';
 import type { PlanSource } from '../swarm/task-file/source.ts';
 import { openTasks } from '../swarm/task-file/source.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { isPrompt } from '../tasks/task.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { isPrompt } from '../tasks/task/task.ts';
 import type { PlanOptions } from './plan.ts';
 
 /** Either `tasks` or `file`. The other fields are those of `raft-manager run`. */

@@ -1,10 +1,10 @@
 /** Starts and continues runs on behalf of a model, within the limits that the user has set. */
 import { SwarmError } from '../protocol/errors.ts';
 import type { Overview, Swarm } from '../swarm/port.ts';
-import type { Decision } from '../tasks/decision.ts';
-import { RUN_LEVEL, type RunJson } from '../tasks/run.ts';
-import { isPrompt, type TaskJson } from '../tasks/task.ts';
-import type { UsageLimits } from '../tasks/usage.ts';
+import { RUN_LEVEL, type RunJson } from '../tasks/run/run.ts';
+import type { Decision } from '../tasks/task/decision.ts';
+import { isPrompt, type TaskJson } from '../tasks/task/task.ts';
+import type { UsageLimits } from '../tasks/task/usage.ts';
 import { cancelRun } from './cancel.ts';
 import type { RunContext } from './context.ts';
 import { type Decided, decideTask } from './decide.ts';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { removeRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
-import type { RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 import { removeArchives } from '../workspace/archive.ts';
 import { removePrivateLog } from './clean-up.ts';
 import { keepRunCosts } from './costs.ts';

@@ -1,7 +1,7 @@
 import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { Notice, Overview } from '../swarm/port.ts';
-import type { TaskJson } from '../tasks/task.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 
 /** Progress of a run, for the surface that started it. Texts may contain user input; the receiver escapes them. */
 export type RunEvent =

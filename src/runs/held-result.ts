@@ -6,12 +6,12 @@ import { hasCode, ifSwarmError, invariant, isTransient, SwarmError } from '../pr
 import type { Millis } from '../protocol/ids.ts';
 import { MAX_NOTE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
+import { clip } from '../protocol/text.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import type { QueueRecord } from '../tasks/queue-record.ts';
-import { clip } from '../tasks/text.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import type { QueueRecord } from '../tasks/queue/queue-record.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { tipOf } from '../workspace/branches.ts';
 import { headRef, type RunPlace, resultBranch } from '../workspace/place.ts';
 import {

@@ -1,9 +1,9 @@
 /** What each task of a run did. It is read from the log alone, so it does not depend on branches or commits. */
+import { oneLine, shortened } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { oneLine, shortened } from '../tasks/text.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 
 /** A task with its results. */

@@ -1,9 +1,9 @@
 /** Each run has its own tasks, so an import can repeat work that another run has done or is doing. */
-import type { TaskSpec } from '../tasks/command.ts';
-import { namesText } from '../tasks/evidence-text.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { isFinished, type TaskJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import { isFinished, type TaskJson } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
+import { namesText } from '../views/evidence-text.ts';
 import { Catalog } from './catalog.ts';
 import { effectiveRevertOf } from './revert-task.ts';
 import type { SubmitContext } from './submit-target.ts';

@@ -2,10 +2,10 @@
 import { type FollowResult, ItemMarking } from '../integrations/import/follow.ts';
 import type { ParsedSource } from '../integrations/import/source.ts';
 import type { Source } from '../integrations/import/sources.ts';
-import { canProgress } from '../tasks/completion.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import { canProgress } from '../tasks/run/completion.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import type { RunContext } from './context.ts';
 import { Project } from './project.ts';
 import { effectiveRevertOf } from './revert-task.ts';

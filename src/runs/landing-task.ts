@@ -2,14 +2,14 @@
 
 import { createWorkforce } from '../executors/registry.ts';
 import { present } from '../protocol/present.ts';
+import { firstItems, withoutMiddle } from '../protocol/text.ts';
 import { plain, plainLines } from '../shell/plain-text.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import { withRunChecks } from '../swarm/task-file/checks.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import type { RunJson } from '../tasks/run.ts';
-import { sandboxSpecOf } from '../tasks/sandbox.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { firstItems, withoutMiddle } from '../tasks/text.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 import type { RunContext } from './context.ts';
 import type { Mismatch } from './landing-blocker.ts';
 import { lastMerged, type RunStore } from './run-store.ts';

@@ -6,11 +6,11 @@ import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../pr
 import { present } from '../protocol/present.ts';
 import { plain } from '../shell/plain-text.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import { archiveText } from '../tasks/archived-files.ts';
-import type { RunResult, TaskSpec } from '../tasks/command.ts';
-import { isFinal } from '../tasks/completion.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
+import type { RunResult, TaskSpec } from '../tasks/commands/command.ts';
+import { isFinal } from '../tasks/run/completion.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import { archiveText } from '../views/archived-files.ts';
 import { listArchives, type TaskArchive } from '../workspace/archive.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';

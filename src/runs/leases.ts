@@ -2,7 +2,7 @@
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
 import type { ExecuteOptions } from '../swarm/port.ts';
-import type { TaskFence } from '../tasks/command.ts';
+import type { TaskFence } from '../tasks/commands/command.ts';
 
 /** Extends a claim by one lease period. @throws SwarmError STALE_FENCE */
 export async function renewClaim(run: TaskClient, { fence, taskId }: TaskFence): Promise<void> {

@@ -1,7 +1,7 @@
 /** What the user must know before merging a result that belongs to no run, which `git merge` takes as it is. */
 import { ifBadInput, SwarmError } from '../protocol/errors.ts';
-import type { TaskDetail } from '../tasks/task.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { divideResult, lackedText } from '../workspace/base-commits.ts';
 import { locateWorktrees } from '../workspace/check.ts';
 import { type Origin, readCheckout, readResultTips } from '../workspace/later-base.ts';

@@ -16,7 +16,7 @@ import { loadRoster, newClusterId } from '../swarm/data-dir/roster.ts';
 import { runFolderOf, saveArchive } from '../swarm/data-dir/run-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import { findDetail } from '../swarm/server/queries.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 
 /**
  * Copies each run from the log of the project's stopped swarm into its own directory: as an archive and, if it is

@@ -8,7 +8,7 @@ import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { ancestorEnvironments } from '../shell/processes.ts';
-import type { TaskJson } from '../tasks/task.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 
 type Acceptance = 'answer' | 'approve' | 'land' | 'revert';
 

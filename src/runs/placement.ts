@@ -28,7 +28,7 @@ import {
 import { runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { isSecured } from '../swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
-import { RUN_LEVEL } from '../tasks/run.ts';
+import { RUN_LEVEL } from '../tasks/run/run.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
 

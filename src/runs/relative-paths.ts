@@ -1,6 +1,6 @@
 /** Shortens the absolute paths in what an agent has said or done. */
 
-import { escapeRegExp } from '../tasks/text.ts';
+import { escapeRegExp } from '../protocol/text.ts';
 import { directoryName, MERGE_DIRECTORY_PATTERN, possibleRoots } from '../workspace/directory-names.ts';
 import { refName } from '../workspace/place.ts';
 

@@ -5,10 +5,10 @@ import { present } from '../protocol/present.ts';
 import type { ProjectPlace, SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { keyOfRun, readReleasedRun } from '../swarm/data-dir/run-folder.ts';
-import { encodeEnvelope } from '../tasks/codec.ts';
-import type { CommandOf, TaskCommand } from '../tasks/command.ts';
-import type { TaskMachine } from '../tasks/machine.ts';
-import { RUN_LEVEL } from '../tasks/run.ts';
+import { encodeEnvelope } from '../tasks/commands/codec.ts';
+import type { CommandOf, TaskCommand } from '../tasks/commands/command.ts';
+import type { TaskMachine } from '../tasks/machine/machine.ts';
+import { RUN_LEVEL } from '../tasks/run/run.ts';
 import { encodeSettings } from './settings.ts';
 
 /** The command that gives such a run its record; undefined for any other directory. */

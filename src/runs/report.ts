@@ -5,10 +5,10 @@ import { present } from '../protocol/present.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import { allCompleted, isActive } from '../tasks/completion.ts';
-import type { RunJson } from '../tasks/run.ts';
-import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../tasks/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '../tasks/usage.ts';
+import { allCompleted, isActive } from '../tasks/run/completion.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '../tasks/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '../tasks/task/usage.ts';
 import { costUsdOf } from './cost-rows.ts';
 import type { Landing } from './landing.ts';
 

@@ -1,6 +1,6 @@
 /** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
-import type { TaskSpec } from '../tasks/command.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import { divideResult } from '../workspace/base-commits.ts';
 import { commitOf, privatePrefix } from '../workspace/place.ts';
 import { updateRefs } from '../workspace/refs.ts';

@@ -1,9 +1,9 @@
 /** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
-import type { TaskSpec } from '../tasks/command.ts';
-import { checkKey } from '../tasks/merge-policy.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { checkKey } from '../tasks/queue/merge-policy.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import type { Authorship } from '../workspace/base-commits.ts';
 import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';

@@ -2,11 +2,11 @@
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { QUEUE_LEVEL } from '../tasks/queue-record.ts';
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { isPrompt, PROMPT_WORK, type TaskJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import { isPrompt, PROMPT_WORK, type TaskJson } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import { checkRepository } from '../workspace/check.ts';
 import { commitOf } from '../workspace/place.ts';
 import { findTaskCommit } from '../workspace/revert.ts';

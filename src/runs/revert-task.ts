@@ -3,11 +3,11 @@
 import { configuresAgent } from '../executors/variables.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { sandboxSpecOf } from '../tasks/sandbox.ts';
-import { isFinished, isPrompt, isSettled, type TaskJson } from '../tasks/task.ts';
-import { bareId } from '../tasks/task-id.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
+import { isFinished, isPrompt, isSettled, type TaskJson } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 
 /** Leaves room for the prefix and a number in an id of 64 characters. */
 const MAX_STEM_CHARS = 52;

@@ -1,7 +1,7 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
-import { hasEnded, type RunJson } from '../tasks/run.ts';
-import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import { hasEnded, type RunJson } from '../tasks/run/run.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task/task.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { resultMergeCommand } from '../workspace/local-result.ts';
 import { resultBranch } from '../workspace/place.ts';
 import type { Submission } from './add.ts';

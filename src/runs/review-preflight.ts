@@ -2,7 +2,7 @@
 import type { Environment } from '../hooks/environment.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
 import { checkReviewers } from '../swarm/reviewer/choice.ts';
-import type { TaskSpec } from '../tasks/command.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
 import type { RunSettings } from './settings.ts';
 
 /** @throws SwarmError BAD_INPUT if the agent file or the executor of a task's reviewer cannot be used on this machine. */

@@ -2,9 +2,9 @@
 import { ifBadInput, ifCode, SwarmError } from '../protocol/errors.ts';
 import { isUp } from '../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
-import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../tasks/decision.ts';
-import { isParkedFor } from '../tasks/denial.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
+import { type Choice, type Decision, dependentsOf, waitsForPerson } from '../tasks/task/decision.ts';
+import { isParkedFor } from '../tasks/task/denial.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { findRepository } from '../workspace/check.ts';
 import { findWork, type ShownWork } from '../workspace/task-work.ts';
 import { checkChoice, checkDecision, checkMayDecide, decideTask } from './decide.ts';

@@ -4,12 +4,12 @@ import type { TaskClient } from '../swarm/client/run-view.ts';
 import { withQueue } from '../swarm/merge-queue/hold.ts';
 import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
 import type { ExecuteOptions } from '../swarm/port.ts';
-import type { RunResult, TaskCommand, TaskSpec } from '../tasks/command.ts';
-import type { QueueCommandFields, QueueFence } from '../tasks/queue-command.ts';
-import type { QueueRecord } from '../tasks/queue-record.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import type { Usage } from '../tasks/usage.ts';
+import type { RunResult, TaskCommand, TaskSpec } from '../tasks/commands/command.ts';
+import type { QueueCommandFields, QueueFence } from '../tasks/commands/queue-command.ts';
+import type { QueueRecord } from '../tasks/queue/queue-record.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
+import type { Usage } from '../tasks/task/usage.ts';
 
 type Fields<Kind extends keyof QueueCommandFields> = Omit<QueueCommandFields[Kind], keyof QueueFence>;
 

@@ -1,10 +1,10 @@
 import { findRun } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import type { RunResult, TaskSpec } from '../tasks/command.ts';
-import type { QueueRecord } from '../tasks/queue-record.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
-import { qualifiedId } from '../tasks/task-id.ts';
+import type { RunResult, TaskSpec } from '../tasks/commands/command.ts';
+import type { QueueRecord } from '../tasks/queue/queue-record.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import { qualifiedId } from '../tasks/task/task-id.ts';
 import { type HeldQueue, liveLog, type RunLog } from './run-log.ts';
 import { PATIENT } from './start.ts';
 

@@ -10,8 +10,8 @@ import { pathProblem } from '../sandbox/confine.ts';
 import { unique } from '../sandbox/paths.ts';
 import { executorOf, type Roster } from '../swarm/data-dir/roster.ts';
 import { decideUnasked, sandboxModeOf, taskHosts } from '../swarm/worker/sandbox-trust.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { isPrompt } from '../tasks/task.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { isPrompt } from '../tasks/task/task.ts';
 
 /** Each warning is returned once, however many tasks and instances it concerns. */
 export async function sandboxWarnings(

@@ -11,7 +11,7 @@ import { type RunWorktrees, runFolderOf } from '../swarm/data-dir/run-folder.ts'
 import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../swarm/task-file/keys.ts';
 import type { Form } from '../swarm/task-file/value-types.ts';
-import type { RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 import { possibleRoots } from '../workspace/directory-names.ts';
 import { defaultRoot } from '../workspace/worktree-root.ts';
 

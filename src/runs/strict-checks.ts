@@ -1,8 +1,8 @@
 /** Checks before any agent or command starts that tasks with `sandbox: strict` can be confined. */
 import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { whyMixed } from '../tasks/strict-results.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { whyMixed } from '../tasks/run/strict-results.ts';
 import { requireConfinement } from '../workspace/confinement.ts';
 import { hasCommitHook } from '../workspace/git-hooks.ts';
 

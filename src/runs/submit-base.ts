@@ -3,10 +3,10 @@ import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { ifGitRefuses } from '../shell/git.ts';
 import { type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
-import type { QueueView } from '../tasks/queue-view.ts';
-import type { RunJson } from '../tasks/run.ts';
-import { isFinished } from '../tasks/task.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { QueueView } from '../tasks/queue/queue-view.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import { isFinished } from '../tasks/task/task.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import {
   hasLandedIn,
   type Origin,

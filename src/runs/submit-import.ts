@@ -24,11 +24,11 @@ import {
   type TaskDefaults,
   taskDefaults,
 } from '../swarm/task-file/fields.ts';
-import { TOP_DIRECTORY, worktreeSpec } from '../tasks/directory.ts';
-import { hasEnded } from '../tasks/run.ts';
-import { secretWarning } from '../tasks/secrets.ts';
-import { isFinished, type TaskJson } from '../tasks/task.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import { hasEnded } from '../tasks/run/run.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '../tasks/task/directory.ts';
+import { isFinished, type TaskJson } from '../tasks/task/task.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
+import { secretWarning } from '../views/secrets.ts';
 import { resultBranch } from '../workspace/place.ts';
 import type { RunContext } from './context.ts';
 import { otherRunWarnings } from './import-history.ts';

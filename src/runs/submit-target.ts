@@ -1,7 +1,7 @@
 import type { TaskClient } from '../swarm/client/run-view.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { TaskJson } from '../tasks/task.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
 import type { RunContext } from './context.ts';
 
 export type SubmitContext = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project'>;

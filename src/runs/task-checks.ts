@@ -1,7 +1,7 @@
 /** Checks before any agent starts that new tasks can work in their worktrees. */
 import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
-import type { TaskSpec } from '../tasks/command.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
 import { packageOfHooks } from '../workspace/hook-programs.ts';
 import { isolationWarnings, whyNotIsolated } from '../workspace/isolation/commands.ts';
 import { checkoutsOf } from '../workspace/isolation/other-checkouts.ts';

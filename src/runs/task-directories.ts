@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
+import { asData } from '../protocol/text.ts';
 import { pathFrom, realPathOf } from '../swarm/data-dir/discovery.ts';
 import { workingTreesAround } from '../swarm/data-dir/layout.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { isDirectoryPath } from '../tasks/directory.ts';
-import { asData } from '../tasks/text.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { isDirectoryPath } from '../tasks/task/directory.ts';
 import { checkDirectory } from '../workspace/directory.ts';
 import { resultTip } from '../workspace/place.ts';
 

@@ -5,8 +5,8 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode } from '../protocol/errors.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
-import type { SubmitCommand } from '../tasks/command.ts';
-import type { TaskDetail } from '../tasks/task.ts';
+import type { SubmitCommand } from '../tasks/commands/command.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
 
 export interface TaskListEntry {
   readonly title: string;

@@ -1,5 +1,5 @@
 /** Titles for tasks that have only an id and a prompt. */
-import type { TaskDetail } from '../tasks/task.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
 import { promptSummary } from '../workspace/commit-message.ts';
 
 /** How many tasks are read concurrently. */

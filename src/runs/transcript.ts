@@ -3,8 +3,8 @@
 import { ifSwarmError } from '../protocol/errors.ts';
 import { readTranscriptFile, type TranscriptEntry } from '../swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
-import { hasFailedVerification, lastVerifyOutput } from '../tasks/failed-verification.ts';
-import type { AttemptJson, TaskDetail, TaskState } from '../tasks/task.ts';
+import type { AttemptJson, TaskDetail, TaskState } from '../tasks/task/task.ts';
+import { hasFailedVerification, lastVerifyOutput } from '../views/failed-verification.ts';
 import type { FoundTask } from './project.ts';
 
 export interface AttemptTranscript extends AttemptJson {

@@ -4,8 +4,8 @@ import { invariant, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
 import type { CheckOutcome } from '../swarm/merge-queue/port.ts';
-import type { TaskSpec } from '../tasks/command.ts';
-import { sandboxSpecOf } from '../tasks/sandbox.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
 import type { RunPlace } from '../workspace/place.ts';
 
 /** `flaky`: how the first of two runs failed. */

@@ -7,7 +7,7 @@ import { type ClientIdentity, ClusterClient, DEFAULT_TIMEOUT_MS, expectRunning }
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { hostOf, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import type { Notice } from '../swarm/port.ts';
-import type { RunJson } from '../tasks/run.ts';
+import type { RunJson } from '../tasks/run/run.ts';
 import type { ReadContext } from './context.ts';
 import type { SwarmLog } from './log-reader.ts';
 

@@ -1,12 +1,12 @@
 import type { SwarmGlance } from '../executors/port.ts';
 import type { NodeStatus } from '../node/port.ts';
-import type { TaskEvent } from '../tasks/change.ts';
-import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '../tasks/command.ts';
-import type { QueueJson, QueueView } from '../tasks/queue-view.ts';
-import type { RunJson } from '../tasks/run.ts';
-import type { Reservation, StoredRecord } from '../tasks/state.ts';
-import type { TaskDetail, TaskJson } from '../tasks/task.ts';
-import type { Usage } from '../tasks/usage.ts';
+import type { AccountHold, ResultValues, TaskCommand, TaskSpec } from '../tasks/commands/command.ts';
+import type { TaskEvent } from '../tasks/machine/change.ts';
+import type { Reservation, StoredRecord } from '../tasks/machine/state.ts';
+import type { QueueJson, QueueView } from '../tasks/queue/queue-view.ts';
+import type { RunJson } from '../tasks/run/run.ts';
+import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
+import type { Usage } from '../tasks/task/usage.ts';
 import type { Brief, BriefQuery } from './worker/brief.ts';
 
 /** Queries. All but `status` are linearizable: the answer includes everything that was acknowledged before. */

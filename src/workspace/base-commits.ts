@@ -1,6 +1,6 @@
 /** Separates the work of a run from the user's commits that it builds on. */
+import { firstItems, shortened } from '../protocol/text.ts';
 import { plain } from '../shell/plain-text.ts';
-import { firstItems, shortened } from '../tasks/text.ts';
 import type { RunPlace } from './place.ts';
 import { type LogEntry, readLog } from './task-start.ts';
 

@@ -6,7 +6,7 @@ import { DISK_RESERVE_BYTES } from '../protocol/limits.ts';
 import { canonical } from '../sandbox/paths.ts';
 import { isWithin } from '../shell/files.ts';
 import { type GitAnswer, gitSettings, isGitFolder, runGit } from '../shell/git.ts';
-import { BoundedMap } from '../tasks/state.ts';
+import { BoundedMap } from '../tasks/machine/state.ts';
 import { checkFilters } from './filter-check.ts';
 import { factAbout, isCommitId } from './known-facts.ts';
 import { commitOf, gitAt, type RunPlace } from './place.ts';

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
-import { isMarkerLine, readFinalMessage } from '../tasks/final-message.ts';
-import { clip, oneLine } from '../tasks/text.ts';
+import { isMarkerLine, readFinalMessage } from '../agents/final-message.ts';
+import { clip, oneLine } from '../protocol/text.ts';
 import { type IssueScope, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. `id` is the bare id; a command has no `prompt`. */

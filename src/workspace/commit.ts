@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { hasCode } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
+import { asData, withoutMiddle } from '../protocol/text.ts';
 import { rm } from '../shell/files.ts';
-import { asData, withoutMiddle } from '../tasks/text.ts';
 import { closingOnlyOwn } from './closing-keywords.ts';
 import {
   asSubject,

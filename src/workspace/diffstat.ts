@@ -1,5 +1,5 @@
 import { ifSwarmError } from '../protocol/errors.ts';
-import type { Diffstat } from '../tasks/worktree.ts';
+import type { Diffstat } from '../tasks/task/worktree.ts';
 import { gitAt, type RunPlace } from './place.ts';
 
 interface Range {

@@ -1,5 +1,5 @@
 import { MAX_REWRITES } from '../protocol/limits.ts';
-import type { Rewrite } from '../tasks/queue-command.ts';
+import type { Rewrite } from '../tasks/commands/queue-command.ts';
 import { type RunPlace, refName } from './place.ts';
 import type { Commit, Tip, TreeMerger } from './tree-merger.ts';
 

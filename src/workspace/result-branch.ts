@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { externalError, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { shellWord } from '../shell/processes.ts';
-import type { MergeDecision } from '../tasks/queue-record.ts';
-import { bareId } from '../tasks/task-id.ts';
+import type { MergeDecision } from '../tasks/queue/queue-record.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import { moveForward } from './branches.ts';
 import { operationOn } from './operation.ts';
 import { type AbortOptions, isMergedInto, privatePrefix, type RunPlace, resultBranch, taskBranch } from './place.ts';

@@ -1,7 +1,7 @@
 /** Finds the commit that added a task to a result, and reverts it in a worktree. */
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { gitError } from '../shell/git-errors.ts';
-import type { WorktreeSpec } from '../tasks/worktree.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { asSubject } from './commit-message.ts';
 import { type AbortOptions, commitOf, gitAt, gitIn, isAncestor, privatePrefix, type RunPlace } from './place.ts';
 import { fetchCommits } from './result-branch.ts';

@@ -1,4 +1,4 @@
-import type { Rewrite } from '../tasks/queue-command.ts';
+import type { Rewrite } from '../tasks/commands/queue-command.ts';
 import { updateMessage } from './base-commits.ts';
 import { type AbortOptions, isMergedInto, type RunPlace, type Worktree } from './place.ts';
 import { replay, rewritableCommits } from './restack.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { asLines } from '../protocol/text.ts';
 import { rm } from '../shell/files.ts';
-import { asLines } from '../tasks/text.ts';
 import { Pauses } from './changes.ts';
 import { isInOneOf, markedFolders, namedFolderOf } from './dependency-folders.ts';
 import { strayRepositories } from './nested-repositories.ts';

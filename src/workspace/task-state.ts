@@ -1,7 +1,7 @@
 /** Decides whether the worktree and the branch of a task hold work that exists nowhere else. */
 import { existsSync } from 'node:fs';
 import { ifSwarmError } from '../protocol/errors.ts';
-import { asLines, asPath } from '../tasks/text.ts';
+import { asLines, asPath } from '../protocol/text.ts';
 import { addsNothing, hasLanded } from './landed.ts';
 import { nestedWork } from './nested-repositories.ts';
 import { gitAt, gitFolder, gitIn, type RunPlace } from './place.ts';

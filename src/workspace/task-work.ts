@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { cp, makeTemporaryFolder, rm } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { bareId } from '../tasks/task-id.ts';
+import { bareId } from '../tasks/task/task-id.ts';
 import { commitOf, gitAt, gitIn, type RunPlace, refName, type Worktree } from './place.ts';
 import { isRegistered, readRecord, recordFolder } from './record.ts';
 import { newFiles } from './stage.ts';

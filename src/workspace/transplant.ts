@@ -1,6 +1,6 @@
 /** Copies the work of a result onto another commit, without the commits that it builds on. */
 import { MAX_REWRITES } from '../protocol/limits.ts';
-import type { Rewrite } from '../tasks/queue-command.ts';
+import type { Rewrite } from '../tasks/commands/queue-command.ts';
 import { type Division, isTaskMerge } from './base-commits.ts';
 import { openCheckout } from './merge-checkout.ts';
 import type { RunPlace } from './place.ts';

@@ -5,9 +5,9 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { asLines } from '../protocol/text.ts';
 import { utimesSync } from '../shell/files.ts';
 import { gitFolderOf } from '../shell/git.ts';
-import { asLines } from '../tasks/text.ts';
 import { gitIn, type Worktree } from './place.ts';
 
 type Folder = Pick<Worktree, 'path' | 'record'>;

@@ -30,8 +30,8 @@ import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { readCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { readArchive, readReleasedRun, readRunOrder } from '../../src/swarm/data-dir/run-folder.ts';
 import { readTranscriptFile } from '../../src/swarm/data-dir/transcript-file.ts';
-import { TaskMachine } from '../../src/tasks/machine.ts';
-import type { RunJson } from '../../src/tasks/run.ts';
+import { TaskMachine } from '../../src/tasks/machine/machine.ts';
+import type { RunJson } from '../../src/tasks/run/run.ts';
 import { readRecord } from '../../src/workspace/record.ts';
 import { unpack } from './recording.ts';
 

@@ -1,6 +1,6 @@
 import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '../../src/storage/offline-log.ts';
-import { decodeEnvelope } from '../../src/tasks/codec.ts';
-import { TaskMachine } from '../../src/tasks/machine.ts';
+import { decodeEnvelope } from '../../src/tasks/commands/codec.ts';
+import { TaskMachine } from '../../src/tasks/machine/machine.ts';
 
 interface Replay {
   readonly machine: TaskMachine;

@@ -1,6 +1,6 @@
 /** Formats times, amounts and untrusted text for display. This module does not depend on the DOM. */
 import { durationText } from '../../protocol/duration.ts';
-import { counted, listText } from '../../tasks/text.ts';
+import { counted, listText } from '../../protocol/text.ts';
 import type { Card, Foot, MergeQueue } from '../wire.ts';
 
 /** Formats a duration, rounded down to whole seconds with a minimum of one. */

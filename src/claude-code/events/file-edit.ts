@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { hasCode } from '../../protocol/errors.ts';
 import { type OtherProject, pathFrom, realPathOf, surroundingsOf } from '../../swarm/data-dir/discovery.ts';
 import { swarmsOf } from '../../swarm/data-dir/state-folder.ts';
-import { mayMean } from '../../tasks/glob.ts';
+import { mayMean } from '../../tasks/machine/glob.ts';
 import { denialReason } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import { withNode } from '../node-link.ts';

@@ -1,3 +1,4 @@
+import { DATA_NOTICE } from '../../protocol/text.ts';
 import { releaseLeases } from '../../runs/leases.ts';
 import { appendFileSync } from '../../shell/files.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
@@ -8,7 +9,6 @@ import {
   readSeen,
   type Subagent,
 } from '../../swarm/data-dir/claude-session.ts';
-import { DATA_NOTICE } from '../../tasks/text.ts';
 import { changesLine, coordinatorLine, countsLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, textOf } from '../hook-format.ts';
 import type { LinkTimeout, NodeLink } from '../node-link.ts';

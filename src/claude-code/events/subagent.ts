@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { asData, DATA_NOTICE } from '../../protocol/text.ts';
 import { releaseLeases } from '../../runs/leases.ts';
 import {
   beginSubagent,
@@ -20,7 +21,6 @@ import {
   takeCall,
 } from '../../swarm/data-dir/claude-session.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
-import { asData, DATA_NOTICE } from '../../tasks/text.ts';
 import { fileWithHooks } from '../agent-file.ts';
 import { coordinatorLine, heldLine, readyLine, reservedLine } from '../context-text.ts';
 import { type Answer, type HookInput, NOTHING, teamOf, textOf } from '../hook-format.ts';

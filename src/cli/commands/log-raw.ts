@@ -16,7 +16,7 @@ import {
 } from '../../storage/offline-log.ts';
 import { findInstance } from '../../swarm/data-dir/discovery.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { decodeEnvelope } from '../../tasks/codec.ts';
+import { decodeEnvelope } from '../../tasks/commands/codec.ts';
 import { EXIT } from '../exit.ts';
 import type { PlaceOptions } from '../options.ts';
 import { printResult } from '../reach.ts';

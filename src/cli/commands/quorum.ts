@@ -3,6 +3,7 @@ import { durationText } from '../../protocol/duration.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_VOTERS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
+import { counted } from '../../protocol/text.ts';
 import { type QuorumManager, quorumManager } from '../../siblings/quorum-manager/client.ts';
 import type { Adjustment, Policy, Strategy } from '../../siblings/quorum-manager/policy.ts';
 import {
@@ -14,7 +15,6 @@ import {
   type QuorumStatus,
 } from '../../siblings/quorum-manager/requests.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
-import { counted } from '../../tasks/text.ts';
 import { parseInteger, parseTime, type ReachOptions, readGiven, withReach } from '../options.ts';
 import { printResult, tableLines, withSwarm } from '../reach.ts';
 import type { Column } from '../view/table.ts';

@@ -3,7 +3,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { changeTask } from '../../runs/change-task.ts';
 import { newId } from '../../shell/random-id.ts';
-import type { ReserveCommand } from '../../tasks/command.ts';
+import type { ReserveCommand } from '../../tasks/commands/command.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { readProject } from '../run-context.ts';

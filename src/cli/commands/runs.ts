@@ -7,7 +7,7 @@ import type { ResumeOptions } from '../../runs/resume.ts';
 import { planResume } from '../../runs/resume.ts';
 import type { NamedRun } from '../../runs/run.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run.ts';
+import { publicRun, RUN_STATES, type RunJson, type RunState } from '../../tasks/run/run.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { Interrupts, warn } from '../exit.ts';
 import { budgetOptions, collectChoice, parseInteger, type ReachOptions, withExamples, withReach } from '../options.ts';

@@ -9,9 +9,9 @@ import type { ClusterStatus } from '../../swarm/cluster/status.ts';
 import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { Overview } from '../../swarm/port.ts';
-import { hasEnded, publicRun, type RunJson } from '../../tasks/run.ts';
-import { noTasks } from '../../tasks/task.ts';
-import { NO_USAGE } from '../../tasks/usage.ts';
+import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
+import { noTasks } from '../../tasks/task/task.ts';
+import { NO_USAGE } from '../../tasks/task/usage.ts';
 import { EXIT } from '../exit.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import {

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Project } from '../../runs/project.ts';
-import { hasEnded } from '../../tasks/run.ts';
-import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '../../tasks/usage.ts';
+import { hasEnded } from '../../tasks/run/run.ts';
+import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '../../tasks/task/usage.ts';
 import {
   type BudgetOptions,
   budgetOf,

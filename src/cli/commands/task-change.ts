@@ -1,8 +1,8 @@
 import { Argument, Command } from 'commander';
 import { changeTask } from '../../runs/change-task.ts';
 import { checkSender } from '../../runs/own-work.ts';
-import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/command.ts';
-import { parseCommand } from '../../tasks/schema.ts';
+import { PRIORITIES, type Priority, type ResultValues, type TaskCommand } from '../../tasks/commands/command.ts';
+import { parseCommand } from '../../tasks/commands/schema.ts';
 import { warn } from '../exit.ts';
 import { type RunChoice, runOption, TASK_NAME, withExamples } from '../options.ts';
 import { ownCommand } from '../own-package.ts';

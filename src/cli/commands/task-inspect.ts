@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { readFailedOutput } from '../../runs/transcript.ts';
-import { stateAndPhase } from '../../tasks/queue-text.ts';
-import { TASK_STATES, type TaskJson } from '../../tasks/task.ts';
+import { TASK_STATES, type TaskJson } from '../../tasks/task/task.ts';
+import { stateAndPhase } from '../../views/queue-text.ts';
 import { collect, type RunChoice, runOption, TASK_NAME } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';
 import { readProject } from '../run-context.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { cleanRuns } from '../../runs/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
-import { archiveText } from '../../tasks/archived-files.ts';
+import { archiveText } from '../../views/archived-files.ts';
 import { findRepository } from '../../workspace/check.ts';
 import { type Cleaned, type KeptRun, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';

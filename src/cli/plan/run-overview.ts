@@ -5,7 +5,7 @@ import type { PlannedRun } from '../../runs/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
 import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
-import { usdText } from '../../tasks/usage.ts';
+import { usdText } from '../../tasks/task/usage.ts';
 import type { BudgetOptions } from '../options.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';
 

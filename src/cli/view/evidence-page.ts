@@ -1,7 +1,7 @@
 /** The evidence of tasks, for the HTML report. */
-import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, verifyText } from '../../tasks/evidence-text.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { summarizeEvidence } from '../../views/evidence-summary.ts';
+import { type EvidenceLine, evidenceLines, verifyText } from '../../views/evidence-text.ts';
 import { html, type Markup } from './html-page.ts';
 
 export const EVIDENCE_STYLE = `

@@ -1,9 +1,9 @@
 /** The evidence of tasks, for a terminal. */
+import { shortened } from '../../protocol/text.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, namesText, verifyText } from '../../tasks/evidence-text.ts';
-import type { TaskJson } from '../../tasks/task.ts';
-import { shortened } from '../../tasks/text.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { summarizeEvidence } from '../../views/evidence-summary.ts';
+import { type EvidenceLine, namesText, verifyText } from '../../views/evidence-text.ts';
 
 /** These keep the report of 200 tasks readable. */
 const MAX_COMMANDS = 5;

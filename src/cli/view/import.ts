@@ -4,7 +4,7 @@ import type { ImportResult } from '../../integrations/import/import-work.ts';
 import type { ImportPlan } from '../../integrations/import/plan.ts';
 import { type ParsedSource, sourceOf } from '../../integrations/import/source.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { namesText } from '../../tasks/evidence-text.ts';
+import { namesText } from '../../views/evidence-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
 const NOTHING_ENDED: PruneResult = { completed: [], cancelled: [], kept: [] };

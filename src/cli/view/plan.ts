@@ -3,8 +3,8 @@ import type { Choice } from '../../runs/planning/detect/choice.ts';
 import type { GoalPlan } from '../../runs/planning/goal-plan.ts';
 import type { PlannedTask } from '../../runs/planning/planned-task.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { costText, isNothing } from '../../tasks/usage.ts';
-import { visibleCommand } from '../../tasks/visible-command.ts';
+import { costText, isNothing } from '../../tasks/task/usage.ts';
+import { visibleCommand } from '../../tasks/task/visible-command.ts';
 import { type Column, pad, type TableOptions, table } from './table.ts';
 
 /** A label and its text. */

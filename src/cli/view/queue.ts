@@ -1,9 +1,9 @@
 /** A merge queue in `status` and `runs show`. */
+import { listText } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { currentNotices, QUEUE_LISTS, queueSummary } from '../../tasks/queue-text.ts';
-import type { QueueJson } from '../../tasks/queue-view.ts';
-import { bareId } from '../../tasks/task-id.ts';
-import { listText } from '../../tasks/text.ts';
+import type { QueueJson } from '../../tasks/queue/queue-view.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { currentNotices, QUEUE_LISTS, queueSummary } from '../../views/queue-text.ts';
 
 const MAX_IDS = 8;
 

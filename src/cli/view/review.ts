@@ -2,13 +2,13 @@
 
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../tasks/decision.ts';
-import { grantableCommands, whyUngrantable } from '../../tasks/denial.ts';
-import { evidenceLines } from '../../tasks/evidence-text.ts';
-import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../tasks/failed-verification.ts';
-import type { TaskDetail } from '../../tasks/task.ts';
-import { bareId } from '../../tasks/task-id.ts';
-import { visibleCommand } from '../../tasks/visible-command.ts';
+import { type Choice, choicesOf, type Decision, HELD_BACK } from '../../tasks/task/decision.ts';
+import { grantableCommands, whyUngrantable } from '../../tasks/task/denial.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { visibleCommand } from '../../tasks/task/visible-command.ts';
+import { evidenceLines } from '../../views/evidence-text.ts';
+import { APPROVAL_EFFECT, hasFailedVerification, inSuggestedOrder } from '../../views/failed-verification.ts';
 import type { TaskChanges } from '../../workspace/task-diff.ts';
 import type { ShownWork } from '../../workspace/task-work.ts';
 import { labelledLines } from './evidence.ts';

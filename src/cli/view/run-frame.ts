@@ -2,7 +2,7 @@
 
 import { elapsed } from '../../protocol/duration.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { costText, tokensOf } from '../../tasks/usage.ts';
+import { costText, tokensOf } from '../../tasks/task/usage.ts';
 import type { FrameSize } from './live-screen.ts';
 import { idsText } from './queue.ts';
 import { outputLabel } from './run-lines.ts';

@@ -4,11 +4,11 @@ import { countStates, sumUsage } from '../../runs/report.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { accountNames, type Hold, holdLines, holdWords } from '../../swarm/client/account-holds.ts';
 import type { Notice } from '../../swarm/port.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import { isMerging } from '../../tasks/queue-text.ts';
-import { waitsForSubmission } from '../../tasks/submission-gate.ts';
-import type { TaskJson, TaskState } from '../../tasks/task.ts';
-import type { Usage } from '../../tasks/usage.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
+import type { TaskJson, TaskState } from '../../tasks/task/task.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
+import { isMerging } from '../../views/queue-text.ts';
 import { type Batched, batched, type PhaseDetail, type PhaseEvent, PhaseEvents } from './phase-events.ts';
 import { lastLines } from './table.ts';
 

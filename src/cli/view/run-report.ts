@@ -1,11 +1,11 @@
 import { finalState, type RunReport, summaryOf, sumUsage } from '../../runs/report.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { allCompleted, canProgress } from '../../tasks/completion.ts';
-import { choicesOf, waitsForPerson } from '../../tasks/decision.ts';
-import { endingLines } from '../../tasks/evidence-text.ts';
-import { isSettled, type TaskJson, type TaskState } from '../../tasks/task.ts';
-import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
-import { visibleCommand } from '../../tasks/visible-command.ts';
+import { allCompleted, canProgress } from '../../tasks/run/completion.ts';
+import { choicesOf, waitsForPerson } from '../../tasks/task/decision.ts';
+import { isSettled, type TaskJson, type TaskState } from '../../tasks/task/task.ts';
+import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '../../tasks/task/usage.ts';
+import { visibleCommand } from '../../tasks/task/visible-command.ts';
+import { endingLines } from '../../views/evidence-text.ts';
 import { evidenceSummaryLines, labelledLines } from './evidence.ts';
 import { usageWords } from './status.ts';
 import { type Column, cut, lastLines, noColours, type Style, type TableOptions, table, width } from './table.ts';

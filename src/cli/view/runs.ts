@@ -1,16 +1,16 @@
 /** The output of `runs`, `run --detach` and `run --dry-run`. */
 import { basename } from 'node:path';
 import { durationText, elapsed } from '../../protocol/duration.ts';
+import { counted } from '../../protocol/text.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '../../runs/history.ts';
 import type { RunPreview } from '../../runs/plan.ts';
 import { finalState } from '../../runs/report.ts';
 import { plain } from '../../shell/plain-text.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import { isQueueNotable, stateAndPhase } from '../../tasks/queue-text.ts';
-import { hasEnded, type RunJson, type RunState } from '../../tasks/run.ts';
-import { countsText } from '../../tasks/task.ts';
-import { counted } from '../../tasks/text.ts';
-import { costText, tokensOf } from '../../tasks/usage.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { hasEnded, type RunJson, type RunState } from '../../tasks/run/run.ts';
+import { countsText } from '../../tasks/task/task.ts';
+import { costText, tokensOf } from '../../tasks/task/usage.ts';
+import { isQueueNotable, stateAndPhase } from '../../views/queue-text.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { queueLines } from './queue.ts';
 import { limitsText, usageWords } from './status.ts';

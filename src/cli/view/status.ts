@@ -6,11 +6,11 @@ import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.
 import { holdLines } from '../../swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
 import type { Overview } from '../../swarm/port.ts';
-import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../tasks/queue-text.ts';
-import type { QueueJson } from '../../tasks/queue-view.ts';
-import { hasEnded, type RunJson } from '../../tasks/run.ts';
-import { countsText, type TaskJson } from '../../tasks/task.ts';
-import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/usage.ts';
+import type { QueueJson } from '../../tasks/queue/queue-view.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { countsText, type TaskJson } from '../../tasks/task/task.ts';
+import { costText, microsOf, tokensOf, type Usage, usdText } from '../../tasks/task/usage.ts';
+import { isQueueIdle, queueProblems, queueSummary, stateAndPhase } from '../../views/queue-text.ts';
 import { type Column, type TableOptions, table } from './table.ts';
 
 /** The default columns, which fit a terminal that is 80 characters wide. */

@@ -1,8 +1,8 @@
 import { elapsed } from '../../protocol/duration.ts';
 import type { AttemptTranscript, TaskTranscript } from '../../runs/transcript.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
-import { shownOutcome } from '../../tasks/attempt-outcome.ts';
-import { costText } from '../../tasks/usage.ts';
+import { shownOutcome } from '../../tasks/task/attempt-outcome.ts';
+import { costText } from '../../tasks/task/usage.ts';
 
 type Entry = AttemptTranscript['entries'][number];
 

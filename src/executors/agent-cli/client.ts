@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
 import type { ExecutorName } from '../../agents/executor-name.ts';
-import type { Usage } from '../../tasks/usage.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
 import type { Denials } from '../denials.ts';
 import type { Failure } from '../failures.ts';
 import type { WorkEntry } from '../history.ts';

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isStop } from '../../agents/final-message.ts';
 import { systemClock } from '../../node/clock.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { makeTemporaryFolder, rm } from '../../shell/files.ts';
 import { failureOf, runProgram } from '../../shell/program.ts';
-import { isStop } from '../../tasks/final-message.ts';
-import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/usage.ts';
+import { addUsage, isBound, NO_USAGE, usageSince } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { answerSchemaOf } from '../agent-result.ts';
 import type { Execution, ExecutionResult, Executor } from '../port.ts';

@@ -1,5 +1,5 @@
+import { clip } from '../../protocol/text.ts';
 import { failureOf, type ProgramResult } from '../../shell/program.ts';
-import { clip } from '../../tasks/text.ts';
 import { classify, type FailureReport, quotedIn } from '../failure-table.ts';
 import { FAILED, MAX_REASON_CHARS } from '../failures.ts';
 import type { ExecutionResult } from '../port.ts';

@@ -3,8 +3,8 @@ import * as z from 'zod';
 import { present } from '../../protocol/present.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { shellWord } from '../../shell/processes.ts';
-import type { AgentSession, SavedState } from '../../tasks/task.ts';
-import { NO_USAGE, type Usage } from '../../tasks/usage.ts';
+import type { AgentSession, SavedState } from '../../tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 
 const count = z.number().nonnegative();
 

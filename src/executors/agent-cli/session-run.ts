@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
+import { unclosedStop } from '../../agents/final-message.ts';
 import { messageOf } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { sha256Of } from '../../shell/digest.ts';
@@ -7,8 +8,7 @@ import { writeFile } from '../../shell/files.ts';
 import { OutputTail } from '../../shell/output.ts';
 import { endMarked } from '../../shell/processes.ts';
 import { type ProgramResult, runProgram } from '../../shell/program.ts';
-import { unclosedStop } from '../../tasks/final-message.ts';
-import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/usage.ts';
+import { addUsage, exhaustion, NO_USAGE, type Usage, usedBy } from '../../tasks/task/usage.ts';
 import { type Ending, endingOf, mayContinue } from '../agent-result.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type ExecutionResult, WORK_VARIABLE } from '../port.ts';

@@ -2,7 +2,7 @@ import { AND_RESTART } from '../../protocol/reasons.ts';
 import { RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { afterAwake } from '../../shell/awake-timer.ts';
 import { OutputTail } from '../../shell/output.ts';
-import { isBound } from '../../tasks/usage.ts';
+import { isBound } from '../../tasks/task/usage.ts';
 import { AccountPauses } from '../account-pauses.ts';
 import { endingOf } from '../agent-result.ts';
 import type { DenialReport, Denials } from '../denials.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { durationText } from '../../protocol/duration.ts';
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
-import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/usage.ts';
+import { addUsage, exhaustion, NO_USAGE, tokensOf, type Usage } from '../../tasks/task/usage.ts';
 import { endingOf, mayContinue } from '../agent-result.ts';
 import { callLine } from '../call-line.ts';
 import type { Execution } from '../port.ts';

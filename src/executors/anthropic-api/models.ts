@@ -1,6 +1,6 @@
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
 import type { AgentDefinition } from '../../agents/definition.ts';
-import { addUsage, tokensOf, type Usage, usedBy } from '../../tasks/usage.ts';
+import { addUsage, tokensOf, type Usage, usedBy } from '../../tasks/task/usage.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

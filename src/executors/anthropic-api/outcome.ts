@@ -1,7 +1,7 @@
 import Anthropic from '@anthropic-ai/sdk';
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
 import { messageOf } from '../../protocol/errors.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip } from '../../protocol/text.ts';
 import { classify, classifyFinish, type FailureReport } from '../failure-table.ts';
 import { type Failure as Cause, FAILED, MAX_REASON_CHARS } from '../failures.ts';
 

@@ -5,8 +5,8 @@
 import * as z from 'zod';
 import { externalError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { shortened } from '../../tasks/text.ts';
 import { type GhRequest, isGhRefusal, runGh } from '../import/gh.ts';
 import type { Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';

@@ -1,8 +1,8 @@
 /** The description of a pull request, in which the words of users, agents and tests stay text. */
 import { SwarmError } from '../../protocol/errors.ts';
-import { summarizeEvidence } from '../../tasks/evidence-summary.ts';
-import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../tasks/evidence-text.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { summarizeEvidence } from '../../views/evidence-summary.ts';
+import { type EvidenceLine, evidenceLines, namesText, verifyText } from '../../views/evidence-text.ts';
 import { keyIn } from '../import/source.ts';
 import { markdownCode, markdownText } from './text.ts';
 

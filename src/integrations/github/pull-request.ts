@@ -1,6 +1,6 @@
 import { reworded, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
 import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';

@@ -1,7 +1,7 @@
 import { MAX_DEPENDENCIES, MAX_IMPORT_DEPTH, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
-import { namesText } from '../../tasks/evidence-text.ts';
+import { namesText } from '../../views/evidence-text.ts';
 import type { Dependency, Issue } from './beads-export.ts';
 import { componentsOf } from './components.ts';
 import type { Reason } from './source.ts';

@@ -1,8 +1,8 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { clip, oneLine } from '../../protocol/text.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
-import type { Priority } from '../../tasks/command.ts';
-import { clip, oneLine } from '../../tasks/text.ts';
+import type { Priority } from '../../tasks/commands/command.ts';
 import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';
 import type { CustomStatuses } from './beads-statuses.ts';

@@ -1,8 +1,8 @@
 import { basename, dirname, extname } from 'node:path';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
-import { namesText } from '../../tasks/evidence-text.ts';
-import { LIST_INSTRUCTIONS } from '../../tasks/task-list.ts';
+import { LIST_INSTRUCTIONS } from '../../tasks/task/task-list.ts';
+import { namesText } from '../../views/evidence-text.ts';
 import { type Box, flatten, isClosed } from './checklist.ts';
 import { dependenciesOf } from './checklist-dependencies.ts';
 import { DONE_IN_WORDS } from './checklist-headings.ts';

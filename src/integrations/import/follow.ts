@@ -1,5 +1,5 @@
 import { messageOf } from '../../protocol/errors.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
 import { recordingMarks } from '../../workspace/marks.ts';
 import { rekeyedItems } from './own-tasks.ts';
 import { keyIn, openKeys, type ParsedSource } from './source.ts';

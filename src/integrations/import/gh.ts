@@ -2,9 +2,9 @@
 import { type ErrorKind, externalError, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { isTransientStatus } from '../../protocol/retry.ts';
+import { clip } from '../../protocol/text.ts';
 import { plainLines } from '../../shell/plain-text.ts';
 import { type Attempted, retryAfterMs, retrying } from '../../shell/retry.ts';
-import { clip } from '../../tasks/text.ts';
 import type { Tool, ToolResult } from './tool.ts';
 
 export interface GhRequest {

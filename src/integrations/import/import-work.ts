@@ -6,7 +6,7 @@ import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
 import { git } from '../../shell/git.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSchemaComment, type SchemaTarget, withSchemaComment } from '../../swarm/data-dir/schema-comment.ts';
-import { secretWarning } from '../../tasks/secrets.ts';
+import { secretWarning } from '../../views/secrets.ts';
 import type { PruneResult } from './apply.ts';
 import type { ImportPlan } from './plan.ts';
 import { type ParsedSource, readSource } from './source.ts';

@@ -10,11 +10,11 @@ import {
   type StepKey,
   type TaskKey,
 } from '../../swarm/task-file/fields.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import { waitsForSubmission } from '../../tasks/submission-gate.ts';
-import { isFinished, type TaskDetail } from '../../tasks/task.ts';
-import { microsOf } from '../../tasks/usage.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
+import { isFinished, type TaskDetail } from '../../tasks/task/task.ts';
+import { microsOf } from '../../tasks/task/usage.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { ambiguousItems, type KnownTask, ownTasks, tasksFrom, workOf } from './own-tasks.ts';
 import { hashOf, type Item, idFrom, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';
 import { checkItems } from './validate.ts';

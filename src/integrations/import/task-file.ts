@@ -13,7 +13,7 @@ import {
 } from '../../swarm/task-file/fields.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';
 

@@ -8,7 +8,7 @@ import {
   MAX_WORK_CHARS,
 } from '../../protocol/limits.ts';
 import { quoted } from '../../swarm/task-file/problems.ts';
-import { type Cycle, type Graph, reportedCycles } from '../../tasks/cycles.ts';
+import { type Cycle, type Graph, reportedCycles } from '../../tasks/task/cycles.ts';
 import { excessMessage, type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
 
 /**

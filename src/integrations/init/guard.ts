@@ -11,7 +11,7 @@ import {
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import type { ReservationNotice } from '../../swarm/worker/brief.ts';
 import { askForReservations, reservationsIn } from '../../swarm/worker/reservations.ts';
-import { mayMean } from '../../tasks/glob.ts';
+import { mayMean } from '../../tasks/machine/glob.ts';
 import { repositoryRoot } from './repository.ts';
 
 export interface GuardRequest {

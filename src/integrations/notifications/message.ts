@@ -1,9 +1,9 @@
+import { shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { accountNames, holdWords } from '../../swarm/client/account-holds.ts';
-import type { AccountHold } from '../../tasks/command.ts';
-import { BASE_FAILS } from '../../tasks/queue-record.ts';
-import type { RunState } from '../../tasks/run.ts';
-import { shortened } from '../../tasks/text.ts';
+import type { AccountHold } from '../../tasks/commands/command.ts';
+import { BASE_FAILS } from '../../tasks/queue/queue-record.ts';
+import type { RunState } from '../../tasks/run/run.ts';
 
 /** How the host of a run exited. `failed`: with an error, which is the summary. */
 export interface RunEnd {

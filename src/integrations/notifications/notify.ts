@@ -1,8 +1,8 @@
 import { messageOf } from '../../protocol/errors.ts';
 import { ShutdownDeadline } from '../../shell/retry.ts';
-import type { AccountHold } from '../../tasks/command.ts';
-import { waitsForPerson } from '../../tasks/decision.ts';
-import type { TaskJson } from '../../tasks/task.ts';
+import type { AccountHold } from '../../tasks/commands/command.ts';
+import { waitsForPerson } from '../../tasks/task/decision.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';
 import { type Send, senderTo } from './senders.ts';
 

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
+import { asData } from '../../protocol/text.ts';
 import { CrdtClient } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson, Json } from '../../siblings/crdt-synchronizer/operation.ts';
-import { asData } from '../../tasks/text.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
 const input = z.strictObject({

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
+import { asData } from '../../protocol/text.ts';
 import { newId } from '../../shell/random-id.ts';
-import { asData } from '../../tasks/text.ts';
 import { LEASE_MS } from '../session.ts';
 import { defineTool, fenceSchema, pathsSchema, type Tool, taskIdSchema } from '../tool.ts';
 

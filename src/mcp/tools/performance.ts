@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { durationText } from '../../protocol/duration.ts';
+import { asData } from '../../protocol/text.ts';
 import { performanceBenchmarker } from '../../siblings/performance-benchmarker/client.ts';
 import type { WhySlow } from '../../siblings/performance-benchmarker/why-slow.ts';
-import { asData } from '../../tasks/text.ts';
 import { defineTool, type Tool } from '../tool.ts';
 
 /** Clients do not wait for a tool much longer than a minute. */

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
+import { asData } from '../../protocol/text.ts';
 import { quorumManager } from '../../siblings/quorum-manager/client.ts';
 import { STRATEGIES } from '../../siblings/quorum-manager/policy.ts';
 import { createJoinToken, revoke } from '../../siblings/security-manager/manager.ts';
 import { securityState } from '../../siblings/security-manager/status.ts';
-import { asData } from '../../tasks/text.ts';
 import { logLines } from '../log-lines.ts';
 import { statusOf } from '../status.ts';
 import { defineTool, type Tool } from '../tool.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
+import { asData } from '../../protocol/text.ts';
 import { isNoTaskNow } from '../../swarm/client/retry.ts';
-import type { TaskFence } from '../../tasks/command.ts';
-import type { StateCounts } from '../../tasks/task.ts';
-import { asData } from '../../tasks/text.ts';
+import type { TaskFence } from '../../tasks/commands/command.ts';
+import type { StateCounts } from '../../tasks/task/task.ts';
 import type { Session } from '../session.ts';
 import type { SwarmEvent } from '../swarm-link.ts';
 import type { Call } from '../tool.ts';

@@ -9,7 +9,7 @@ import { runProgram } from '../../shell/program.ts';
 import { BOOTSTRAP_DEFAULTS } from '../../swarm/cluster/bootstrap.ts';
 import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { openTrustStore } from '../../swarm/worker/hook-policy.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../detach.ts';
 import type { RunEvent } from '../events.ts';

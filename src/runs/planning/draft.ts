@@ -11,7 +11,7 @@ import type { ConsultedAgent } from '../../swarm/reviewer/consultation.ts';
 import type { TaskFile } from '../../swarm/task-file/admit.ts';
 import { withoutFirstUse } from '../../swarm/task-file/problems.ts';
 import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
-import { TOP_DIRECTORY } from '../../tasks/directory.ts';
+import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkBranchName } from '../../workspace/branches.ts';
 import { checkRepository } from '../../workspace/check.ts';
 import { checkDirectory, enterDirectory } from '../../workspace/directory.ts';

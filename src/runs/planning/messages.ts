@@ -1,6 +1,6 @@
 /** What the planner is told. */
 import { present } from '../../protocol/present.ts';
-import { asData, asPath } from '../../tasks/text.ts';
+import { asData, asPath } from '../../protocol/text.ts';
 import { MAX_ANSWER_CHARS, MAX_PLANNED_TASKS } from './answer.ts';
 import type { PlannedTask } from './planned-task.ts';
 

@@ -5,7 +5,7 @@ import { addAbortSignal } from 'node:stream';
 import { decode } from '../../integrations/import/source.ts';
 import { isCode, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { MAX_GOAL_CHARS } from '../../protocol/limits.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip } from '../../protocol/text.ts';
 import type { GoalRequest } from './goal-plan.ts';
 
 /** About 64,000 tokens, which leaves most of a model's context for the repository. */

@@ -4,7 +4,7 @@ import { pause } from '../../node/clock.ts';
 import type { CommandPhases } from '../../node/phases.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import { isInQueue } from '../../tasks/queue-record.ts';
+import { isInQueue } from '../../tasks/queue/queue-record.ts';
 import type { NodeMeasurement, Phase } from './requests.ts';
 
 /** Times in ms. */

@@ -5,8 +5,8 @@ import { haveMajority, members } from '../../protocol/state.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import { askMember, type PluginFactory, type PluginHost } from '../../swarm/server/instance-plugin.ts';
-import { unknownTask } from '../../tasks/change.ts';
-import { ambiguousTask } from '../../tasks/task-lookup.ts';
+import { unknownTask } from '../../tasks/machine/change.ts';
+import { ambiguousTask } from '../../tasks/task/task-lookup.ts';
 import {
   decodeRequest,
   encodeRequest,

@@ -1,8 +1,8 @@
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { isInQueue } from '../../tasks/queue-record.ts';
-import type { TaskRecord } from '../../tasks/task.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { isInQueue } from '../../tasks/queue/queue-record.ts';
+import type { TaskRecord } from '../../tasks/task/task.ts';
 import { medianOf, Times } from './measure.ts';
 import type { Measurements, NodeMeasurement } from './requests.ts';
 

@@ -1,8 +1,8 @@
 import { durationText } from '../../protocol/duration.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { isInQueue } from '../../tasks/queue-record.ts';
-import { hasEnded, type RunJson } from '../../tasks/run.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task.ts';
+import { isInQueue } from '../../tasks/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '../../tasks/run/run.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '../../tasks/task/task.ts';
 import { type MergeWait, MergeWaits } from './merge-waits.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
 

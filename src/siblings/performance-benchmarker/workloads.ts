@@ -3,7 +3,7 @@ import { hasCode } from '../../protocol/errors.ts';
 import { MAX_CRDT_VALUE_CHARS, MAX_OUTPUT_CHARS, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { pack, REQUEST } from '../../swarm/client/wire.ts';
 import type { Swarm } from '../../swarm/port.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 
 export const WORKLOADS = ['submit', 'claim-complete', 'read', 'documents', 'mixed', 'reserve'] as const;
 

@@ -6,8 +6,8 @@ import type { Configuration } from '../../protocol/state.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { RecordWrite } from '../../tasks/command.ts';
-import type { StoredRecord } from '../../tasks/state.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
+import type { StoredRecord } from '../../tasks/machine/state.ts';
 
 export const STRATEGIES = ['network', 'performance', 'fault-tolerance', 'hybrid'] as const;
 

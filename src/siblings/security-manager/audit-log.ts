@@ -5,7 +5,7 @@ import { sha256Of } from '../../shell/digest.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { RecordWrite } from '../../tasks/command.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
 import type { RawRecord } from './records.ts';
 
 /** Namespace of the audit log among the records of the log. */

@@ -12,8 +12,8 @@ import {
   writeRevoked,
 } from '../../swarm/data-dir/security-folder.ts';
 import type { InstancePlugin, PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { LinkCredentials, LinkSecurity } from '../../transport/port.ts';
 import { authorize } from './authorization.ts';
 import {

@@ -9,7 +9,7 @@ import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, type KeyPair, readBundle } from '../../swarm/data-dir/security-folder.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import type { Swarm } from '../../swarm/port.ts';
-import type { RecordWrite } from '../../tasks/command.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
 import { type AuditEvent, recordOperatorAction } from './audit-log.ts';
 import {
   DAY_MS,

@@ -16,7 +16,7 @@ import {
   writeKeyPair,
   writeRevoked,
 } from '../../swarm/data-dir/security-folder.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { certifiedIdentity, type LinkReport } from '../../transport/port.ts';
 import {
   createRequest,

@@ -13,9 +13,9 @@ import {
   type PluginFactory,
   type PluginHost,
 } from '../../swarm/server/instance-plugin.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { RECORD_LEVEL } from '../../tasks/records.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { RECORD_LEVEL } from '../../tasks/machine/records.ts';
 import { AUDIT_NAMESPACE, type AuditEvent, appendToAudit, memberStore, parseRecord } from './audit-log.ts';
 import { type DoubleVote, decodeBallots, encodeBallots, VoteLedger } from './vote-ledger.ts';
 

@@ -4,7 +4,7 @@ import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { pendingKey, settlePendingKey, writeBundle } from '../../swarm/data-dir/security-folder.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
-import type { RecordWrite } from '../../tasks/command.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
 import type { LinkReport } from '../../transport/port.ts';
 import { memberStore, writeWithAudit } from './audit-log.ts';
 import {

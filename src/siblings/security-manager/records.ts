@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { MAX_FORMER_CERTIFICATES, MAX_RECORD_WRITES, MAX_SPENT_TOKENS } from '../../protocol/limits.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { Swarm } from '../../swarm/port.ts';
-import type { RecordWrite } from '../../tasks/command.ts';
-import type { StoredRecord } from '../../tasks/state.ts';
+import type { RecordWrite } from '../../tasks/commands/command.ts';
+import type { StoredRecord } from '../../tasks/machine/state.ts';
 
 /** The security manager's records in the log. None holds a secret: they are certificates and hashes of tokens. */
 export const NAMESPACE = 'security';

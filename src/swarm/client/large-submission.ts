@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_COMMAND_BYTES } from '../../protocol/limits.ts';
-import { encodeEnvelope } from '../../tasks/codec.ts';
-import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '../../tasks/command.ts';
-import { ABANDONED, OUTLINE_TITLE } from '../../tasks/submission.ts';
-import { gateOfSubmission } from '../../tasks/submission-gate.ts';
+import { encodeEnvelope } from '../../tasks/commands/codec.ts';
+import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
+import { ABANDONED, OUTLINE_TITLE } from '../../tasks/task/submission.ts';
+import { gateOfSubmission } from '../../tasks/task/submission-gate.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
 import { tolerate } from './retry.ts';
 

@@ -1,9 +1,9 @@
 /** Translates between the log, where the tasks of a run are `RUN/TASK`, and a client that sees only that run, with bare ids. */
-import type { TaskEvent } from '../../tasks/change.ts';
-import type { TaskCommand, TaskSpec } from '../../tasks/command.ts';
-import type { RunJson } from '../../tasks/run.ts';
-import type { TaskJson } from '../../tasks/task.ts';
-import { qualifiedId, splitTaskId } from '../../tasks/task-id.ts';
+import type { TaskCommand, TaskSpec } from '../../tasks/commands/command.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskJson } from '../../tasks/task/task.ts';
+import { qualifiedId, splitTaskId } from '../../tasks/task/task-id.ts';
 import type { Notice, Overview, Query, Swarm } from '../port.ts';
 
 /** The commands and queries of a swarm. */

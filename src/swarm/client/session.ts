@@ -3,8 +3,8 @@ import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_SESSION_RESULTS } from '../../protocol/limits.ts';
-import { encodeEnvelope } from '../../tasks/codec.ts';
-import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '../../tasks/command.ts';
+import { encodeEnvelope } from '../../tasks/commands/codec.ts';
+import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '../../tasks/commands/command.ts';
 import type { ExecuteOptions } from '../port.ts';
 import { isRefusedForNow, isRetriable, retry } from './retry.ts';
 

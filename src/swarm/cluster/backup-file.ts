@@ -7,7 +7,7 @@ import type { LogPosition } from '../../protocol/state.ts';
 import { checkFormat } from '../../protocol/stored-format.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { decodeSnapshot } from '../../storage/offline-log.ts';
-import { TaskMachine } from '../../tasks/machine.ts';
+import { TaskMachine } from '../../tasks/machine/machine.ts';
 import { parseRoster, type Roster } from '../data-dir/roster.ts';
 import { completeState } from '../data-dir/stored-state.ts';
 import type { InitialState } from './surviving-data.ts';

@@ -4,7 +4,7 @@ import { DEFAULT_AGENT } from '../../agents/places.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_LEASE_MS, MAX_LOCAL_INSTANCES, MIN_LEASE_MS } from '../../protocol/limits.ts';
 import type { Standing } from '../../protocol/state.ts';
-import { LATEST_LEVEL } from '../../tasks/level.ts';
+import { LATEST_LEVEL } from '../../tasks/commands/level.ts';
 import { newClusterId, type Roster, type RosterNode, voterCount } from '../data-dir/roster.ts';
 
 export interface FoundingPlan {

@@ -5,7 +5,7 @@ import { hasCode, hasUsageCode, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
 import { holderOf } from '../../storage/folder-lock.ts';
-import { hasLimits, limitsOf } from '../../tasks/usage.ts';
+import { hasLimits, limitsOf } from '../../tasks/task/usage.ts';
 import { type ClientIdentity, withClient } from '../client/client.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { chooseRetention, replaceRetention } from '../data-dir/etcd-retention.ts';

@@ -21,9 +21,9 @@ import {
   readSnapshot,
   renameDurably,
 } from '../../storage/offline-log.ts';
-import { encodeEnvelope } from '../../tasks/codec.ts';
-import type { Envelope } from '../../tasks/command.ts';
-import { TaskMachine } from '../../tasks/machine.ts';
+import { encodeEnvelope } from '../../tasks/commands/codec.ts';
+import type { Envelope } from '../../tasks/commands/command.ts';
+import { TaskMachine } from '../../tasks/machine/machine.ts';
 import { nameOf } from '../data-dir/blob-store.ts';
 import { memberIdOf, QUARANTINE_POLICY } from '../data-dir/identity.ts';
 import { type ProjectPlace, type SwarmFolder, swarmFolder } from '../data-dir/layout.ts';

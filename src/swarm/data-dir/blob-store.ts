@@ -6,7 +6,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '../../protocol/limits.ts';
 import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '../../shell/files.ts';
-import type { BlobName } from '../../tasks/command.ts';
+import type { BlobName } from '../../tasks/commands/command.ts';
 import { isMissing } from './files.ts';
 
 const NAME = /^[0-9a-f]{64}$/;

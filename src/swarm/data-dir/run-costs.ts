@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
 import { rmSync } from '../../shell/files.ts';
-import type { Spending } from '../../tasks/spending.ts';
+import type { Spending } from '../../tasks/run/spending.ts';
 import { soundJson } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import type { ProjectPlace, SwarmFolder } from './layout.ts';

@@ -5,11 +5,11 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdirSync, rmSync } from '../../shell/files.ts';
 import { holderOf, lockFolder } from '../../storage/folder-lock.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import type { QueueRecord } from '../../tasks/queue-record.ts';
-import type { RunJson } from '../../tasks/run.ts';
-import type { TaskDetail } from '../../tasks/task.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
+import type { RunJson } from '../../tasks/run/run.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import { type ProjectPlace, type SwarmFolder, swarmFolder } from './layout.ts';
 

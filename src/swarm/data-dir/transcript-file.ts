@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 import type { WorkEntry } from '../../executors/history.ts';
 import { MAX_TRANSCRIPT_ENTRY_CHARS } from '../../protocol/limits.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { withoutMiddle } from '../../tasks/text.ts';
+import { withoutMiddle } from '../../protocol/text.ts';
 import { readIfThere } from './files.ts';
 
 export type UntimedEntry =

@@ -12,7 +12,7 @@ import {
   TRANSCRIPT_PRUNE_INTERVAL_MS,
 } from '../../protocol/limits.ts';
 import { rm, rmdir, rmSync, writeFile } from '../../shell/files.ts';
-import { bareId } from '../../tasks/task-id.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
 
 /** Identifies a task on this machine. Its id alone does not: runs and later swarms reuse ids. */
 export interface TaskOrigin {

@@ -2,8 +2,8 @@
 import { messageOf } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { clip, oneLine } from '../../protocol/text.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { clip, oneLine } from '../../tasks/text.ts';
 
 const FIRST_PAUSE_MS: Millis = 250;
 const MAX_PAUSE_MS: Millis = 5_000;

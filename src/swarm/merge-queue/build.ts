@@ -1,7 +1,7 @@
 /** One batch on its way through stacking and verification. */
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
-import type { Batch } from '../../tasks/merge-policy.ts';
-import type { RequestView } from '../../tasks/queue-view.ts';
+import type { Batch } from '../../tasks/queue/merge-policy.ts';
+import type { RequestView } from '../../tasks/queue/queue-view.ts';
 import { lineOf } from './back-off.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { type ComparedOutcome, TestCheck } from './test-check.ts';

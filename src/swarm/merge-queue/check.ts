@@ -2,7 +2,7 @@
 
 import { present } from '../../protocol/present.ts';
 import { stepReason } from '../../protocol/reasons.ts';
-import type { Failure } from '../../tasks/merge-policy.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import { hasDirectory } from '../../workspace/directory.ts';
 import type { Worktree } from '../../workspace/place.ts';
 import { guardSharedState } from '../../workspace/shared-state/guard.ts';

@@ -4,8 +4,8 @@
  */
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { Batch } from '../../tasks/merge-policy.ts';
-import type { CheckedTask, RequestView } from '../../tasks/queue-view.ts';
+import type { Batch } from '../../tasks/queue/merge-policy.ts';
+import type { CheckedTask, RequestView } from '../../tasks/queue/queue-view.ts';
 import { moveForward } from '../../workspace/branches.ts';
 import { commitOf, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { pushResult } from '../../workspace/remote.ts';

@@ -5,8 +5,8 @@ import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { PendingOutput } from '../../shell/output.ts';
-import type { CommandFields } from '../../tasks/command.ts';
-import type { QueueFence } from '../../tasks/queue-command.ts';
+import type { CommandFields } from '../../tasks/commands/command.ts';
+import type { QueueFence } from '../../tasks/commands/queue-command.ts';
 import type { QueueLog } from './port.ts';
 
 export interface HoldOptions {

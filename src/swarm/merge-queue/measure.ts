@@ -1,6 +1,6 @@
 /** How an attempt and its merge report the duration of their parts. */
 
-import type { Usage } from '../../tasks/usage.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
 
 /** What is known of a part when it has ended. */
 export interface PartEnd {

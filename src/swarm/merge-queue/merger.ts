@@ -2,12 +2,12 @@
 import { pause, systemClock } from '../../node/clock.ts';
 import { ifCode, ifSwarmError, isTransient, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { CommandFields, TaskFence } from '../../tasks/command.ts';
-import type { Rejection } from '../../tasks/queue-command.ts';
-import { isDecided, isInQueue, QUEUE_LEVEL } from '../../tasks/queue-record.ts';
-import type { QueueView, RequestView } from '../../tasks/queue-view.ts';
-import { bareId } from '../../tasks/task-id.ts';
-import type { WorktreeResult, WorktreeSpec } from '../../tasks/worktree.ts';
+import type { CommandFields, TaskFence } from '../../tasks/commands/command.ts';
+import type { Rejection } from '../../tasks/commands/queue-command.ts';
+import { isDecided, isInQueue, QUEUE_LEVEL } from '../../tasks/queue/queue-record.ts';
+import type { QueueView, RequestView } from '../../tasks/queue/queue-view.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { WorktreeResult, WorktreeSpec } from '../../tasks/task/worktree.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { fetchCommits, followTasks, readResultTip } from '../../workspace/result-branch.ts';
 import { retry } from '../client/retry.ts';

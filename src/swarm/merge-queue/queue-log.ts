@@ -1,9 +1,9 @@
 /** Access to a merge queue in the log: through the state machine of an instance, or through a client. */
 import { pause, systemClock } from '../../node/clock.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import type { QueueView } from '../../tasks/queue-view.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import type { QueueView } from '../../tasks/queue/queue-view.ts';
 import type { CommandLog, QueueLog, QueueReading } from './port.ts';
 
 const POLL_INTERVAL_MS: Millis = 100;

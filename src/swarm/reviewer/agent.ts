@@ -8,7 +8,7 @@ import { scanAgents } from '../../agents/registry.ts';
 import { covers, ownModeOf, toolOf } from '../../executors/restrictions.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 
 const READ_TOOLS: readonly string[] = ['Read', 'Grep', 'Glob'];
 

@@ -5,8 +5,8 @@ import type { Executor } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { hasCode, reworded, SwarmError } from '../../protocol/errors.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { loadReviewer, readOnly } from './agent.ts';
 import type { ConsultedAgent } from './consultation.ts';
 

@@ -1,8 +1,8 @@
 /** What the reviewer is told, and what the task's agent and the user are told about its verdict. */
 import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
-import type { Review, ReviewComment } from '../../tasks/evidence.ts';
-import type { TaskDetail } from '../../tasks/task.ts';
-import { asData, asPath, DATA_NOTICE, withoutMiddle } from '../../tasks/text.ts';
+import { asData, asPath, DATA_NOTICE, withoutMiddle } from '../../protocol/text.ts';
+import type { Review, ReviewComment } from '../../tasks/task/evidence.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
 import type { DiffExcerpt } from '../../workspace/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
 import { markerOf } from './verdict.ts';

@@ -1,6 +1,6 @@
 /** What the delivery of a task needs from its reviewer agent. */
-import type { AgentResult, Hold, Review } from '../../tasks/evidence.ts';
-import type { Usage } from '../../tasks/usage.ts';
+import type { AgentResult, Hold, Review } from '../../tasks/task/evidence.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
 
 /** One change to review: the difference between `start` and `commit`. */
 export interface ReviewOrder {

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { REVIEW_VERDICTS, type Review } from '../../tasks/evidence.ts';
+import { REVIEW_VERDICTS, type Review } from '../../tasks/task/evidence.ts';
 
 export type Verdict = Pick<Review, 'comments' | 'summary' | 'verdict'>;
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../node/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, haveMajority, majority, members } from '../../protocol/state.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { type ClientSurroundings, withClient } from '../client/client.ts';
 import { tolerate } from '../client/retry.ts';
 import type { NodeJson } from '../cluster/status.ts';

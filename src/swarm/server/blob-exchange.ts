@@ -1,6 +1,6 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import { type Configuration, haveMajority, members } from '../../protocol/state.ts';
-import type { BlobName } from '../../tasks/command.ts';
+import type { BlobName } from '../../tasks/commands/command.ts';
 import { tolerate } from '../client/retry.ts';
 import { type Blobs, nameOf } from '../data-dir/blob-store.ts';
 

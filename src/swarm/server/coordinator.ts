@@ -2,15 +2,15 @@ import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import type { TaskCommand } from '../../tasks/command.ts';
-import { LATEST_LEVEL, USAGE_LEVEL } from '../../tasks/level.ts';
-import { RETRY_PAUSED_LEVEL } from '../../tasks/lifecycle.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { ABANDONED } from '../../tasks/submission.ts';
-import { submissionOfGate, waitsForSubmission } from '../../tasks/submission-gate.ts';
-import { hasOpenTasks, leaseOf } from '../../tasks/task.ts';
-import { hasLimits, limitsOf, type UsageLimits } from '../../tasks/usage.ts';
+import type { TaskCommand } from '../../tasks/commands/command.ts';
+import { LATEST_LEVEL, USAGE_LEVEL } from '../../tasks/commands/level.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { RETRY_PAUSED_LEVEL } from '../../tasks/task/lifecycle.ts';
+import { ABANDONED } from '../../tasks/task/submission.ts';
+import { submissionOfGate, waitsForSubmission } from '../../tasks/task/submission-gate.ts';
+import { hasOpenTasks, leaseOf } from '../../tasks/task/task.ts';
+import { hasLimits, limitsOf, type UsageLimits } from '../../tasks/task/usage.ts';
 import { LevelRaiser, type LevelRaiserOptions } from './level-raiser.ts';
 
 export interface CoordinatorOptions extends LevelRaiserOptions {

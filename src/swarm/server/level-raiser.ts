@@ -1,10 +1,16 @@
 import type { AppendCondition } from '../../node/replicated-log.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import type { TaskCommand } from '../../tasks/command.ts';
-import { LATEST_LEVEL } from '../../tasks/level.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { RECORD_LEVEL } from '../../tasks/records.ts';
-import { announcedUpgrade, announcementOf, operationsInFlight, staysIdle, type Upgrade } from '../../tasks/upgrade.ts';
+import type { TaskCommand } from '../../tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../tasks/commands/level.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { RECORD_LEVEL } from '../../tasks/machine/records.ts';
+import {
+  announcedUpgrade,
+  announcementOf,
+  operationsInFlight,
+  staysIdle,
+  type Upgrade,
+} from '../../tasks/machine/upgrade.ts';
 
 export interface LevelRaiserOptions {
   readonly machine: TaskMachine;

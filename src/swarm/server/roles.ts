@@ -1,6 +1,6 @@
 import { SwarmError } from '../../protocol/errors.ts';
-import { decodeEnvelope } from '../../tasks/codec.ts';
-import type { TaskCommand } from '../../tasks/command.ts';
+import { decodeEnvelope } from '../../tasks/commands/codec.ts';
+import type { TaskCommand } from '../../tasks/commands/command.ts';
 import type { LinkRole } from '../../transport/port.ts';
 import { type Control, REQUEST } from '../client/wire.ts';
 import type { Query } from '../port.ts';

@@ -1,8 +1,8 @@
 /** Turns the tasks of any surface into those of the log. */
 import type { YamlValue } from '../../agents/yaml.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import { sandboxSpecOf } from '../../tasks/sandbox.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';
 import { FILE_KEYS, type Fields, type FileKey, namesOf, pickFields, SHARED_KEYS, type TaskDefaults } from './fields.ts';

@@ -1,5 +1,5 @@
 /** The keys that choose how work is judged besides `verify`: waivers, the test report, and the reviewer. */
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { CHECK_KEYS, type CheckKey, type Fields, KEYS, pickFields, STEP_KEYS, type StepKey } from './fields.ts';
 import { WAIVER } from './value-types.ts';
 

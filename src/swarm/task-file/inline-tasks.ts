@@ -5,7 +5,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_DEPTH, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { newId } from '../../shell/random-id.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { TaskInput } from './admit.ts';
 import { CHECK_KEYS, fieldOf, KEYS, TASK_KEYS, type TaskKey, type Written } from './fields.ts';
 import type { Problem } from './problems.ts';

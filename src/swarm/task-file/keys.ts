@@ -3,9 +3,9 @@
  * surfaces and the stored defaults of a run are derived from these rows.
  */
 import * as limits from '../../protocol/limits.ts';
-import { PRIORITIES, type TaskSpec } from '../../tasks/command.ts';
-import { SANDBOX_MODES } from '../../tasks/sandbox.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { PRIORITIES, type TaskSpec } from '../../tasks/commands/command.ts';
+import { SANDBOX_MODES } from '../../tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import * as types from './value-types.ts';
 
 export type Surface =

@@ -2,7 +2,7 @@
 import type { YamlEntries, YamlValue } from '../../agents/yaml.ts';
 import { MAX_WORK_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { overlay, type WorktreeSteps, worktreeStepsOf } from './checks.ts';
 import {
   type CheckKey,

@@ -1,7 +1,7 @@
 /** The schemas with which the API, the board and MCP check keys of the task file. */
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../../tasks/sandbox.ts';
+import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../../tasks/task/sandbox.ts';
 import { type Fields, fieldOf, KEYS, type KeyName, type KeyOf, keysOf, type Written } from './fields.ts';
 import { valueAt } from './inline-tasks.ts';
 import type { Surface } from './keys.ts';

@@ -10,11 +10,11 @@ import { parseDuration } from '../../protocol/duration.ts';
 import { ID_PATTERN, isId } from '../../protocol/ids.ts';
 import * as limits from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { parseDirectory } from '../../tasks/directory.ts';
-import type { ReviewSpec } from '../../tasks/evidence.ts';
-import { normalisePattern } from '../../tasks/glob.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../../tasks/sandbox.ts';
-import { microsOf, usdOf } from '../../tasks/usage.ts';
+import { normalisePattern } from '../../tasks/machine/glob.ts';
+import { parseDirectory } from '../../tasks/task/directory.ts';
+import type { ReviewSpec } from '../../tasks/task/evidence.ts';
+import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '../../tasks/task/sandbox.ts';
+import { microsOf, usdOf } from '../../tasks/task/usage.ts';
 import { parseFileSize } from './file-size.ts';
 import { type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import {

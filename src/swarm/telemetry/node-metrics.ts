@@ -1,7 +1,7 @@
 import { wallTimeOf } from '../../node/clock.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { spaceAt } from '../../storage/offline-log.ts';
-import { toJson } from '../../tasks/task.ts';
+import { toJson } from '../../tasks/task/task.ts';
 import type { HttpText } from '../../transport/port.ts';
 import type { PluginFactory, PluginHost } from '../server/instance-plugin.ts';
 import { overviewOf } from '../server/queries.ts';

@@ -8,9 +8,9 @@ import { externalError, messageOf, reworded, SwarmError } from '../../protocol/e
 import type { Millis } from '../../protocol/ids.ts';
 import { isConnectionError, kindOfStatus, RETRY_POLICY, type RetryPolicy } from '../../protocol/retry.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
+import { clip } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { type Attempted, requestFailureOf, retryAfterMs, retrying, sleep } from '../../shell/retry.ts';
-import { clip } from '../../tasks/text.ts';
 import { encodeSpans, type OtlpSettings, type Span } from './otlp.ts';
 
 /** The specification forbids retrying any other status, including 408 and 500. */

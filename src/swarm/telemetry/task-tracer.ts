@@ -1,8 +1,15 @@
 import { createHash } from 'node:crypto';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
-import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord, toJson } from '../../tasks/task.ts';
-import { tokensOf, type Usage, usdOf } from '../../tasks/usage.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import {
+  type AttemptJson,
+  isFinished,
+  readyAtOf,
+  type TaskJson,
+  type TaskRecord,
+  toJson,
+} from '../../tasks/task/task.ts';
+import { tokensOf, type Usage, usdOf } from '../../tasks/task/usage.ts';
 import type { Measure, PartEnd } from '../merge-queue/measure.ts';
 import type { PluginFactory } from '../server/instance-plugin.ts';
 import type { AttemptTrace } from '../worker/port.ts';

@@ -1,9 +1,9 @@
+import { lastParagraph, unclosedStop } from '../../agents/final-message.ts';
 import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { lastParagraph, unclosedStop } from '../../tasks/final-message.ts';
-import { asData, withoutMiddle } from '../../tasks/text.ts';
-import { addUsage, NO_USAGE, type Usage } from '../../tasks/usage.ts';
+import { asData, withoutMiddle } from '../../protocol/text.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 import type { LocalLease } from './local-lease.ts';
 import { joinedMessage } from './worktree-feedback.ts';
 

@@ -1,6 +1,6 @@
 import { type DenialReport, reportOf } from '../../executors/denials.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';
-import { MAX_DENIALS } from '../../tasks/denial.ts';
+import { MAX_DENIALS } from '../../tasks/task/denial.ts';
 
 const GRANTED_MEANWHILE = 'The user has meanwhile allowed a command that you were denied. Continue the task.';
 

@@ -4,7 +4,7 @@ import type { Execution, ExecutionResult, Executor } from '../../executors/port.
 import { ifMissing, messageOf, orElse, SwarmError } from '../../protocol/errors.ts';
 import { MAX_BLOB_BYTES } from '../../protocol/limits.ts';
 import { rmSync, writeFileSync } from '../../shell/files.ts';
-import type { TaskRecord } from '../../tasks/task.ts';
+import type { TaskRecord } from '../../tasks/task/task.ts';
 import type { UntimedEntry } from '../data-dir/transcript-file.ts';
 import { historyName, type TranscriptFolder } from '../data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../data-dir/transcript-writer.ts';

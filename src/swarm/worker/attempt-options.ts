@@ -2,9 +2,9 @@
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { Clock, NodeStatus } from '../../node/port.ts';
-import type { TaskFence } from '../../tasks/command.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import type { TaskRecord } from '../../tasks/task.ts';
+import type { TaskFence } from '../../tasks/commands/command.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import type { TaskRecord } from '../../tasks/task/task.ts';
 import type { HookPolicy } from './hook-policy.ts';
 import type { AttemptHost, AttemptTrace, Transcript } from './port.ts';
 import type { TaskCheckpointOptions } from './task-checkpoint.ts';

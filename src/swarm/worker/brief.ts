@@ -1,10 +1,10 @@
 import type { ReplicatedLog } from '../../node/replicated-log.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
-import { decodeEnvelope } from '../../tasks/codec.ts';
-import type { ApplyResult, TaskMachine } from '../../tasks/machine.ts';
-import type { QueueJson } from '../../tasks/queue-view.ts';
-import type { Reservation } from '../../tasks/state.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '../../tasks/task.ts';
+import { decodeEnvelope } from '../../tasks/commands/codec.ts';
+import type { ApplyResult, TaskMachine } from '../../tasks/machine/machine.ts';
+import type { Reservation } from '../../tasks/machine/state.ts';
+import type { QueueJson } from '../../tasks/queue/queue-view.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '../../tasks/task/task.ts';
 
 /** Asks for everything that a hook or a session start needs, in one answer. */
 export interface BriefQuery {

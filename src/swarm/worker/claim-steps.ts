@@ -2,7 +2,7 @@
 
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import type { AttemptResult } from '../../tasks/command.ts';
+import type { AttemptResult } from '../../tasks/commands/command.ts';
 import { commitOf } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
 import { watchClaim } from '../../workspace/shared-state/guard.ts';

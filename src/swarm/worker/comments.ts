@@ -1,8 +1,8 @@
 /** Passes the messages of users to the agent of an attempt, and records their delivery. */
 import type { Inbox, UserMessage } from '../../executors/inbox.ts';
 import type { Execution } from '../../executors/port.ts';
-import { isUndelivered, type Note } from '../../tasks/note.ts';
-import type { TaskRecord } from '../../tasks/task.ts';
+import { isUndelivered, type Note } from '../../tasks/task/note.ts';
+import type { TaskRecord } from '../../tasks/task/task.ts';
 
 /** The messages of users since the last note of an agent, and earlier ones that are undelivered. */
 export function followUpOf({ notes }: Pick<TaskRecord, 'notes'>): Pick<Execution, 'followUp'> {

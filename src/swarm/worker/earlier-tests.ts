@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { EarlierTests } from '../../tasks/evidence.ts';
-import { ANNOUNCEMENTS } from '../../tasks/failed-verification.ts';
-import type { Failure } from '../../tasks/merge-policy.ts';
-import { clip, listText } from '../../tasks/text.ts';
+import { clip, listText } from '../../protocol/text.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import type { EarlierTests } from '../../tasks/task/evidence.ts';
+import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
 import { makeClean } from '../../workspace/clean-checkout.ts';
 import {
   commitTree,

@@ -1,12 +1,12 @@
 /** Decides whether a task's commit may enter the merge queue, or needs its agent or a user first. */
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { AgentResult, Checks, Hold } from '../../tasks/evidence.ts';
-import type { Failure } from '../../tasks/merge-policy.ts';
-import type { RequestedWork } from '../../tasks/queue-command.ts';
-import { clip } from '../../tasks/text.ts';
-import type { Usage } from '../../tasks/usage.ts';
-import type { WorktreeResult } from '../../tasks/worktree.ts';
+import { clip } from '../../protocol/text.ts';
+import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import type { AgentResult, Checks, Hold } from '../../tasks/task/evidence.ts';
+import type { Usage } from '../../tasks/task/usage.ts';
+import type { WorktreeResult } from '../../tasks/task/worktree.ts';
 import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';

@@ -1,9 +1,9 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 import { hostname } from 'node:os';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
-import { HELD_BACK } from '../../tasks/decision.ts';
-import { protectedListOf } from '../../tasks/task-list.ts';
-import { clip, firstItems } from '../../tasks/text.ts';
+import { clip, firstItems } from '../../protocol/text.ts';
+import { HELD_BACK } from '../../tasks/task/decision.ts';
+import { protectedListOf } from '../../tasks/task/task-list.ts';
 import type { Described, Finding } from '../../workspace/held/inspector.ts';
 import { screenCommit } from '../../workspace/held/screen.ts';
 import { commitOf } from '../../workspace/place.ts';

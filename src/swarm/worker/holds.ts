@@ -1,8 +1,14 @@
 /** What an approval accepts, and how holds are described to a user. */
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
-import { type AgentResult, type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '../../tasks/evidence.ts';
-import type { RequestedWork } from '../../tasks/queue-command.ts';
-import { shortened } from '../../tasks/text.ts';
+import { shortened } from '../../protocol/text.ts';
+import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
+import {
+  type AgentResult,
+  type Approval,
+  type EarlierTests,
+  HOLD_KINDS,
+  type Hold,
+} from '../../tasks/task/evidence.ts';
 
 /**
  * The kinds of holds that users have accepted for the commit `approved`: those that they were shown. An approval from

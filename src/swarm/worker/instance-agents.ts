@@ -3,7 +3,7 @@ import type { AgentDefinition } from '../../agents/definition.ts';
 import { loadAgentFile } from '../../agents/load.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '../../agents/places.ts';
 import type { Executor } from '../../executors/port.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../tasks/task/task.ts';
 import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { Roster, RosterNode } from '../data-dir/roster.ts';
 import type { AttemptOptions } from './attempt-options.ts';

@@ -3,7 +3,7 @@ import type { Clock } from '../../node/port.ts';
 import type { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_BATCH } from '../../protocol/limits.ts';
-import type { RenewCommand, ResultValues } from '../../tasks/command.ts';
+import type { RenewCommand, ResultValues } from '../../tasks/commands/command.ts';
 import { tolerate } from '../client/retry.ts';
 
 /** A task or a reservation that its holder keeps for as long as the lease is renewed. */

@@ -2,9 +2,9 @@
 
 import type { SwarmTools } from '../../executors/port.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import type { TaskFence } from '../../tasks/command.ts';
-import { grantsFor } from '../../tasks/grant.ts';
-import { type TaskDetail, type TaskRecord, toDetail } from '../../tasks/task.ts';
+import type { TaskFence } from '../../tasks/commands/command.ts';
+import { grantsFor } from '../../tasks/task/grant.ts';
+import { type TaskDetail, type TaskRecord, toDetail } from '../../tasks/task/task.ts';
 import { retry, tolerate } from '../client/retry.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 import type { LocalQueues } from '../merge-queue/queue-log.ts';

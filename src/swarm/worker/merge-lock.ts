@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { MERGE, mayMean } from '../../tasks/glob.ts';
+import { MERGE, mayMean } from '../../tasks/machine/glob.ts';
 
 interface MergeLockOptions {
   /** The instance or claimant that works on the task. */

@@ -1,11 +1,11 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
 import { randomUUID } from 'node:crypto';
 import { present } from '../../protocol/present.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import { sandboxSpecOf } from '../../tasks/sandbox.ts';
-import type { TaskDetail } from '../../tasks/task.ts';
-import { bareId } from '../../tasks/task-id.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { checkWorktrees, findRepository } from '../../workspace/check.ts';
 import { endDaemons } from '../../workspace/daemons.ts';
 import type { RunPlace } from '../../workspace/place.ts';

@@ -3,8 +3,14 @@
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { ErrorCode } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { AccountHold, AttemptResult, CompleteCommand, FailCommand, TaskFence } from '../../tasks/command.ts';
-import type { WorktreeResult } from '../../tasks/worktree.ts';
+import type {
+  AccountHold,
+  AttemptResult,
+  CompleteCommand,
+  FailCommand,
+  TaskFence,
+} from '../../tasks/commands/command.ts';
+import type { WorktreeResult } from '../../tasks/task/worktree.ts';
 
 /** The attempt's work is done, and merged if it has a worktree. */
 export interface Completed extends Partial<AttemptResult>, Pick<CompleteCommand, 'commentsUpTo'> {

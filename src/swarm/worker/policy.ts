@@ -1,5 +1,5 @@
 /** What follows a round of work: the end of the attempt, or another round. No input or output. */
-import type { Rejection } from '../../tasks/queue-command.ts';
+import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import { failsAlike } from '../../workspace/failure-signature.ts';
 import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
 

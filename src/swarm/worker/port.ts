@@ -3,8 +3,8 @@
 import type { WorkEntry } from '../../executors/history.ts';
 import type { Execution, ExecutionResult, Executor } from '../../executors/port.ts';
 import type { Environment } from '../../hooks/environment.ts';
-import type { HookRecord, TaskFence } from '../../tasks/command.ts';
-import type { TaskDetail } from '../../tasks/task.ts';
+import type { HookRecord, TaskFence } from '../../tasks/commands/command.ts';
+import type { TaskDetail } from '../../tasks/task/task.ts';
 import type { Confinement } from '../../workspace/confinement.ts';
 import type { Measure } from '../merge-queue/measure.ts';
 import type { QueueLog } from '../merge-queue/port.ts';

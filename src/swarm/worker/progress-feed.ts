@@ -2,9 +2,9 @@ import { systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { PendingOutput } from '../../shell/output.ts';
-import type { TaskFence } from '../../tasks/command.ts';
-import { USAGE_LEVEL } from '../../tasks/level.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
+import type { TaskFence } from '../../tasks/commands/command.ts';
+import { USAGE_LEVEL } from '../../tasks/commands/level.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { tolerate } from '../client/retry.ts';
 import type { CommandLog } from '../merge-queue/port.ts';
 

@@ -1,7 +1,7 @@
 /** How an instance verifies and merges the work of a merge queue. */
 import { raftVariables } from '../../hooks/environment.ts';
 import { present } from '../../protocol/present.ts';
-import type { CheckedTask } from '../../tasks/queue-view.ts';
+import type { CheckedTask } from '../../tasks/queue/queue-view.ts';
 import { locateWorktrees } from '../../workspace/check.ts';
 import type { RunPlace } from '../../workspace/place.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';

@@ -2,7 +2,7 @@
 
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip } from '../../protocol/text.ts';
 import { beginAgain, type Conflict, openConflicts } from '../../workspace/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
 import { mergeEncryptedFiles } from '../../workspace/filtered-conflicts.ts';

@@ -11,8 +11,8 @@ import { PUBLIC_REGISTRIES, registriesInVariables, userRegistries } from '../../
 import { type RegistryFile, repositoryRegistries } from '../../sandbox/repository-registries.ts';
 import { isWithin } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
-import type { SandboxMode, SandboxSpec } from '../../tasks/sandbox.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
+import type { SandboxMode, SandboxSpec } from '../../tasks/task/sandbox.ts';
 import { foldersAround } from '../data-dir/layout.ts';
 import { openTrustStore } from './hook-policy.ts';
 

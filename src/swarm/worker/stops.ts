@@ -1,11 +1,11 @@
 /** Parks a task whose agent is blocked, has a question, or was denied a command that it needs. */
+import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { clip, shortened } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { grantableCommands } from '../../tasks/denial.ts';
-import { isStop } from '../../tasks/final-message.ts';
-import { clip, shortened } from '../../tasks/text.ts';
-import { visibleCommand } from '../../tasks/visible-command.ts';
+import { grantableCommands } from '../../tasks/task/denial.ts';
+import { visibleCommand } from '../../tasks/task/visible-command.ts';
 import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from './outcome.ts';
 import type { TaskLease } from './port.ts';
 

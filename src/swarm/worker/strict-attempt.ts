@@ -3,7 +3,7 @@
 import type { HookRun } from '../../hooks/runner.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import { runConfined } from '../../sandbox/confine.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { findRepository } from '../../workspace/check.ts';
 import { type Confinement, requireConfinement, runIn } from '../../workspace/confinement.ts';
 import type { Worktree } from '../../workspace/place.ts';

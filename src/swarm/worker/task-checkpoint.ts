@@ -1,10 +1,10 @@
 import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_TURN_STATE_BYTES } from '../../protocol/limits.ts';
-import type { BlobName, SaveTurnCommand, TaskFence } from '../../tasks/command.ts';
-import { USAGE_LEVEL, usageAt } from '../../tasks/level.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { NO_USAGE, usageSince } from '../../tasks/usage.ts';
+import type { BlobName, SaveTurnCommand, TaskFence } from '../../tasks/commands/command.ts';
+import { USAGE_LEVEL, usageAt } from '../../tasks/commands/level.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import { NO_USAGE, usageSince } from '../../tasks/task/usage.ts';
 import { tolerate } from '../client/retry.ts';
 import type { CommandLog } from '../merge-queue/port.ts';
 

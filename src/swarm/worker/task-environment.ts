@@ -1,5 +1,5 @@
 import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
-import type { TaskSpec } from '../../tasks/command.ts';
+import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { agentEnvironment, type Worktree } from '../../workspace/place.ts';
 import { withGitWrapper } from '../../workspace/wrapper-path.ts';
 

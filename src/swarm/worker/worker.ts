@@ -3,7 +3,6 @@ import type { Clock } from '../../node/port.ts';
 import type { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import type { TaskEvent } from '../../tasks/change.ts';
 import type {
   AttemptResult,
   CommandOf,
@@ -11,13 +10,21 @@ import type {
   FailCommand,
   ResultValues,
   TaskFence,
-} from '../../tasks/command.ts';
-import { levelOf, NEXT_TASK_LEVEL, resultAt, USAGE_LEVEL, usageAt, WORKTREE_LEVEL } from '../../tasks/level.ts';
-import type { TaskMachine } from '../../tasks/machine.ts';
-import { STEERING_LEVEL } from '../../tasks/messages.ts';
-import type { Reservation } from '../../tasks/state.ts';
-import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task.ts';
-import { withUnpriced } from '../../tasks/usage.ts';
+} from '../../tasks/commands/command.ts';
+import {
+  levelOf,
+  NEXT_TASK_LEVEL,
+  resultAt,
+  USAGE_LEVEL,
+  usageAt,
+  WORKTREE_LEVEL,
+} from '../../tasks/commands/level.ts';
+import type { TaskEvent } from '../../tasks/machine/change.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import type { Reservation } from '../../tasks/machine/state.ts';
+import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
+import { type Lease, leaseOf, type TaskRecord } from '../../tasks/task/task.ts';
+import { withUnpriced } from '../../tasks/task/usage.ts';
 import { retry, tolerate } from '../client/retry.ts';
 import type { QueueKeeper } from '../merge-queue/keeper.ts';
 import type { CommandLog } from '../merge-queue/port.ts';

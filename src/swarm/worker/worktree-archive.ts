@@ -1,7 +1,7 @@
 /** The points of an attempt at which files that no commit has are saved. */
 import { isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { WorktreeResult } from '../../tasks/worktree.ts';
+import type { WorktreeResult } from '../../tasks/task/worktree.ts';
 import { archiveWork } from '../../workspace/archive.ts';
 import type { Worktree } from '../../workspace/place.ts';
 

@@ -1,10 +1,10 @@
+import { isStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import { isStop } from '../../tasks/final-message.ts';
-import { bareId } from '../../tasks/task-id.ts';
-import { clip } from '../../tasks/text.ts';
+import { clip } from '../../protocol/text.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
 import { watchCheckout } from '../../workspace/changes.ts';
 import { guardSubmodules } from '../../workspace/confinement.ts';
 import { commitOf } from '../../workspace/place.ts';

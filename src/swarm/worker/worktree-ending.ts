@@ -1,12 +1,12 @@
 /** Compares the result that an agent reports with the work in its worktree. */
+import { isStop, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { AgentResult } from '../../tasks/evidence.ts';
-import { isStop, readFinalMessage, unclosedStop } from '../../tasks/final-message.ts';
-import type { Rejection, RequestedWork } from '../../tasks/queue-command.ts';
-import { clip, shortened } from '../../tasks/text.ts';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import { clip, shortened } from '../../protocol/text.ts';
+import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
+import type { AgentResult } from '../../tasks/task/evidence.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { isMergedInto } from '../../workspace/place.ts';
 import { changeRecord, readRecord } from '../../workspace/record.ts';
 import type { TaskWorktree } from '../../workspace/worktree.ts';

@@ -1,5 +1,5 @@
-import type { Rejection } from '../../tasks/queue-command.ts';
-import { listText } from '../../tasks/text.ts';
+import { listText } from '../../protocol/text.ts';
+import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import type { Conflict } from '../../workspace/catch-up.ts';
 import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
 import { outputTail } from '../merge-queue/output.ts';

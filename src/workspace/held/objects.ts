@@ -1,6 +1,6 @@
 /** Reads trees and blobs in bulk, as git stores them: no filter or diff driver runs. */
 import { randomUUID } from 'node:crypto';
-import { asLines } from '../../tasks/text.ts';
+import { asLines } from '../../protocol/text.ts';
 import { factAbout } from '../known-facts.ts';
 import { gitAt, type RunPlace } from '../place.ts';
 

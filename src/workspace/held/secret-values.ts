@@ -1,6 +1,6 @@
 /** Picks the secret values out of a user's configuration file, and finds them in other texts. */
 
-import { escapeRegExp } from '../../tasks/text.ts';
+import { escapeRegExp } from '../../protocol/text.ts';
 import type { Match } from './tokens.ts';
 
 export interface SecretValue {

@@ -1,10 +1,10 @@
 /** Translates paths in the other checkouts of a repository to a worktree. */
 import { homedir } from 'node:os';
 import { join, relative } from 'node:path';
+import { escapeRegExp } from '../../protocol/text.ts';
 import { canonical, unique } from '../../sandbox/paths.ts';
 import { isWithin } from '../../shell/files.ts';
 import { gitFolderOf } from '../../shell/git.ts';
-import { escapeRegExp } from '../../tasks/text.ts';
 import { listCheckouts } from '../checkouts.ts';
 import type { Worktree } from '../place.ts';
 

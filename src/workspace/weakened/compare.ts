@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import type { WorktreeSpec } from '../../tasks/worktree.ts';
+import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { lineOfWords } from './finding.ts';
 import { findWeakenedTestMains } from './go-main.ts';
 import { findExcludedGoTests } from './go-tests.ts';

@@ -1,4 +1,4 @@
-import { listText } from '../../tasks/text.ts';
+import { listText } from '../../protocol/text.ts';
 import { Pauses } from '../changes.ts';
 import { finding, quoted } from './finding.ts';
 import { isForeign } from './source-text.ts';

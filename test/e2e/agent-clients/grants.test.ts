@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, Environment } from '../../../src/executors/agent-cli/client.ts';
 import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';

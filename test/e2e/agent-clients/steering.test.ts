@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { claudeCode } from '../../../src/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '../../../src/executors/agent-cli/executor.ts';
 import type { Execution } from '../../../src/executors/port.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { agentWith, executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';

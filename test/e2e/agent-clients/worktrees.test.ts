@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';

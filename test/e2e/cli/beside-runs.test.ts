@@ -9,7 +9,7 @@ import { keeperOf } from '../../../src/swarm/cluster/background-swarm.ts';
 import { supervisorOf } from '../../../src/swarm/cluster/launch.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { isSecured } from '../../../src/swarm/data-dir/security-folder.ts';
-import type { RunJson } from '../../../src/tasks/run.ts';
+import type { RunJson } from '../../../src/tasks/run/run.ts';
 import {
   allGone,
   type Command,

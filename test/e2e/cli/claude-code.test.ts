@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import {
   CLIENT,
   endless,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '../../../src/tasks/run.ts';
+import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { json, ok, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
 

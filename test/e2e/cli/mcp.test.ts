@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import type { TaskDetail } from '../../../src/tasks/task.ts';
+import type { TaskDetail } from '../../../src/tasks/task/task.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { connectMcp, type McpClient, mcpEnvironment, type Taken } from '../../support/process/mcp-client.ts';

@@ -8,7 +8,7 @@ import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
 import { forgetRemoval, noteRemoval } from '../../../src/swarm/data-dir/identity.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { toDetail } from '../../../src/tasks/task.ts';
+import { toDetail } from '../../../src/tasks/task/task.ts';
 import type { BusySwarmFacts } from '../../compatibility/busy-swarm.ts';
 import type { ProjectRunsFacts } from '../../compatibility/project-runs.ts';
 import { asStored, RELEASES, readFacts, releasesWith, unpack } from '../../compatibility/recording.ts';

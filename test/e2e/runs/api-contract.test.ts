@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { OpenRunOptions, Run } from '../../../src/index.ts';
-import { commandFor } from '../../../src/tasks/decision.ts';
+import { commandFor } from '../../../src/tasks/task/decision.ts';
 import { ROOT } from '../../support/process/harness.ts';
 import { type RunDriver, type RunSetting, runContract } from '../../support/runs/contract.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { FollowUp } from '../../../src/runs/follow-up.ts';
 import type { TaskTranscript } from '../../../src/runs/transcript.ts';
-import type { RunJson } from '../../../src/tasks/run.ts';
+import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { withClient } from '../../../src/swarm/client/client.ts';
 import { execute } from '../../../src/swarm/client/task-requests.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
 import { runContract } from '../../support/runs/contract.ts';

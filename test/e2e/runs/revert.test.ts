@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runPlan, type Work } from '../../../src/index.ts';
 import type { Revert } from '../../../src/runs/revert.ts';
-import type { RunJson } from '../../../src/tasks/run.ts';
+import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { allGone, json, MAIN, ok, type Project } from '../../support/process/harness.ts';

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openRun, SwarmClient } from '../../../src/index.ts';
 import { messageOf } from '../../../src/protocol/errors.ts';
-import type { PublicRun } from '../../../src/tasks/run.ts';
+import type { PublicRun } from '../../../src/tasks/run/run.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { eventually, json, ok } from '../../support/process/harness.ts';
 import { connectMcp } from '../../support/process/mcp-client.ts';

@@ -11,7 +11,7 @@ import { decodeBackup } from '../../../src/swarm/cluster/backup-file.ts';
 import { BlobStore } from '../../../src/swarm/data-dir/blob-store.ts';
 import { parseQuery } from '../../../src/swarm/server/queries.ts';
 import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
+import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
 import { decodeHello } from '../../../src/transport/hello.ts';
 import { Log } from '../../support/tasks/log.ts';
 

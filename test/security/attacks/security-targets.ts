@@ -13,7 +13,7 @@ import { readRecords } from '../../../src/siblings/security-manager/records.ts';
 import { createRequestHandler } from '../../../src/siblings/security-manager/request-handler.ts';
 import { pack } from '../../../src/swarm/client/wire.ts';
 import type { PluginHost } from '../../../src/swarm/server/instance-plugin.ts';
-import { TaskMachine } from '../../../src/tasks/machine.ts';
+import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
 import { HOUR_MS, trustIn } from '../../support/siblings/security-manager/pki.ts';
 import { isClean, refusing, type Target } from './targets.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { promptOf } from '../../../src/executors/agent-cli/prompt.ts';
 import { resumePrompt, taskPrompt } from '../../../src/executors/prompt.ts';
-import { asData } from '../../../src/tasks/text.ts';
+import { asData } from '../../../src/protocol/text.ts';
 import {
   openPlayground,
   type Playground,

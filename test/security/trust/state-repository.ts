@@ -19,8 +19,8 @@ import { logIndex, type NodeId, type Term } from '../../../src/protocol/ids.ts';
 import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
 import { bootstrapFrom } from '../../../src/swarm/cluster/surviving-data.ts';
 import { publishEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { encodeEnvelope } from '../../../src/tasks/codec.ts';
-import { TaskMachine } from '../../../src/tasks/machine.ts';
+import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
+import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
 
 /** What a stranger has put into a repository: a swarm of one whose only task runs a command, and says where it is to be found. */
 export interface Stranger {

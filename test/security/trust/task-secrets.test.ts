@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { lackingVariable, takenVariables } from '../../../src/hooks/environment.ts';
 import { checkVariables, parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/tasks/codec.ts';
-import { isKnownAt, LATEST_LEVEL } from '../../../src/tasks/level.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
-import { secretWarning } from '../../../src/tasks/secrets.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
+import { isKnownAt, LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../src/tasks/commands/schema.ts';
+import { secretWarning } from '../../../src/views/secrets.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 
 const SECRET = 'k7Xq-not-in-the-log-92';

@@ -9,7 +9,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   // They write the text themselves.
   'src/protocol/reasons.ts': 'reason',
   'src/storage/wal-damage.ts': 'message',
-  'src/tasks/submission-gate.ts': 'reason',
+  'src/tasks/task/submission-gate.ts': 'reason',
   // They classify the errors of the program or library that they call.
   'src/agents/yaml-causes.ts': 'message',
   'src/etcd/gateway.ts': 'reason',

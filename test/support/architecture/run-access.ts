@@ -12,7 +12,7 @@ const INTERNALS = [
   'src/runs/run-log.ts',
   'src/runs/run-store.ts',
   'src/runs/stopped-log.ts',
-  'src/tasks/task-lookup.ts',
+  'src/tasks/task/task-lookup.ts',
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
 

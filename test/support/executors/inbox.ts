@@ -1,5 +1,5 @@
 import { AttemptInbox } from '../../../src/swarm/worker/comments.ts';
-import type { Note } from '../../../src/tasks/note.ts';
+import type { Note } from '../../../src/tasks/task/note.ts';
 
 export interface TestInbox {
   readonly inbox: AttemptInbox;

@@ -4,10 +4,10 @@ import { type Entry, majority } from '../../../src/protocol/state.ts';
 import { openWal } from '../../../src/storage/wal.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { decodeEnvelope } from '../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../src/tasks/command.ts';
-import { TaskMachine } from '../../../src/tasks/machine.ts';
-import { bareId } from '../../../src/tasks/task-id.ts';
+import { decodeEnvelope } from '../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
+import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
+import { bareId } from '../../../src/tasks/task/task-id.ts';
 
 interface Refusal {
   readonly command: TaskCommand;

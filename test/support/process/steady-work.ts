@@ -1,7 +1,7 @@
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
+import { parseCommand } from '../../../src/tasks/commands/schema.ts';
 import { eventually } from './harness.ts';
 
 const CLIENTS = 3;

@@ -7,7 +7,7 @@ import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
 import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import type { Answers, Query } from '../../../src/swarm/port.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { waitFor } from '../waits.ts';
 import { eventually, PATIENCE_MS, type Project } from './harness.ts';
 

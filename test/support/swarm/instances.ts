@@ -13,7 +13,7 @@ import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
 import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { createSwarmFolder, type Roster } from '../../../src/swarm/data-dir/roster.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
+import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
 import { waitFor } from '../waits.ts';
 
 interface Founding {

@@ -1,10 +1,10 @@
 import { logIndex, term } from '../../../src/protocol/ids.ts';
 import type { Entry } from '../../../src/protocol/state.ts';
-import { encodeEnvelope } from '../../../src/tasks/codec.ts';
-import type { Envelope, ResultValues, SessionStamp, TaskCommand } from '../../../src/tasks/command.ts';
-import { type ApplyResult, TaskMachine } from '../../../src/tasks/machine.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
-import type { TaskRecord } from '../../../src/tasks/task.ts';
+import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
+import type { Envelope, ResultValues, SessionStamp, TaskCommand } from '../../../src/tasks/commands/command.ts';
+import { parseCommand } from '../../../src/tasks/commands/schema.ts';
+import { type ApplyResult, TaskMachine } from '../../../src/tasks/machine/machine.ts';
+import type { TaskRecord } from '../../../src/tasks/task/task.ts';
 
 type Body = { readonly kind: TaskCommand['kind'] } & Readonly<Record<string, unknown>>;
 

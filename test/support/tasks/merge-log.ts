@@ -1,8 +1,8 @@
-import type { TaskFence } from '../../../src/tasks/command.ts';
-import type { QueueFence, Rejection } from '../../../src/tasks/queue-command.ts';
-import type { RequestStatus } from '../../../src/tasks/queue-record.ts';
-import type { QueueView } from '../../../src/tasks/queue-view.ts';
-import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '../../../src/tasks/task.ts';
+import type { TaskFence } from '../../../src/tasks/commands/command.ts';
+import type { QueueFence, Rejection } from '../../../src/tasks/commands/queue-command.ts';
+import type { RequestStatus } from '../../../src/tasks/queue/queue-record.ts';
+import type { QueueView } from '../../../src/tasks/queue/queue-view.ts';
+import { leaseOf, PROMPT_WORK, WORKTREE_WORK } from '../../../src/tasks/task/task.ts';
 import type { Log } from './log.ts';
 import { RunLog } from './run-log.ts';
 

@@ -1,6 +1,6 @@
-import type { RunFence } from '../../../src/tasks/command.ts';
-import { RUN_LEVEL, type RunJson } from '../../../src/tasks/run.ts';
-import type { RunPhase } from '../../../src/tasks/run-record.ts';
+import type { RunFence } from '../../../src/tasks/commands/command.ts';
+import { RUN_LEVEL, type RunJson } from '../../../src/tasks/run/run.ts';
+import type { RunPhase } from '../../../src/tasks/run/run-record.ts';
 import { Log } from './log.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

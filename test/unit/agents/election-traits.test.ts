@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { electionTraits } from '../../../src/agents/definition.ts';
-import type { Priority } from '../../../src/tasks/command.ts';
+import type { Priority } from '../../../src/tasks/commands/command.ts';
 
 interface Row {
   why: string;

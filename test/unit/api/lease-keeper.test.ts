@@ -4,7 +4,7 @@ import { Notices } from '../../../src/api/notices.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { RunChange } from '../../../src/runs/watch.ts';
 import type { Notice, Swarm } from '../../../src/swarm/port.ts';
-import type { RenewCommand, ResultValues } from '../../../src/tasks/command.ts';
+import type { RenewCommand, ResultValues } from '../../../src/tasks/commands/command.ts';
 
 type Answer = (command: RenewCommand) => ResultValues['renew'];
 

@@ -5,8 +5,8 @@ import { RunHandle } from '../../../src/api/run-handle.ts';
 import { openHosting } from '../../../src/api/run-hosting.ts';
 import { newRunKey, runFolderOf, saveArchive } from '../../../src/swarm/data-dir/run-folder.ts';
 import { openProject, prepareStateFolder } from '../../../src/swarm/data-dir/state-folder.ts';
-import type { RunJson } from '../../../src/tasks/run.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { RunJson } from '../../../src/tasks/run/run.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 
 test('sees a change that was made while the program was blocked, as in execFileSync', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { runWork, type Work } from '../../../src/api/work.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '../../../src/protocol/limits.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 
 const ABOUT = {
   taskId: 'prune',

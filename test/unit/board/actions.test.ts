@@ -6,7 +6,7 @@ import type { AddedTask, Card } from '../../../src/board/wire.ts';
 import type { RunContext } from '../../../src/runs/context.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { execute } from '../../../src/swarm/client/task-requests.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 import { boardClient } from '../../support/board/client.ts';
 import { idle, stand } from '../../support/swarm/instances.ts';
 import { testContext } from './context.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { changesIn } from '../../../src/board/changes.ts';
 import { findingsOn } from '../../../src/board/findings.ts';
-import type { Review } from '../../../src/tasks/evidence.ts';
+import type { Review } from '../../../src/tasks/task/evidence.ts';
 import { TestRepository } from '../../support/workspace/repository.ts';
 
 test('a finding follows its line, and is kept if the diff does not have that line', async () => {

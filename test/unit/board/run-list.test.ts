@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { chooseRun, entryOf } from '../../../src/board/run-list.ts';
-import type { RunJson, RunState } from '../../../src/tasks/run.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { RunJson, RunState } from '../../../src/tasks/run/run.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 
 /** `b:running a:finished`, newest first. */
 function runsOf(text: string): readonly RunJson[] {

@@ -7,8 +7,8 @@ import { table } from '../../../src/cli/view/table.ts';
 import { costRows, costUsdOf, totalOf } from '../../../src/runs/cost-rows.ts';
 import { locateProject, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { saveRunCosts, storedRunCosts } from '../../../src/swarm/data-dir/run-costs.ts';
-import type { Spending } from '../../../src/tasks/spending.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { Spending } from '../../../src/tasks/run/spending.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 
 const MONDAY = new Date(2026, 11, 21, 23, 59).getTime();
 const TUESDAY = new Date(2026, 11, 22, 0, 1).getTime();

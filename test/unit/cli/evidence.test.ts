@@ -4,8 +4,8 @@ import { runPage } from '../../../src/cli/view/run-page.ts';
 import { reportLines } from '../../../src/cli/view/run-report.ts';
 import { runAnswer } from '../../../src/mcp/run-view.ts';
 import { describeTask } from '../../../src/runs/history.ts';
-import { evidenceLines } from '../../../src/tasks/evidence-text.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
+import { evidenceLines } from '../../../src/views/evidence-text.ts';
 import { RUN, TASK } from '../../support/tasks/ended-task.ts';
 import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../support/tasks/evidence.ts';
 

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
 import { decidedLines, listedLines } from '../../../src/cli/view/review.ts';
 import { checkChoice, checkDecision, checkMayDecide } from '../../../src/runs/decide.ts';
-import type { Decision } from '../../../src/tasks/decision.ts';
-import type { TaskDetail } from '../../../src/tasks/task.ts';
+import type { Decision } from '../../../src/tasks/task/decision.ts';
+import type { TaskDetail } from '../../../src/tasks/task/task.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const LONG = `make\u202E ${'x'.repeat(3_000)}`;

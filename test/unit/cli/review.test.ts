@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { type ReviewTerminal, reviewTasks } from '../../../src/cli/review-dialogue.ts';
 import { decidedLines, headerLines, listedLines } from '../../../src/cli/view/review.ts';
 import { recordLines } from '../../../src/cli/view/task-record.ts';
-import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '../../../src/tasks/decision.ts';
-import { ANNOUNCEMENTS, lastVerifyOutput } from '../../../src/tasks/failed-verification.ts';
-import type { TaskDetail } from '../../../src/tasks/task.ts';
+import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '../../../src/tasks/task/decision.ts';
+import type { TaskDetail } from '../../../src/tasks/task/task.ts';
+import { ANNOUNCEMENTS, lastVerifyOutput } from '../../../src/views/failed-verification.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const WAITING: TaskDetail = {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { runPage } from '../../../src/cli/view/run-page.ts';
-import type { AttemptJson, TaskJson } from '../../../src/tasks/task.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { AttemptJson, TaskJson } from '../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { RUN, TASK } from '../../support/tasks/ended-task.ts';
 
 const EVIL = '</pre><script>alert(1)</script>\u202E';

@@ -3,8 +3,8 @@ import { briefLine, changedLines, type Look, stateWords, statusLines } from '../
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { configuration } from '../../../src/protocol/state.ts';
 import type { ClusterStatus, NodeJson } from '../../../src/swarm/cluster/status.ts';
-import { noTasks } from '../../../src/tasks/task.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { noTasks } from '../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 
 const ids = (text: string): NodeId[] => text.split(' ') as NodeId[];
 

@@ -8,9 +8,9 @@ import type { NodeStatus } from '../../../src/node/port.ts';
 import { nodeId, term } from '../../../src/protocol/ids.ts';
 import { plain } from '../../../src/shell/plain-text.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
-import type { TaskEvent } from '../../../src/tasks/change.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { TaskEvent } from '../../../src/tasks/machine/change.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { HOOK, TASK } from '../../support/tasks/ended-task.ts';
 
 const NO_COUNTS: RunView['counts'] = {

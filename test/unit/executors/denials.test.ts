@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { whyNotInGemini, whyNotInOpenCode } from '../../../src/executors/agent-cli/exact-command.ts';
 import { Denials, grantedCommands } from '../../../src/executors/denials.ts';
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../../../src/tasks/denial.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '../../../src/tasks/task/denial.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { agentWith } from '../../support/executors/execution.ts';
 import { openGarden } from './anthropic-api/garden.ts';

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { optionsOf, sourceOf, withPromptExecutor } from '../../../src/runs/delegated-plan.ts';
 import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster, updateRoster } from '../../../src/swarm/data-dir/roster.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { openPlayground, startSwarm } from '../../support/claude-code/playground.ts';
 import { connectClient, type Taken, type TestClient } from '../../support/mcp/client.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Session } from '../../../src/mcp/session.ts';
-import type { TaskCommand } from '../../../src/tasks/command.ts';
+import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
 import { eventually, openPlayground, type SmallSwarm, startSwarm } from '../../support/claude-code/playground.ts';
 import { connectClient, type Taken, type TestClient } from '../../support/mcp/client.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_WORK_CHARS } from '../../../src/protocol/limits.ts';
 import { followUpId, followUpSpec } from '../../../src/runs/follow-up-task.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const SETTINGS = {

@@ -6,10 +6,10 @@ import { RunFollower } from '../../../src/runs/follow.ts';
 import { noticeOfRun, withBareIds } from '../../../src/swarm/client/run-view.ts';
 import type { Notice } from '../../../src/swarm/port.ts';
 import { overviewOf } from '../../../src/swarm/server/queries.ts';
-import { RUN_LEVEL } from '../../../src/tasks/run.ts';
-import { gateOfSubmission } from '../../../src/tasks/submission-gate.ts';
-import { toJson } from '../../../src/tasks/task.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { RUN_LEVEL } from '../../../src/tasks/run/run.ts';
+import { gateOfSubmission } from '../../../src/tasks/task/submission-gate.ts';
+import { toJson } from '../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { Log } from '../../support/tasks/log.ts';
 
 type Command = Parameters<Log['apply']>[0];

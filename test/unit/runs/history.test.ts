@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { describeTask, diffstatText } from '../../../src/runs/history.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { TASK } from '../../support/tasks/ended-task.ts';
 
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: 1_500_000 };

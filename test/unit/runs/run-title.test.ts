@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { runTitleOf } from '../../../src/runs/run-title.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
-import type { TaskJson } from '../../../src/tasks/task.ts';
+import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
+import type { TaskJson } from '../../../src/tasks/task/task.ts';
 
 test.each<{ titles: string[]; spec: object; expected: string | null | undefined }>([
   { titles: ['Revert "Add "x""'], spec: { worktree: { reverts: 'c' } }, expected: 'Revert: Add "x"' },

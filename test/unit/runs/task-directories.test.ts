@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { planWorktrees } from '../../../src/runs/worktree-plan.ts';
 import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
-import { levelOf } from '../../../src/tasks/level.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
+import { levelOf } from '../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../src/tasks/commands/schema.ts';
 import { watchCheckout } from '../../../src/workspace/changes.ts';
 import { TestRepository, write } from '../../support/workspace/repository.ts';
 

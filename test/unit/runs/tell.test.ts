@@ -5,7 +5,7 @@ import { Project } from '../../../src/runs/project.ts';
 import { tellTask } from '../../../src/runs/tell.ts';
 import { execute, recordOf } from '../../../src/swarm/client/task-requests.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 import { startSwarm } from '../../support/claude-code/playground.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { taskAfter } from '../../../src/runs/progress.ts';
 import { Project } from '../../../src/runs/project.ts';
-import type { TaskSpec } from '../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 import { idle, stand } from '../../support/swarm/instances.ts';
 import { testContext } from '../board/context.ts';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { SessionStamp, TaskCommand, TaskResult } from '../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../src/tasks/level.ts';
-import { parseCommand } from '../../../src/tasks/schema.ts';
-import { leaseOf } from '../../../src/tasks/task.ts';
-import { NO_USAGE } from '../../../src/tasks/usage.ts';
+import type { SessionStamp, TaskCommand, TaskResult } from '../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../src/tasks/commands/schema.ts';
+import { leaseOf } from '../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { bytesOf, iterated, Log, replay, restored } from '../../support/tasks/log.ts';
 import { Model } from './model.ts';
 import { IDS, type Step, step } from './steps.ts';

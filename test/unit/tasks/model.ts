@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { ResultValues, TaskCommand, TaskResult } from '../../../src/tasks/command.ts';
-import type { TaskMachine } from '../../../src/tasks/machine.ts';
-import { leaseOf, type TaskRecord } from '../../../src/tasks/task.ts';
-import { TaskIndex } from '../../../src/tasks/task-index.ts';
+import type { ResultValues, TaskCommand, TaskResult } from '../../../src/tasks/commands/command.ts';
+import type { TaskMachine } from '../../../src/tasks/machine/machine.ts';
+import { TaskIndex } from '../../../src/tasks/machine/task-index.ts';
+import { leaseOf, type TaskRecord } from '../../../src/tasks/task/task.ts';
 import { Spending } from './spending.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { ResultValues, TaskCommand, TaskFence, TaskResult } from '../../../src/tasks/command.ts';
-import type { TaskMachine } from '../../../src/tasks/machine.ts';
-import { tokensOf } from '../../../src/tasks/usage.ts';
+import type { ResultValues, TaskCommand, TaskFence, TaskResult } from '../../../src/tasks/commands/command.ts';
+import type { TaskMachine } from '../../../src/tasks/machine/machine.ts';
+import { tokensOf } from '../../../src/tasks/task/usage.ts';
 
 interface Kept {
   readonly turn: number;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { TaskCommand } from '../../../src/tasks/command.ts';
+import type { TaskCommand } from '../../../src/tasks/commands/command.ts';
 
 /** Random commands with few different names, so that they affect each other. */
 

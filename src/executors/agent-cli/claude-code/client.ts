@@ -1,5 +1,5 @@
 import { AND_RESTART } from '../../../protocol/reasons.ts';
-import { usdOf } from '../../../tasks/usage.ts';
+import { usdOf } from '../../../tasks/task/usage.ts';
 import { Denials } from '../../denials.ts';
 import { systemPrompt } from '../../prompt.ts';
 import { covers } from '../../restrictions.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { parseJson } from '../../../protocol/stored-format.ts';
-import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '../../../tasks/usage.ts';
+import { addUsage, furthest, microsOf, NO_USAGE, tokensOf, type Usage } from '../../../tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
+import { readFinalMessage } from '../../../agents/final-message.ts';
 import { present } from '../../../protocol/present.ts';
+import { clip } from '../../../protocol/text.ts';
 import { isWithin } from '../../../shell/files.ts';
-import { readFinalMessage } from '../../../tasks/final-message.ts';
-import { clip } from '../../../tasks/text.ts';
 import { classify, classifyFinish, type FailureReport } from '../../failure-table.ts';
 import { FAILED } from '../../failures.ts';
 import type { Execution } from '../../port.ts';

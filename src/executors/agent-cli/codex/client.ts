@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
-import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/usage.ts';
+import { NO_USAGE, type Usage, usageSince, withUnpriced } from '../../../tasks/task/usage.ts';
 import { reportText } from '../../agent-result.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';

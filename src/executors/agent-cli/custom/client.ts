@@ -1,7 +1,7 @@
 import type { ExecutorName } from '../../../agents/executor-name.ts';
+import { isStop, readFinalMessage } from '../../../agents/final-message.ts';
 import { SwarmError } from '../../../protocol/errors.ts';
 import { OutputTail } from '../../../shell/output.ts';
-import { isStop, readFinalMessage } from '../../../tasks/final-message.ts';
 import {
   type AgentClient,
   type ClientCall,

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { present } from '../../../protocol/present.ts';
 import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
-import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
+import { NO_USAGE, type Usage, withUnpriced } from '../../../tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
 import { classifyFinish, type FailureReport } from '../../failure-table.ts';

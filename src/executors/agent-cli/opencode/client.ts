@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { AND_RESTART } from '../../../protocol/reasons.ts';
 import { parseJson } from '../../../protocol/stored-format.ts';
-import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/usage.ts';
+import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '../../../tasks/task/usage.ts';
 import { callLine } from '../../call-line.ts';
 import { Denials } from '../../denials.ts';
 import { classifyFinish } from '../../failure-table.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { SwarmError } from '../../../protocol/errors.ts';
-import { clip } from '../../../tasks/text.ts';
+import { clip } from '../../../protocol/text.ts';
 import { authorizeRead, authorizeWrite, type FileAccess, readText, writeText } from './file-access.ts';
 import { globTool, grepTool } from './search.ts';
 import { type AgentTool, defineTool } from './tool.ts';

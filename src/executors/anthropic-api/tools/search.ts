@@ -3,7 +3,7 @@ import { isAbsolute, relative } from 'node:path';
 import { createContext, Script } from 'node:vm';
 import * as z from 'zod';
 import { ifSwarmError, SwarmError } from '../../../protocol/errors.ts';
-import { asPath, clip } from '../../../tasks/text.ts';
+import { asPath, clip } from '../../../protocol/text.ts';
 import { authorizeRead, type FileAccess, readText } from './file-access.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 import { matchesPath } from './wildcard.ts';

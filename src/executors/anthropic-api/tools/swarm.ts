@@ -4,10 +4,10 @@ import { SwarmError } from '../../../protocol/errors.ts';
 import { ID_PATTERN } from '../../../protocol/ids.ts';
 import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from '../../../protocol/limits.ts';
 import { present } from '../../../protocol/present.ts';
-import { PRIORITIES } from '../../../tasks/command.ts';
-import { countsText, isSettled, type TaskDetail } from '../../../tasks/task.ts';
-import { asData } from '../../../tasks/text.ts';
-import { costText } from '../../../tasks/usage.ts';
+import { asData } from '../../../protocol/text.ts';
+import { PRIORITIES } from '../../../tasks/commands/command.ts';
+import { countsText, isSettled, type TaskDetail } from '../../../tasks/task/task.ts';
+import { costText } from '../../../tasks/task/usage.ts';
 import type { SwarmGlance, SwarmTools } from '../../port.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 

@@ -1,7 +1,7 @@
 import type { Tool } from '@anthropic-ai/sdk/resources/messages';
 import * as z from 'zod';
 import { isSystemError, SwarmError } from '../../../protocol/errors.ts';
-import { clip } from '../../../tasks/text.ts';
+import { clip } from '../../../protocol/text.ts';
 
 /** The result of a call. After a refusal the model can try something else. */
 export interface ToolOutcome {

@@ -5,7 +5,7 @@ import type { Clock } from '../../../../src/node/port.ts';
 import { hasCode } from '../../../../src/protocol/errors.ts';
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { MAX_TURN_STATE_BYTES } from '../../../../src/protocol/limits.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';
 

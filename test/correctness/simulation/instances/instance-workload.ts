@@ -7,8 +7,8 @@ import type { ReadingJson } from '../../../../src/siblings/crdt-synchronizer/ope
 import { AUDIT_NAMESPACE, verifyChain } from '../../../../src/siblings/security-manager/audit-log.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { tolerate } from '../../../../src/swarm/client/retry.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import type { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { runMicrotasks } from '../microtasks.ts';

@@ -1,11 +1,11 @@
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import type { Entry } from '../../../../src/protocol/state.ts';
-import type { TaskEvent } from '../../../../src/tasks/change.ts';
-import { decodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { Envelope, TaskCommand, TaskFence, TaskResult } from '../../../../src/tasks/command.ts';
-import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
-import type { Reservation } from '../../../../src/tasks/state.ts';
-import { leaseOf } from '../../../../src/tasks/task.ts';
+import { decodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { Envelope, TaskCommand, TaskFence, TaskResult } from '../../../../src/tasks/commands/command.ts';
+import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine/machine.ts';
+import type { Reservation } from '../../../../src/tasks/machine/state.ts';
+import { leaseOf } from '../../../../src/tasks/task/task.ts';
 import type { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Violation } from '../violation.ts';
 import type { Attempts } from './attempts.ts';

@@ -1,8 +1,8 @@
-import type { TaskEvent } from '../../../../src/tasks/change.ts';
-import type { CommandOf, RunFence, TaskCommand } from '../../../../src/tasks/command.ts';
-import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine.ts';
-import type { RunPhase } from '../../../../src/tasks/run-record.ts';
-import type { TaskRecord } from '../../../../src/tasks/task.ts';
+import type { CommandOf, RunFence, TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '../../../../src/tasks/machine/machine.ts';
+import type { RunPhase } from '../../../../src/tasks/run/run-record.ts';
+import type { TaskRecord } from '../../../../src/tasks/task/task.ts';
 import { Violation } from '../violation.ts';
 
 /** A run, as far as the accepted commands determine it. */

@@ -5,7 +5,7 @@ import { encodeRequest, type Request } from '../../../../src/siblings/quorum-man
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
 import type { ExecuteOptions } from '../../../../src/swarm/port.ts';
-import type { TaskSpec } from '../../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { Count } from '../clients.ts';
 import { Violation } from '../violation.ts';

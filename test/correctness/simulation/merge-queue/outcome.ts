@@ -1,6 +1,6 @@
 /** What must hold when the faults have stopped and no task can progress. */
-import { isInQueue } from '../../../../src/tasks/queue-record.ts';
-import { bareId } from '../../../../src/tasks/task-id.ts';
+import { isInQueue } from '../../../../src/tasks/queue/queue-record.ts';
+import { bareId } from '../../../../src/tasks/task/task-id.ts';
 import { Violation } from '../violation.ts';
 import { QUEUE } from './plan.ts';
 import type { QueueSwarm } from './swarm.ts';

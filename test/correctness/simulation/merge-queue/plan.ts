@@ -1,6 +1,6 @@
 /** The tasks, workers and fault rates that a seed stands for. */
 import type { Millis } from '../../../../src/protocol/ids.ts';
-import type { RequestedWork } from '../../../../src/tasks/queue-command.ts';
+import type { RequestedWork } from '../../../../src/tasks/commands/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 
 /** What a change does to the files and to the tests of its task's `verify`. */

@@ -2,11 +2,11 @@
 import { logIndex, type Millis, nodeId, term } from '../../../../src/protocol/ids.ts';
 import type { Entry } from '../../../../src/protocol/state.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand, TaskResult } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
-import { parseCommand } from '../../../../src/tasks/schema.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
 import { Violation } from '../violation.ts';

@@ -1,8 +1,8 @@
 /** The workers and the user of one merge queue, and the faults that they meet. */
 import type { Millis } from '../../../../src/protocol/ids.ts';
 import { present } from '../../../../src/protocol/present.ts';
-import { isFinished, type TaskRecord } from '../../../../src/tasks/task.ts';
-import { qualifiedId } from '../../../../src/tasks/task-id.ts';
+import { isFinished, type TaskRecord } from '../../../../src/tasks/task/task.ts';
+import { qualifiedId } from '../../../../src/tasks/task/task-id.ts';
 import { LEASE_MS, type PlannedTask, QUEUE, SECRET_VERIFY } from './plan.ts';
 import { SharedLog } from './shared-log.ts';
 import { type Surroundings, WorkerProcess } from './worker-process.ts';

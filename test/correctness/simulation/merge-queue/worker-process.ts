@@ -6,10 +6,10 @@ import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.t
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
-import type { TaskResult } from '../../../../src/tasks/command.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
-import { parseCommand } from '../../../../src/tasks/schema.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
+import type { TaskResult } from '../../../../src/tasks/commands/command.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
 import { modelAttempts } from './attempt.ts';
 import { QUEUE } from './plan.ts';

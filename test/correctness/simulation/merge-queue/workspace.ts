@@ -2,8 +2,8 @@
 import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/swarm/merge-queue/port.ts';
-import type { Batch } from '../../../../src/tasks/merge-policy.ts';
-import type { CheckedTask, QueueView } from '../../../../src/tasks/queue-view.ts';
+import type { Batch } from '../../../../src/tasks/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '../../../../src/tasks/queue/queue-view.ts';
 import type { Applied } from './repository.ts';
 import { ModelTests } from './tests.ts';
 import type { Host, World } from './world.ts';

@@ -7,7 +7,7 @@ import { LoginCopy } from '../../../../src/executors/agent-cli/confinement/login
 import { receiverOf, shellScript } from '../../../../src/executors/agent-cli/confinement/shell-script.ts';
 import { gemini } from '../../../../src/executors/agent-cli/gemini/client.ts';
 import { mayRead, mayWrite, type SandboxPolicy, sandboxPolicy } from '../../../../src/sandbox/policy.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../../support/shell/playground.ts';

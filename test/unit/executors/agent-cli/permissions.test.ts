@@ -7,7 +7,7 @@ import { codex } from '../../../../src/executors/agent-cli/codex/client.ts';
 import { readCodexSettings } from '../../../../src/executors/agent-cli/codex/settings.ts';
 import { gemini } from '../../../../src/executors/agent-cli/gemini/client.ts';
 import { openCode } from '../../../../src/executors/agent-cli/opencode/client.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { addWorktree, type Files, writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../support/executors/execution.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';

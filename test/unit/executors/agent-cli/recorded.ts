@@ -3,7 +3,7 @@ import type { AgentClient } from '../../../../src/executors/agent-cli/client.ts'
 import { codex } from '../../../../src/executors/agent-cli/codex/client.ts';
 import { gemini } from '../../../../src/executors/agent-cli/gemini/client.ts';
 import { openCode } from '../../../../src/executors/agent-cli/opencode/client.ts';
-import type { Usage } from '../../../../src/tasks/usage.ts';
+import type { Usage } from '../../../../src/tasks/task/usage.ts';
 import type { Answer } from './setup.ts';
 
 // What the clients print, recorded with scripted APIs and shortened: Codex 0.177.3, Gemini CLI 0.72.0, OpenCode 1.19.5.

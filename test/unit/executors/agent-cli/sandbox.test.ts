@@ -10,7 +10,7 @@ import { codex } from '../../../../src/executors/agent-cli/codex/client.ts';
 import { isSandboxFailure } from '../../../../src/executors/agent-cli/sandbox-failure.ts';
 import type { Execution } from '../../../../src/executors/port.ts';
 import type { SandboxPolicy } from '../../../../src/sandbox/policy.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { addWorktree, type Files, writeFiles } from '../../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../../support/executors/execution.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodeSession, sessionIn, terminalCommand } from '../../../../src/executors/agent-cli/saved-session.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 
 const ID = '0b8e1f0a-5b1c-4f0e-9a53-6d3f5a1c2e77';
 

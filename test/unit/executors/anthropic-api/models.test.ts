@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { costOf, hasPrice, modelOf, thinksAdaptively } from '../../../../src/executors/anthropic-api/models.ts';
 import type { Execution } from '../../../../src/executors/port.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { fails, says, stops, use, wants } from '../../../support/anthropic-api/script.ts';
 import { agentWith } from '../../../support/executors/execution.ts';
 import { openGarden } from './garden.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createClaudeExecutor } from '../../../../src/executors/anthropic-api/executor.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { blocksOf } from '../../../support/anthropic-api/request.ts';
 import { breaks, fails, says, silence, text, thought, use, wants } from '../../../support/anthropic-api/script.ts';
 import { agentWith, executionOf, MemoryCheckpoint } from '../../../support/executors/execution.ts';

@@ -3,7 +3,7 @@ import { applyImport, pruneTasks } from '../../../../src/integrations/import/app
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
 import { planImport } from '../../../../src/integrations/import/plan.ts';
 import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
-import { ABANDONED } from '../../../../src/tasks/submission.ts';
+import { ABANDONED } from '../../../../src/tasks/task/submission.ts';
 import { finish, machineClient } from './machine-client.ts';
 
 const FILE = 'specs/001-albums/tasks.md';

@@ -10,8 +10,8 @@ import {
   type StoredValue,
   verifyChain,
 } from '../../../../src/siblings/security-manager/audit-log.ts';
-import type { RecordWrite } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import type { RecordWrite } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 function raised(): Log {

@@ -4,7 +4,7 @@ import { logIndex, term } from '../../../../src/protocol/ids.ts';
 import { requestedPauseMs } from '../../../../src/swarm/client/retry.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { packError, unpackError } from '../../../../src/swarm/client/wire.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 const BUSY = new SwarmError('BUSY', 'too much to do', { retryAfterMs: 40, peer: 'n1' });
 

@@ -3,10 +3,10 @@ import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { logIndex, term } from '../../../../src/protocol/ids.ts';
 import { MAX_SESSION_RESULTS } from '../../../../src/protocol/limits.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand, TaskResult } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 /** A machine and the log in front of it, as far as a session sees them. */
 function openLog() {

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { logIndex, term } from '../../../../src/protocol/ids.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { decodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { SubmitCommand, TaskResult } from '../../../../src/tasks/command.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { decodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { SubmitCommand, TaskResult } from '../../../../src/tasks/commands/command.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 /** A log of its own with a machine behind it; `trouble` decides what happens to each command on the way. */
 function openLog(trouble: (sent: number) => 'none' | 'lost before' | 'lost after') {

@@ -5,7 +5,7 @@ import { lintAgent } from '../../../../src/agents/load.ts';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { planSwarm } from '../../../../src/swarm/cluster/plan-swarm.ts';
 import { foundingLevel } from '../../../../src/swarm/data-dir/roster.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 
 function agent(name: string, extra = ''): AgentDefinition {
   const text = `---\nname: ${name}\ndescription: d\n${extra}---\n`;

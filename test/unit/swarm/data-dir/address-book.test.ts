@@ -9,7 +9,7 @@ import { planSwarm } from '../../../../src/swarm/cluster/plan-swarm.ts';
 import { AddressBook, knownAddresses, publishEndpoint } from '../../../../src/swarm/data-dir/endpoints.ts';
 import { adoptIdentity } from '../../../../src/swarm/data-dir/identity.ts';
 import { createSwarmFolder } from '../../../../src/swarm/data-dir/roster.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 const [one, two] = ['raft-manager-1', 'raft-manager-2'].map(nodeId) as [never, never];
 

@@ -7,7 +7,7 @@ import { weightWrite } from '../../../../src/siblings/quorum-manager/policy.ts';
 import { openWal } from '../../../../src/storage/wal.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
-import { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { found, idle } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
 

@@ -2,7 +2,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
-import { toJson } from '../../../../src/tasks/task.ts';
+import { toJson } from '../../../../src/tasks/task/task.ts';
 import { read, write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
 

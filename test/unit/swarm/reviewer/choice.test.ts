@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { REVIEW_AGENT } from '../../../../src/agents/places.ts';
 import { checkReviewers, chooseReviewer } from '../../../../src/swarm/reviewer/choice.ts';
-import type { TaskSpec } from '../../../../src/tasks/command.ts';
-import type { ReviewSpec } from '../../../../src/tasks/evidence.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import type { ReviewSpec } from '../../../../src/tasks/task/evidence.ts';
 import { write } from '../../../support/workspace/repository.ts';
 
 const agentFile = (name: string, ...lines: readonly string[]): string =>

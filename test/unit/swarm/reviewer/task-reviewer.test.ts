@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Execution, ExecutionResult } from '../../../../src/executors/port.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
 

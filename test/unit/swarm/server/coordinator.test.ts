@@ -2,9 +2,9 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
 import { submitLarge } from '../../../../src/swarm/client/large-submission.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { clientOf, LARGE } from '../client/large-submission.ts';
 

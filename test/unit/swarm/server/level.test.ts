@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { explained } from '../../../../src/swarm/server/service.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import { NO_USAGE } from '../../../../src/tasks/usage.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
 import { Log } from '../../../support/tasks/log.ts';
 

@@ -5,8 +5,8 @@ import { configuration } from '../../../../src/protocol/state.ts';
 import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { Instance, type InstanceOptions } from '../../../../src/swarm/server/instance.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import type { ApplyResult } from '../../../../src/tasks/machine.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import type { ApplyResult } from '../../../../src/tasks/machine/machine.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const ID = nodeId('n1');

@@ -8,8 +8,8 @@ import {
   checkQuery,
   checkRequest,
 } from '../../../../src/swarm/server/roles.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
 import type { LinkRole } from '../../../../src/transport/port.ts';
 
 const ROLES: readonly LinkRole[] = ['newcomer', 'read', 'work', 'operate', 'member'];

@@ -10,7 +10,7 @@ import {
   parseTaskFile,
   readTaskFile,
 } from '../../../../src/swarm/task-file/task-file.ts';
-import { parseCommand } from '../../../../src/tasks/schema.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import { chain, faults, refusal, taskA } from './task-files.ts';
 
 describe('a sound task file', () => {

@@ -5,9 +5,9 @@ import type { Execution, ExecutionResult, Executor, SavedTurn } from '../../../.
 import type { NodeId } from '../../../../src/protocol/ids.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import type { Notice } from '../../../../src/swarm/port.ts';
-import type { TaskSpec } from '../../../../src/tasks/command.ts';
-import { isSettled, type TaskDetail } from '../../../../src/tasks/task.ts';
-import { NO_USAGE, type Usage } from '../../../../src/tasks/usage.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
+import { isSettled, type TaskDetail } from '../../../../src/tasks/task/task.ts';
+import { NO_USAGE, type Usage } from '../../../../src/tasks/task/usage.ts';
 import { stand, until } from '../../../support/swarm/instances.ts';
 
 const done = (output: string, more: Partial<ExecutionResult> = {}): ExecutionResult => ({

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkEarlierTests } from '../../../../src/swarm/worker/earlier-tests.ts';
-import type { WorktreeSpec } from '../../../../src/tasks/worktree.ts';
+import type { WorktreeSpec } from '../../../../src/tasks/task/worktree.ts';
 import { openCheckout } from '../../../../src/workspace/merge-checkout.ts';
 import { openWorktree } from '../../../../src/workspace/worktree.ts';
 import { PATH } from '../../../support/shell/playground.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listedLines } from '../../../../src/cli/view/review.ts';
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
-import type { TaskDetail } from '../../../../src/tasks/task.ts';
+import type { TaskDetail } from '../../../../src/tasks/task/task.ts';
 import { madeUpToken } from '../../../support/workspace/made-up-secrets.ts';
 import { write } from '../../../support/workspace/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS } from '../../../../src/protocol/limits.ts';
 import { acceptedKinds, holdReason } from '../../../../src/swarm/worker/holds.ts';
-import { HOLD_KINDS } from '../../../../src/tasks/evidence.ts';
+import { HOLD_KINDS } from '../../../../src/tasks/task/evidence.ts';
 
 const approvals = [
   { by: 'user', at: 1, commit: 'first', holds: [{ kind: 'weakened', text: 'w' }] },

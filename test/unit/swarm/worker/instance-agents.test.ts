@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_AGENT } from '../../../../src/agents/places.ts';
-import type { TaskSpec } from '../../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import { TestRepository, write } from '../../../support/workspace/repository.ts';
 import { openSwarm } from '../../api/swarms.ts';
 

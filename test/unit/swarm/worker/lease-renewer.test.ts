@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { MAX_BATCH } from '../../../../src/protocol/limits.ts';
 import { type HeldLease, LeaseRenewer } from '../../../../src/swarm/worker/lease-renewer.ts';
-import type { RenewCommand } from '../../../../src/tasks/command.ts';
+import type { RenewCommand } from '../../../../src/tasks/commands/command.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 
 type Refusals = readonly { readonly id: string; readonly why: string }[];

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { resumePrompt, taskPrompt } from '../../../../src/executors/prompt.ts';
-import { planContextOf } from '../../../../src/tasks/plan-context.ts';
+import { planContextOf } from '../../../../src/tasks/machine/plan-context.ts';
 import { Log } from '../../../support/tasks/log.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ProgressFeed } from '../../../../src/swarm/worker/progress-feed.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
-import type { TaskMachine } from '../../../../src/tasks/machine.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 const TASK = { taskId: 'a', fence: 7 };

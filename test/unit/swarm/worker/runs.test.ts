@@ -8,7 +8,7 @@ import { execute } from '../../../../src/swarm/client/task-requests.ts';
 import { createCrew } from '../../../../src/swarm/cluster/crew.ts';
 import { standingSwarm } from '../../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../../../src/swarm/data-dir/roster.ts';
-import type { TaskSpec } from '../../../../src/tasks/command.ts';
+import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import {
   openPlayground,
   type Playground,

@@ -6,10 +6,10 @@ import { type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
 import { Coordinator } from '../../../../src/swarm/server/coordinator.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
-import type { TaskEvent } from '../../../../src/tasks/change.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
+import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
 import { Log } from '../../../support/tasks/log.ts';
 

@@ -6,9 +6,9 @@ import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { DEFAULT_LEASE_MS } from '../../../../src/protocol/limits.ts';
 import type { AttemptOutcome } from '../../../../src/swarm/worker/outcome.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
-import { LATEST_LEVEL } from '../../../../src/tasks/level.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { Log } from '../../../support/tasks/log.ts';
 
 /** A worker whose registrations get these answers in turn. */

@@ -8,11 +8,11 @@ import type { AttemptOptions, InstanceServices } from '../../../../src/swarm/wor
 import { mergeSettingsOf } from '../../../../src/swarm/worker/queue-workspace.ts';
 import { createSwarmTools } from '../../../../src/swarm/worker/swarm-tools.ts';
 import { Worker } from '../../../../src/swarm/worker/worker.ts';
-import { encodeEnvelope } from '../../../../src/tasks/codec.ts';
-import type { TaskCommand } from '../../../../src/tasks/command.ts';
-import type { ReviewSpec } from '../../../../src/tasks/evidence.ts';
-import { parseCommand } from '../../../../src/tasks/schema.ts';
-import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../../src/tasks/task.ts';
+import { encodeEnvelope } from '../../../../src/tasks/commands/codec.ts';
+import type { TaskCommand } from '../../../../src/tasks/commands/command.ts';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import type { ReviewSpec } from '../../../../src/tasks/task/evidence.ts';
+import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '../../../../src/tasks/task/task.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { Log } from '../../../support/tasks/log.ts';

@@ -4,7 +4,7 @@ import type { AgentDefinition } from '../../../../../src/agents/definition.ts';
 import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '../../../../../src/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../../../../src/executors/port.ts';
-import { NO_USAGE } from '../../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../../src/tasks/task/usage.ts';
 import { ownFolder, PATH } from '../../../shell/playground.ts';
 
 /** The stand-in executable. */

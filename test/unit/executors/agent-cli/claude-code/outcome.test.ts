@@ -3,7 +3,7 @@ import { claudeCode } from '../../../../../src/executors/agent-cli/claude-code/c
 import type { ClientCall } from '../../../../../src/executors/agent-cli/client.ts';
 import { verdictOf } from '../../../../../src/executors/agent-cli/outcome.ts';
 import type { ProgramResult } from '../../../../../src/shell/program.ts';
-import { NO_USAGE } from '../../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../../src/tasks/task/usage.ts';
 import { line, type Step } from '../../../../support/executors/agent-cli/claude-code/stand-in.ts';
 import { executionOf } from '../../../../support/executors/execution.ts';
 

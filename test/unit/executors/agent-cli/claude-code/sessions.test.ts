@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../../src/protocol/errors.ts';
-import { NO_USAGE } from '../../../../../src/tasks/usage.ts';
+import { NO_USAGE } from '../../../../../src/tasks/task/usage.ts';
 import {
   agent,
   line,

@@ -1,0 +1,199 @@
+/** Reads the marker lines with which an agent ends its final message. */
+import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '../protocol/limits.ts';
+import { present } from '../protocol/present.ts';
+import { clip } from '../protocol/text.ts';
+import type { AgentResult } from '../tasks/task/evidence.ts';
+
+export interface FinalMessage {
+  /** Absent if the message does not end with a marker. `COMMIT:` or `TESTS:` alone means done. */
+  readonly result?: AgentResult;
+  /** The text after the last `COMMIT:` marker, up to the next marker. */
+  readonly commit?: string;
+  /**
+   * Set if there is no result, although the agent may be waiting. `question`: the message ends in a question.
+   * `possible`: it ends in a question with a list, or has a `BLOCKED` or `QUESTION` marker that is not at its end.
+   */
+  readonly doubt?: 'question' | 'possible';
+}
+
+type Marker = 'DONE' | 'NO CHANGES' | 'BLOCKED' | 'QUESTION' | 'COMMIT' | 'TESTS' | 'KEEP';
+
+interface Line {
+  readonly text: string;
+  /** It belongs to a fenced code block. */
+  readonly isCode: boolean;
+}
+
+/** A marker line and the lines up to the next one. */
+interface Section {
+  readonly marker: Marker;
+  /** Index of the marker line. */
+  readonly at: number;
+  /** The text after the marker, on its line. */
+  readonly rest: string;
+  readonly following: Line[];
+}
+
+const STATUSES: Readonly<Partial<Record<Marker, AgentResult['status']>>> = {
+  DONE: 'done',
+  'NO CHANGES': 'no-change',
+  BLOCKED: 'blocked',
+  QUESTION: 'question',
+};
+
+/** Models often wrap the marker or the whole line in Markdown. A block quote or an indented line is a quotation. */
+const MARKER_LINE =
+  /^ {0,3}(?:(?:#{1,6}|-) )?([*_`]{0,3})(DONE|NO CHANGES|BLOCKED|QUESTION|COMMIT|TESTS|KEEP(?= [A-Z]))(?: (?:OURS|THEIRS|CURRENT))?([*_`]{0,3})(?::(.*)|[.!]?[*_`]{0,3})$/;
+const FENCE = /^ {0,3}(`{3,}|~{3,})(.*)$/;
+const LIST_ITEM = /^(?:\s|[-*+•] |\(?(?:\d{1,3}|[A-Za-z])[.)] )/;
+const QUESTION_END = /[\p{L}\p{N}][`'")\]*_.]{0,4} ?[?？؟]{1,3}[*_")]{0,3}$/u;
+/** The line that an executor adds after the agent's words. */
+const DENIAL_NOTICE = /^\[permission denied for: .*\]$/;
+
+/**
+ * A marker counts if only other markers, lists, code and questions follow it, or if it is the only one and starts the
+ * message. `COMMIT:` may be followed by any body. Markers in code blocks and block quotes never count. Takes linear time.
+ */
+export function readFinalMessage(message: string): FinalMessage {
+  const lines = parseLines(message);
+  const sections = sectionsOf(lines);
+  const [first] = sections;
+  const opens = sections.length === 1 && first?.at === 0 && first.marker !== 'TESTS';
+  const closing = opens ? sections : sections.slice(sections.findLastIndex((one) => !isClosing(one)) + 1);
+  const proposal = sections.findLast(({ marker }) => marker === 'COMMIT');
+  const commit = proposal === undefined ? commitInLastBlock(lines) : textOf(proposal);
+  const body = joined(lines.slice(0, Math.min(closing[0]?.at ?? lines.length, proposal?.at ?? lines.length)));
+  const result = resultOf(closing, body);
+  return present({ result, commit, doubt: result === undefined ? doubtOf(lines, sections) : undefined });
+}
+
+/**
+ * The `BLOCKED` or `QUESTION` of a message without a result, in which ordinary text follows that marker. It counts if the
+ * agent cannot be asked for its result or gives none, because its work must not be merged as if it were finished.
+ */
+export function unclosedStop(message: string): AgentResult | undefined {
+  const last = sectionsOf(parseLines(message)).findLast(({ marker }) => marker in STATUSES);
+  const result = last?.rest ? resultOf([last], '') : undefined;
+  return isStop(result) ? result : undefined;
+}
+
+/** Whether `line` would be a marker at the end of a message. */
+export function isMarkerLine(line: string): boolean {
+  return MARKER_LINE.test(line);
+}
+
+/** Whether the agent waits for a user. */
+export function isStop(result: AgentResult | undefined): boolean {
+  return result?.status === 'blocked' || result?.status === 'question';
+}
+
+/** The last paragraph of a message, such as its question. */
+export function lastParagraph(message: string): string {
+  const lines = parseLines(message);
+  const paragraph = joined(lines.slice(lines.findLastIndex(({ text }) => text === '') + 1));
+  // The output of a program may have no blank lines.
+  return paragraph.length > MAX_LINE_CHARS ? clip(lines.at(-1)?.text ?? '', MAX_NOTE_CHARS) : paragraph;
+}
+
+function resultOf(closing: readonly Section[], body: string): AgentResult | undefined {
+  const stated = closing.findLast(({ marker }) => marker in STATUSES);
+  if (stated === undefined && closing.every(({ marker }) => marker === 'KEEP')) return undefined;
+  const status = (stated && STATUSES[stated.marker]) ?? 'done';
+  const own = stated === undefined ? '' : textOf(stated);
+  const summary = status === 'done' ? [body, own].join('\n\n').trim() : own || body;
+  if (status === 'no-change' && !/[\p{L}\p{N}]/u.test(summary)) return undefined;
+  const tests = closing.findLast(({ marker }) => marker === 'TESTS');
+  const testsNote = (tests && clip(textOf(tests), MAX_NOTE_CHARS)) || undefined;
+  return { status, summary: clip(summary, MAX_NOTE_CHARS), ...present({ testChanges: testsNote }) };
+}
+
+function doubtOf(lines: readonly Line[], sections: readonly Section[]): FinalMessage['doubt'] {
+  if (isQuestion(lines.at(-1))) return 'question';
+  const beforeList = lines.findLast(({ text }) => text !== '' && !LIST_ITEM.test(text));
+  const hasStop = sections.some(({ marker }) => marker === 'BLOCKED' || marker === 'QUESTION');
+  return hasStop || isQuestion(beforeList) ? 'possible' : undefined;
+}
+
+function isQuestion(line: Line | undefined): boolean {
+  return line !== undefined && !line.isCode && QUESTION_END.test(line.text.slice(-20));
+}
+
+/** False if ordinary text follows the marker, which is then in the middle of the message. */
+function isClosing({ following, marker, rest }: Section): boolean {
+  if (marker === 'COMMIT') return true;
+  const filled = following.filter(({ text }) => text !== '');
+  // The text of a marker may start on the next line.
+  const further = rest === '' && marker !== 'DONE' ? filled.slice(1) : filled;
+  return further.every(
+    (line) => line.isCode || LIST_ITEM.test(line.text) || line.text.endsWith(':') || isQuestion(line),
+  );
+}
+
+function sectionsOf(lines: readonly Line[]): readonly Section[] {
+  const sections: Section[] = [];
+  for (const [at, line] of lines.entries()) {
+    const section = line.isCode ? undefined : sectionAt(line.text, at);
+    if (section === undefined) sections.at(-1)?.following.push(line);
+    else sections.push(section);
+  }
+  return sections;
+}
+
+function sectionAt(text: string, at: number): Section | undefined {
+  const [, opening = '', marker, closing = '', rest] = MARKER_LINE.exec(text) ?? [];
+  if (marker === undefined || (rest === undefined && !(marker in STATUSES))) return undefined;
+  return { marker: marker as Marker, at, rest: withoutMark(rest ?? '', closing === '' ? opening : ''), following: [] };
+}
+
+/** Removes the closing Markdown `mark`, which follows either the marker or its text. */
+function withoutMark(text: string, mark: string): string {
+  if (text.startsWith(mark)) return text.slice(mark.length).trim();
+  return (text.endsWith(mark) ? text.slice(0, -mark.length) : text).trim();
+}
+
+/** Models also format a commit message as a code block that starts with the marker and ends their message. */
+function commitInLastBlock(lines: readonly Line[]): string | undefined {
+  const [, ...block] = lines.slice(lines.findLastIndex(({ isCode }) => !isCode) + 1, -1);
+  const [first] = sectionsOf(block.map(({ text }) => ({ text, isCode: false })));
+  return first?.at === 0 && first.marker === 'COMMIT' ? textOf(first) : undefined;
+}
+
+function textOf({ following, rest }: Section): string {
+  return joined([{ text: rest, isCode: false }, ...following]);
+}
+
+function joined(lines: readonly Line[]): string {
+  return lines
+    .map(({ text }) => text)
+    .join('\n')
+    .trim();
+}
+
+/** A fence that is never closed starts no block: truncation may have removed the line that opened it. */
+function parseLines(message: string): readonly Line[] {
+  const texts = message
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: programs color their output.
+    .replaceAll(/\u001b\[[\d;]{0,32}m/g, '')
+    .trimEnd()
+    .split(/\r\n?|[\n\u2028\u2029]/)
+    .map((text) => text.trimEnd());
+  if (DENIAL_NOTICE.test(texts.at(-1) ?? '')) texts.pop();
+  const filled = texts.slice(
+    Math.max(
+      0,
+      texts.findIndex((text) => text !== ''),
+    ),
+  );
+  const lines = filled.map((text) => ({ text, isCode: false }));
+  let open: { readonly at: number; readonly fence: string } | undefined;
+  for (const [at, { text }] of lines.entries()) {
+    const [, fence, info = ''] = FENCE.exec(text) ?? [];
+    if (fence === undefined || info.includes('`')) continue;
+    if (open === undefined) open = { at, fence };
+    else if (fence.startsWith(open.fence) && info === '') {
+      for (const line of lines.slice(open.at, at + 1)) line.isCode = true;
+      open = undefined;
+    }
+  }
+  return lines;
+}

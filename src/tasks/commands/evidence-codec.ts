@@ -1,0 +1,48 @@
+/** The type checks of `codec.ts` for the types of `evidence.ts`. */
+import type * as evidence from '../task/evidence.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from '../task/evidence.ts';
+import { list, natural, oneOf, positive, record, text } from './shape.ts';
+
+export const reviewSpec = record<evidence.ReviewSpec>({}, { agent: text, executor: text, model: text });
+
+export const agentResult = record<evidence.AgentResult>(
+  { status: oneOf(...RESULT_STATUSES), summary: text },
+  { testChanges: text },
+);
+
+export const testCounts = record<evidence.TestCounts>(
+  { passed: natural, failed: natural, skipped: natural },
+  { packages: positive },
+);
+
+const holds = list(record<evidence.Hold>({ kind: oneOf(...HOLD_KINDS), text }));
+
+const earlierTests = record<evidence.EarlierTests>({
+  outcome: oneOf(...EARLIER_OUTCOMES),
+  files: list(text),
+  failing: list(text),
+});
+
+const verification = record<evidence.Verification>(
+  { command: text, tree: text, batchSize: positive },
+  { tests: testCounts, parentTests: testCounts, flaky: text },
+);
+
+export const checks = record<evidence.Checks>({}, { holds, earlierTests, verification });
+
+const comments = list(record<evidence.ReviewComment>({ file: text, text }, { line: positive }));
+
+export const review = record<Omit<evidence.Review, 'index'>>(
+  {
+    diff: text,
+    start: text,
+    commit: text,
+    verdict: oneOf(...REVIEW_VERDICTS),
+    summary: text,
+    comments,
+    agent: text,
+    executor: text,
+    holds,
+  },
+  { model: text },
+);

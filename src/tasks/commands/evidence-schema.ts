@@ -1,0 +1,86 @@
+/**
+ * The validation of `schema.ts` for the types of `evidence.ts`. Text and lists from agents and test runners are truncated
+ * instead of rejected, because the end of an attempt must be recorded in any case.
+ */
+import * as z from 'zod';
+import {
+  MAX_EVIDENCE_ITEMS,
+  MAX_LINE_CHARS,
+  MAX_NOTE_CHARS,
+  MAX_REVIEW_COMMENT_CHARS,
+  MAX_WORK_CHARS,
+} from '../../protocol/limits.ts';
+import { clip } from '../../protocol/text.ts';
+import { EARLIER_OUTCOMES, HOLD_KINDS, RESULT_STATUSES, REVIEW_VERDICTS } from '../task/evidence.ts';
+
+export const objectId = z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/, 'expected a full commit id');
+
+const line = z.string().transform((text) => clip(text, MAX_LINE_CHARS));
+const paragraph = z.string().transform((text) => clip(text, MAX_NOTE_CHARS));
+const count = z.int().min(0);
+const name = z.string().min(1).max(128);
+
+function firstOf<Item extends z.ZodType>(item: Item): z.ZodType<z.output<Item>[], z.input<Item>[]> {
+  return z.array(item).transform((items) => items.slice(0, MAX_EVIDENCE_ITEMS));
+}
+
+export const reviewSpec = z.strictObject({
+  agent: name.exactOptional(),
+  executor: z.string().min(1).max(MAX_WORK_CHARS).exactOptional(),
+  model: name.exactOptional(),
+});
+
+export const agentResult = z.strictObject({
+  status: z.enum(RESULT_STATUSES),
+  summary: paragraph,
+  testChanges: paragraph.exactOptional(),
+});
+
+export const deniedCommands = firstOf(paragraph);
+
+export const ungrantable = firstOf(z.strictObject({ command: paragraph, cause: line }));
+
+export const testCounts = z.strictObject({
+  passed: count,
+  failed: count,
+  skipped: count,
+  packages: z.int().positive().exactOptional(),
+});
+
+const holds = firstOf(z.strictObject({ kind: z.enum(HOLD_KINDS), text: line }));
+
+export const checks = z.strictObject({
+  holds: holds.exactOptional(),
+  earlierTests: z
+    .strictObject({ outcome: z.enum(EARLIER_OUTCOMES), files: firstOf(line), failing: firstOf(line) })
+    .exactOptional(),
+  verification: z
+    .strictObject({
+      command: z.string().max(MAX_WORK_CHARS),
+      tree: objectId,
+      batchSize: z.int().positive(),
+      tests: testCounts.exactOptional(),
+      parentTests: testCounts.exactOptional(),
+      flaky: line.exactOptional(),
+    })
+    .exactOptional(),
+});
+
+const comment = z.strictObject({
+  file: line,
+  line: z.int().positive().exactOptional(),
+  text: z.string().transform((text) => clip(text, MAX_REVIEW_COMMENT_CHARS)),
+});
+
+export const review = z.strictObject({
+  diff: z.string().regex(/^[0-9a-f]{64}$/, 'expected the SHA-256 of a diff'),
+  start: objectId,
+  commit: objectId,
+  verdict: z.enum(REVIEW_VERDICTS),
+  summary: paragraph,
+  comments: firstOf(comment),
+  agent: line,
+  executor: line,
+  model: line.exactOptional(),
+  holds,
+});

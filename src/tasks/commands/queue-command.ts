@@ -1,0 +1,131 @@
+/** The commands of the merge queue, and the machine's responses. All belong to log level 6. */
+import type { TestCounts } from '../task/evidence.ts';
+
+/** Identifies the holder of a queue. The fence is the log index of its `take-queue`. */
+export interface QueueFence {
+  /** The name of the queue: `WorktreeSpec.run` of its tasks. */
+  readonly queue: string;
+  readonly fence: number;
+}
+
+/** Identifies one request of a task to be merged. `index` is the log index of its `enqueue`. */
+export interface RequestId {
+  readonly taskId: string;
+  readonly index: number;
+}
+
+/** The commits that a task asks to merge. */
+export interface RequestedWork {
+  /** The tip of its branch. */
+  readonly commit: string;
+  /** Its own change is the difference between this commit and `commit`. A task without changes names one twice. */
+  readonly start: string;
+  /** A commit of the user that the result lacks and `commit` contains. The result moves onto it. */
+  readonly onto?: string;
+  /**
+   * Required for a task with a reviewer, unless a user has approved `commit` itself: the `diff` of the approving review, or
+   * the approved commit from which automatic merges have made `commit`.
+   */
+  readonly reviewed?: string;
+  /**
+   * - `may-rename`: it edits tests whose earlier versions pass or are accepted to fail, so names may change if no fewer
+   *   tests pass.
+   * - `may-lose`: its changes to tests are accepted, so fewer may pass.
+   */
+  readonly tests?: 'may-rename' | 'may-lose';
+  /** With `may-rename`: how many fewer tests may pass, because the failure of their earlier versions was accepted. */
+  readonly obsoleteTests?: number;
+}
+
+export const REJECTION_CODES = [
+  'VERIFY_FAILED',
+  'SETUP_FAILED',
+  'BASE_FAILING',
+  'MERGE_CONFLICT',
+  'MERGE_FAILED',
+  'NEW_COMMENTS',
+  'TESTS_LOST',
+] as const;
+
+/** Why the queue returned work to its task. */
+export interface Rejection {
+  readonly code: (typeof REJECTION_CODES)[number];
+  /** One line. */
+  readonly reason: string;
+  /** The end of the output of the command that failed. */
+  readonly output: string;
+  /** The head on which the work was tried. */
+  readonly head: string;
+  /** Paths that git ignores in the task's worktree, and that the clean checkout lacked. */
+  readonly ignored?: readonly string[];
+  /** The head fails without this work too. If the task parks, its work is tried together with later work. */
+  readonly isBaseRed?: true;
+}
+
+/** A commit and the commit that replaces it. */
+export interface Rewrite {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The commands of a queue's holder, and those that choose one. */
+export interface QueueCommandFields {
+  /** Creates a queue at `head`, unless it exists. `task` is required for a queue that belongs to no run. */
+  readonly 'start-queue': {
+    readonly queue: string;
+    readonly head: string;
+    readonly task?: { readonly taskId: string; readonly fence: number };
+  };
+  /** Rejected with RESERVED while the queue has another holder. */
+  readonly 'take-queue': { readonly queue: string; readonly holder: string };
+  /** Renews the holder's lease. Absent fields do not change. */
+  readonly 'report-queue': QueueFence & {
+    /** The tasks whose work is being verified. */
+    readonly verifying?: readonly string[];
+    /** Why the queue cannot progress; empty if it can. */
+    readonly waitsFor?: string;
+    /** The outcome of verifying the head alone. */
+    readonly base?: { readonly commit: string; readonly failure?: string };
+    /** Output of `setup` and `verify`, for watchers; not stored. */
+    readonly output?: string;
+  };
+  readonly 'release-queue': QueueFence;
+  /** Proposed by the coordinator, like `expire`. */
+  readonly 'expire-queue': QueueFence & { readonly renewedAt: number };
+  /** The commit point of a merge: moves the head. Rejected unless all these requests still wait. */
+  readonly 'decide-merge': QueueFence &
+    Rewrite & {
+      /** `commit`: the task's commit that `to` contains. */
+      readonly tasks: readonly (RequestId & { readonly commit: string })[];
+      /** Commits of `from` that `to` replaces, because the result was restacked. */
+      readonly rewritten: readonly Rewrite[];
+      /** `to` has passed `verify` in a clean checkout. */
+      readonly verified: boolean;
+      /** The end of the output of `verify`. */
+      readonly output?: string;
+      /** How the same files failed before they passed. */
+      readonly flaky?: string;
+      /** The tree of `to`, if it is verified. */
+      readonly tree?: string;
+      /** The tests of `to` and of `from`, if `verify` is a recognized test runner. */
+      readonly tests?: TestCounts;
+      readonly parentTests?: TestCounts;
+    };
+  /** The branches have followed the decision for `head`. `notice`: why the result branch could not simply follow. */
+  readonly 'record-merge': QueueFence & { readonly head: string; readonly notice?: string };
+  readonly 'reject-merge': QueueFence & RequestId & { readonly rejection: Rejection };
+  /** The commit point of a landing: `into` may move to `to`, which must be the head. */
+  readonly 'decide-landing': QueueFence & { readonly into: string; readonly to: string };
+}
+
+export interface QueueResultValues {
+  readonly 'start-queue': { readonly head: string };
+  readonly 'take-queue': QueueFence & { readonly leaseMs: number };
+  readonly 'report-queue': QueueFence;
+  readonly 'release-queue': QueueFence;
+  readonly 'expire-queue': QueueFence;
+  readonly 'decide-merge': QueueFence;
+  readonly 'record-merge': QueueFence;
+  readonly 'reject-merge': QueueFence;
+  readonly 'decide-landing': QueueFence;
+}

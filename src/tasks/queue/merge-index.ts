@@ -1,0 +1,62 @@
+import { isFinished, leaseOf, type TaskRecord } from '../task/task.ts';
+
+const NO_IDS: ReadonlySet<string> = new Set();
+
+/** The part of `TaskIndex` that concerns merge queues and the capacity of instances. Its sets have no defined order. */
+export class MergeIndex {
+  /** Tasks whose attempts wait for capacity to revise rejected work. */
+  readonly returned = new Set<string>();
+  readonly #requests = new Map<string, Set<string>>();
+  readonly #unfinished = new Map<string, number>();
+  readonly #tasks = { strict: new Map<string, number>(), other: new Map<string, number>() };
+  readonly #load = new Map<string, number>();
+
+  /** The tasks of a queue that have a request. */
+  requestsIn(queue: string): ReadonlySet<string> {
+    return this.#requests.get(queue) ?? NO_IDS;
+  }
+
+  /** The names of the queues that have a request. */
+  queues(): Iterable<string> {
+    return this.#requests.keys();
+  }
+
+  unfinishedIn(queue: string): number {
+    return this.#unfinished.get(queue) ?? 0;
+  }
+
+  /** The number of a queue's tasks, finished or not, that have `sandbox: strict`, or that do not. */
+  tasksIn(queue: string, sandbox: 'strict' | 'other'): number {
+    return this.#tasks[sandbox].get(queue) ?? 0;
+  }
+
+  /** The number of tasks that use the capacity of an instance. Work in a merge queue uses none. */
+  loadOf(instanceId: string): number {
+    return this.#load.get(instanceId) ?? 0;
+  }
+
+  /** Adds a record (1) or removes it (-1). */
+  count(record: TaskRecord, sign: 1 | -1): void {
+    const { id, merge, phase, spec } = record;
+    const holder = leaseOf(record)?.holder;
+    const isWorking = merge === undefined || merge.status === 'revising';
+    if (holder !== undefined && isWorking) add(this.#load, merge?.slot ?? holder, sign);
+    if (spec.worktree === undefined) return;
+    const queue = spec.worktree.run;
+    add(this.#tasks[spec.sandbox === 'strict' ? 'strict' : 'other'], queue, sign);
+    if (!isFinished(phase.state)) add(this.#unfinished, queue, sign);
+    if (merge === undefined) return;
+    const requests = this.#requests.get(queue) ?? new Set();
+    const change = sign === 1 ? 'add' : 'delete';
+    requests[change](id);
+    if (holder !== undefined && merge.status === 'returned') this.returned[change](id);
+    if (requests.size === 0) this.#requests.delete(queue);
+    else this.#requests.set(queue, requests);
+  }
+}
+
+function add(counts: Map<string, number>, key: string, amount: number): void {
+  const count = (counts.get(key) ?? 0) + amount;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
+}

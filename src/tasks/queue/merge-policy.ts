@@ -1,0 +1,241 @@
+/** Chooses what the holder of a merge queue verifies or rejects next. */
+
+import { MAX_MERGE_BATCH } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import type { Rejection } from '../commands/queue-command.ts';
+import type { SandboxSpec } from '../task/sandbox.ts';
+import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
+
+/** How a candidate failed. */
+export type Failure = Omit<Rejection, 'head' | 'isBaseRed'>;
+
+/** Work that is stacked and verified together. Without requests, the base of `task` is verified alone. */
+export interface Batch {
+  /** Its commands and variables are those of all `requests`. */
+  readonly task: CheckedTask;
+  readonly requests: readonly RequestView[];
+  /** A commit of the user that belongs to the base, besides the head. */
+  readonly onto?: string;
+}
+
+export type PolicyStep =
+  | { readonly kind: 'verify'; readonly batch: Batch }
+  | { readonly kind: 'reject'; readonly request: RequestView; readonly rejection: Rejection }
+  | { readonly kind: 'wait' };
+
+/** Whether `candidate` shows no failure that `base` lacks. */
+type FailsAlike = (base: Failure, candidate: Failure) => boolean;
+
+interface Trial {
+  readonly failure: Failure;
+  /** How often these files have failed. */
+  readonly count: number;
+}
+
+const FIRST_WINDOW = 32;
+const GROWTH = 1.5;
+/** On a failing base, each request of a set up to this size is left out once. */
+const MAX_LEFT_OUT = 8;
+/** A command that reads one of these variables checks one task. */
+const PER_TASK = /\b(?:TASK_ID|TASK_ATTEMPT|FENCE)\b/;
+
+const WAIT: PolicyStep = { kind: 'wait' };
+
+/**
+ * Batches whatever waits, halves a batch that fails or loses tests, and rejects work that fails twice alone on a base that
+ * passes. The size of a batch is halved after a failure and grows after a pass, so frequent failures cost about what a serial
+ * queue costs. Nothing here is replicated: a new holder starts with a new policy.
+ */
+export class MergePolicy {
+  readonly #failsAlike: FailsAlike;
+  #window = FIRST_WINDOW;
+  #hasCheckedBase = false;
+  /** The head that the next three fields are about. */
+  #head: string | undefined;
+  #bases = new Map<string, Trial | 'passed'>();
+  #trials = new Map<string, Trial>();
+  /** Requests that fail together on the head. */
+  #suspects: readonly RequestView[] = [];
+
+  constructor(failsAlike: FailsAlike) {
+    this.#failsAlike = failsAlike;
+  }
+
+  /** `running`: the batches being verified, each on top of the one before. The next batch is stacked on them. */
+  next(queue: QueueView, running: readonly Batch[]): PolicyStep {
+    this.#moveTo(queue.head);
+    const taken = new Set(running.flatMap(({ requests }) => requests.map(({ index }) => index)));
+    const waiting = waitingIn(queue).filter(({ index }) => !taken.has(index));
+    if (!this.#suspects.every((one) => queue.requests.some((other) => isSame(one, other)))) this.#suspects = [];
+    const first = this.#suspects[0] ?? waiting[0];
+    if (first === undefined) return running.length === 0 ? this.#firstCheck(queue) : WAIT;
+    const base = this.#bases.get(groupOf(first));
+    const isRed = base !== undefined && base !== 'passed';
+    const hasFailed = this.#suspects.length > 0;
+    // A batch on top of one that is likely to fail is wasted.
+    if (running.length > 0 && (hasFailed || isRed)) return WAIT;
+    if (isRed) return this.#onRedBase(queue, { base, first });
+    if (!hasFailed) return verify(batchFrom(waiting, this.#window));
+    return base === undefined ? { kind: 'verify', batch: batchOf(first, []) } : this.#split(queue, first);
+  }
+
+  /** The base is verified while the first agents work, so that a failure is known before it is blamed on them. */
+  #firstCheck({ active, verified }: QueueView): PolicyStep {
+    if (this.#hasCheckedBase || verified || active?.worktree.verify === undefined || isPerTask(active)) return WAIT;
+    return { kind: 'verify', batch: { task: active, requests: [] } };
+  }
+
+  #split({ head }: QueueView, first: RequestView): PolicyStep {
+    const suspects = this.#suspects;
+    if (suspects.length > 1) return verify(suspects.slice(0, Math.floor(suspects.length / 2)));
+    const trial = this.#trials.get(keyOf(suspects));
+    if (trial === undefined || trial.count < 2) return verify(suspects);
+    return { kind: 'reject', request: first, rejection: { ...trial.failure, head } };
+  }
+
+  /** Nothing is rejected before all combinations are tried, because the run may end when the last task parks. */
+  #onRedBase(queue: QueueView, { base, first }: { readonly base: Trial; readonly first: RequestView }): PolicyStep {
+    const group = groupOf(first);
+    const pool = queue.requests.filter((one) => (isWaiting(one) || one.status === 'standby') && groupOf(one) === group);
+    const isAlike = (trial: Trial | undefined): boolean =>
+      trial !== undefined && !isLoss(trial) && this.#failsAlike(base.failure, trial.failure);
+    const aloneOf = (request: RequestView): Trial | undefined => this.#trials.get(keyOf([request]));
+    const all = withinLimit(pool);
+    const alike = pool.filter((one) =>
+      isWaiting(one) ? isAlike(aloneOf(one)) : one.rejection?.code === 'BASE_FAILING',
+    );
+    // One of them may break what the others fix.
+    const isPoisoned = all.length > 2 && all.length <= MAX_LEFT_OUT && !isAlike(this.#trials.get(keyOf(all)));
+    const likely = [...pool.filter(isWaiting).map((one) => [one]), withinLimit(alike)];
+    const leftOut = isPoisoned ? all.map((one) => all.filter((other) => other !== one)) : [];
+    const trialOf = (requests: readonly RequestView[]): Trial | undefined => this.#trials.get(keyOf(requests));
+    const [untried] = [
+      ...[all, ...likely].filter((requests) => trialOf(requests) === undefined),
+      // A failure that the base lacks may be flaky.
+      ...likely.filter((requests) => trialOf(requests)?.count === 1 && !isAlike(trialOf(requests))),
+      ...leftOut.filter((requests) => trialOf(requests) === undefined),
+    ].filter((requests) => requests.some(isWaiting));
+    const alone = aloneOf(first);
+    if (untried !== undefined || alone === undefined) return verify(untried ?? [first]);
+    // So may the failure of the base.
+    if (base.count < 2) return { kind: 'verify', batch: batchOf(first, []) };
+    // It makes the base pass, so other work cannot help it.
+    if (isLoss(alone)) return { kind: 'reject', request: first, rejection: { ...alone.failure, head: queue.head } };
+    const code = isAlike(alone) ? 'BASE_FAILING' : alone.failure.code;
+    return { kind: 'reject', request: first, rejection: { ...alone.failure, code, head: queue.head, isBaseRed: true } };
+  }
+
+  /** The base of `batch` was verified alone. */
+  onBase(batch: Batch, failure: Failure | undefined): void {
+    this.#hasCheckedBase = true;
+    const group = groupOf({ ...batch.task, work: batch });
+    const known = this.#bases.get(group);
+    const count = typeof known === 'object' ? known.count + 1 : 1;
+    this.#bases.set(group, failure === undefined ? 'passed' : { failure, count });
+  }
+
+  /** `stacked`: the requests of `batch` that had no conflict. */
+  onFailed(batch: Batch, stacked: readonly RequestView[], failure: Failure): void {
+    for (const key of new Set([keyOf(batch.requests), keyOf(stacked)])) {
+      this.#trials.set(key, { failure, count: (this.#trials.get(key)?.count ?? 0) + 1 });
+    }
+    // Nothing was verified, because all of it had conflicts.
+    if (stacked[0] === undefined) return;
+    const base = this.#bases.get(groupOf(stacked[0]));
+    const isBlameless = base !== undefined && base !== 'passed';
+    this.#suspects = isBlameless ? [] : stacked.filter(isWaiting);
+    if (!isBlameless) this.#window = Math.max(1, Math.floor(this.#window / 2));
+  }
+
+  /** How the same work failed before, on the same head; undefined if it has not. */
+  earlierFailure(stacked: readonly RequestView[]): Failure | undefined {
+    return this.#trials.get(keyOf(stacked))?.failure;
+  }
+
+  /** The requests were merged, and `head` is the new head. */
+  onMerged(stacked: readonly RequestView[], head: string): void {
+    const rest = this.#suspects.slice(stacked.length);
+    const isPrefix = keyOf(this.#suspects.slice(0, stacked.length)) === keyOf(stacked);
+    const trial = isPrefix && rest.length > 0 ? this.#trials.get(keyOf(this.#suspects)) : undefined;
+    this.#moveTo(head);
+    this.#window = Math.min(MAX_MERGE_BATCH, Math.ceil(this.#window * GROWTH));
+    if (stacked[0] !== undefined) this.#bases.set(groupOf(stacked[0]), 'passed');
+    // The tests that the batch lost may be those that the merged work was allowed to lose.
+    if (trial === undefined || isLoss(trial)) return;
+    // The rest on the new head has the same files as the batch that failed.
+    this.#suspects = rest;
+    this.#trials.set(keyOf(rest), trial);
+  }
+
+  #moveTo(head: string): void {
+    if (head === this.#head) return;
+    this.#head = head;
+    this.#bases = new Map();
+    this.#trials = new Map();
+    this.#suspects = [];
+  }
+}
+
+/** True for a request that the holder has yet to merge or reject. */
+export function isWaiting({ status }: RequestView): boolean {
+  return status === 'waiting' || status === 'verifying';
+}
+
+/** Work that comes back from standby goes last: it is tried again after every merge. */
+function waitingIn({ requests }: QueueView): readonly RequestView[] {
+  const waiting = requests.filter(isWaiting);
+  return [...waiting.filter(({ rejection }) => !rejection), ...waiting.filter(({ rejection }) => rejection)];
+}
+
+function isLoss({ failure }: Trial): boolean {
+  return failure.code === 'TESTS_LOST';
+}
+
+function isSame(known: RequestView, current: RequestView): boolean {
+  return known.index === current.index && isWaiting(current);
+}
+
+/** The oldest request, and those that can be verified with it. */
+function batchFrom(waiting: readonly RequestView[], window: number): readonly RequestView[] {
+  const group = waiting[0] && groupOf(waiting[0]);
+  return withinLimit(waiting.filter((one) => groupOf(one) === group).slice(0, window));
+}
+
+function withinLimit(requests: readonly RequestView[]): readonly RequestView[] {
+  return requests.slice(0, requests[0]?.worktree.batch ?? MAX_MERGE_BATCH);
+}
+
+function verify(requests: readonly RequestView[]): PolicyStep {
+  return requests[0] === undefined ? WAIT : { kind: 'verify', batch: batchOf(requests[0], requests) };
+}
+
+function batchOf(first: RequestView, requests: readonly RequestView[]): Batch {
+  return { task: first, requests, ...present({ onto: first.work.onto }) };
+}
+
+function keyOf(requests: readonly RequestView[]): string {
+  return requests.map(({ index }) => index).join();
+}
+
+function isPerTask({ worktree: { setup = '', verify: command = '' } }: Pick<CheckedTask, 'worktree'>): boolean {
+  return PER_TASK.test(`${setup}\n${command}`);
+}
+
+/** Equal for tasks that may share a batch. */
+function groupOf(task: CheckedTask & { readonly work: { readonly onto?: string } }): string {
+  const { batch, history = 'linear', remote } = task.worktree;
+  return JSON.stringify([checkKey(task), batch, history, remote, task.work.onto]);
+}
+
+/** Equal for tasks whose `setup` and `verify` do the same on the same files. */
+export function checkKey(task: Pick<CheckedTask, 'env' | 'envFrom' | 'taskId' | 'worktree'> & SandboxSpec): string {
+  const { directory, setup, testReport, verify: command } = task.worktree;
+  const variables = [Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort()];
+  const checkedTask = isPerTask(task) ? task.taskId : undefined;
+  return JSON.stringify([setup, command, directory, variables, checkedTask, testReport, confinementKey(task)]);
+}
+
+/** Equal for tasks whose `setup` and `verify` run in the same sandbox. Undefined if they run outside any. */
+export function confinementKey({ sandbox, sandboxHosts = [] }: SandboxSpec): string | undefined {
+  return sandbox === 'strict' ? JSON.stringify([...new Set(sandboxHosts)].sort()) : undefined;
+}

@@ -1,0 +1,89 @@
+/** A merge queue, and the request of a task to be merged, as the log stores them. */
+import type { AttemptResult } from '../commands/command.ts';
+import type { Rejection, RequestedWork, Rewrite } from '../commands/queue-command.ts';
+import type { WorktreeResult } from '../task/worktree.ts';
+
+/** First level with merge queues. */
+export const QUEUE_LEVEL = 6;
+
+/** Starts the notice about a failing base. */
+export const BASE_FAILS = 'the base fails without any new work';
+
+/** A merge that is decided, and that the branches may not show yet. */
+export interface MergeDecision extends Rewrite {
+  /** The branches of these tasks move too. */
+  readonly tasks: readonly (Rewrite & { readonly taskId: string })[];
+  /** The remote through which these tasks share their branches. */
+  readonly remote?: string;
+}
+
+/** The queue of one result branch. Records are replaced, never changed in place. */
+export interface QueueRecord {
+  /** `WorktreeSpec.run` of its tasks. It belongs to the run with this id, if there is one. */
+  readonly name: string;
+  /** The result. The result branch follows it. */
+  readonly head: string;
+  /** `head` has passed `verify` in a clean checkout. */
+  readonly verified: boolean;
+  /** How `head` fails `verify`. */
+  readonly failure?: string;
+  /** The head before the latest restack. */
+  readonly replaced?: string;
+  /** `fence` and `renewedAt` are log indexes, as in the lease of a task. */
+  readonly lease?: {
+    readonly holder: string;
+    readonly fence: number;
+    readonly renewedAt: number;
+    readonly durationMs: number;
+  };
+  readonly decision?: MergeDecision;
+  /** Why the queue cannot progress. */
+  readonly waitsFor?: string;
+  /** The result branch could not simply follow the latest decision, so it must not replace this record. */
+  readonly isAhead?: true;
+  /** The latest landing that was decided. */
+  readonly landing?: { readonly into: string; readonly to: string };
+  /** For the user, oldest first; at most `MAX_QUEUE_NOTICES`. */
+  readonly notices: readonly string[];
+}
+
+/**
+ * - `waiting`, `verifying`: in the queue. Cancelling the task removes it.
+ * - `decided`: in the head. The task can no longer be cancelled.
+ * - `merged`: the branches have followed, and the attempt runs its `post` hook.
+ * - `returned`: rejected, and waits for a free agent.
+ * - `revising`: rejected, and its agent may work.
+ * - `standby`: the task is parked because the head fails. Its work is tried together with later work.
+ */
+export type RequestStatus = 'waiting' | 'verifying' | 'decided' | 'merged' | 'returned' | 'revising' | 'standby';
+
+/** The latest request of an unfinished task to be merged. It outlives the lease under which it was made. */
+export interface MergeRequest {
+  /** Log index of its `enqueue`. */
+  readonly index: number;
+  readonly status: RequestStatus;
+  readonly work: RequestedWork;
+  /** What the task is completed with if its attempt has ended by then. */
+  readonly result: AttemptResult & { readonly work: WorktreeResult };
+  /** The latest one. A request that waits has one only if it was on standby. */
+  readonly rejection?: Rejection;
+  /** The end of the output of the `verify` that it passed. */
+  readonly output?: string;
+  /** While `revising`: the idle instance whose capacity it uses, if that is not the holder of its lease. */
+  readonly slot?: string;
+}
+
+/** True until the queue has returned the work or the branches show it. */
+export function isInQueue(request: Pick<MergeRequest, 'status'> | undefined): boolean {
+  return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'decided';
+}
+
+/** True once the head contains the work. */
+export function isDecided(request: Pick<MergeRequest, 'status'> | undefined): boolean {
+  return request?.status === 'decided' || request?.status === 'merged';
+}
+
+/** True if the work may be part of the next decision. */
+export function isMergeable(request: Pick<MergeRequest, 'status'> | undefined): boolean {
+  return request?.status === 'waiting' || request?.status === 'verifying' || request?.status === 'standby';
+}

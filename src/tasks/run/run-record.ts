@@ -1,0 +1,34 @@
+/** A run as the log stores it. */
+import type { RunPlan, RunResult } from '../commands/command.ts';
+import type { Usage } from '../task/usage.ts';
+
+/**
+ * - `running`: a host runs its workers. Tasks are granted only in this phase.
+ * - `stopped`: it has unfinished tasks and no host.
+ * - `landing`: no task is left, none can be added, and its host delivers the result.
+ */
+export type RunPhase = 'running' | 'stopped' | 'landing' | 'finished' | 'cancelled';
+
+/** Records are replaced, never changed in place. */
+export interface RunRecord {
+  readonly id: string;
+  /** Chosen by the client that started it. Its workers register with it. */
+  readonly key: string;
+  readonly plan: RunPlan;
+  readonly phase: RunPhase;
+  /** Log index of the latest `start-run`. Commands of an earlier host are rejected. */
+  readonly fence: number;
+  /** Log index of the latest change of `phase`. */
+  readonly changedIndex: number;
+  /** Wall clock in ms, as is `changedAt`. */
+  readonly createdAt: number;
+  readonly changedAt: number;
+  /** A limit of 0 was removed. */
+  readonly budget: { readonly maxTokens?: number; readonly maxCostMicros?: number };
+  readonly usage: Usage;
+  /** The reason for the pause. */
+  readonly paused?: string;
+  readonly result?: RunResult;
+  /** The commands that a user has granted for all of its tasks. */
+  readonly granted?: readonly string[];
+}

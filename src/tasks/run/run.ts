@@ -1,0 +1,161 @@
+/** A run: a set of tasks with its own workers, branches and budget. */
+
+import { present } from '../../protocol/present.ts';
+import type { RunResult } from '../commands/command.ts';
+import type { MachineState } from '../machine/state.ts';
+import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
+import { waitsForPerson } from '../task/decision.ts';
+import { isSettled, type StateCounts, type TaskRecord, toJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import { exhaustion, isBound, NO_USAGE, type Usage, usageSince, usdOf } from '../task/usage.ts';
+import { canProgress } from './completion.ts';
+import type { RunPhase, RunRecord } from './run-record.ts';
+
+/** First level with runs. */
+export const RUN_LEVEL = 6;
+
+/** `needs-review` and `interrupted` runs have no workers until they are resumed. */
+export type RunState = (typeof RUN_STATES)[number];
+export const RUN_STATES = ['running', 'needs-review', 'interrupted', 'finished', 'cancelled'] as const;
+
+/** A run as the log reports it. */
+export interface RunJson {
+  readonly id: string;
+  /** Names its directory, and is `SWARM_ID` for its tasks. */
+  readonly key: string;
+  /** The task file; null if the tasks were given inline. */
+  readonly file: string | null;
+  readonly state: RunState;
+  readonly counts: StateCounts;
+  readonly usage: Usage;
+  readonly budget: {
+    readonly maxTokens: number | null;
+    readonly maxCostUsd: number | null;
+    /** The limit that is reached. */
+    readonly exhausted: string | null;
+  };
+  /** The reason for the pause. */
+  readonly paused: string | null;
+  /** The commit at which its branches start; null for a run without worktrees, as is `branch`. */
+  readonly base: string | null;
+  /** The result branch. It is deleted once it has landed. */
+  readonly branch: string | null;
+  /** Its merge queue, with bare task ids; null until a task has started in a worktree. Absent in archives of earlier releases. */
+  readonly queue?: QueueJson | null;
+  /** The commands that a user has granted for all of its tasks. Absent if there are none. */
+  readonly grantedCommands?: readonly string[];
+  /** The branch that the result is to be merged into. */
+  readonly into: string | null;
+  /** The outcome of the latest attempt to land; null if there was none. */
+  readonly result: {
+    readonly into: string | null;
+    readonly pullRequest: string | null;
+    readonly error: string | null;
+  } | null;
+  /** Wall clock in ms. */
+  readonly createdAt: number;
+  /** When it last stopped; null while it is running. */
+  readonly endedAt: number | null;
+  /** Log index of its latest start. */
+  readonly fence: number;
+  /** The log index at which it ended, or else at which a task last settled; 0 if none has. */
+  readonly settledIndex: number;
+  /** How its workers are started, as JSON. */
+  readonly settings: string;
+}
+
+/** A run as printed by `--json`. */
+export type PublicRun = Omit<RunJson, 'fence' | 'settings' | 'settledIndex'>;
+
+/** Leaves out what only the run service uses. */
+export function publicRun({ fence: _fence, settings: _settings, settledIndex: _settled, ...run }: RunJson): PublicRun {
+  return run;
+}
+
+/** Whether a run can never have another task or attempt. */
+export function hasEnded(state: RunPhase | RunState): state is 'finished' | 'cancelled' {
+  return state === 'finished' || state === 'cancelled';
+}
+
+/** In order of submission. */
+export function tasksOfRun({ index, tasks }: MachineState, runId: string): readonly TaskRecord[] {
+  return [...index.ofRun(runId).ids].flatMap((id) => tasks.get(id) ?? []);
+}
+
+export function runWithKey({ runs }: MachineState, key: string): RunRecord | undefined {
+  for (const run of runs.values()) if (run.key === key) return run;
+  return undefined;
+}
+
+/** What counts against the swarm's budget, including the usage of tasks that were removed from the history. */
+export function usageWithoutRuns({ runUsage, usage = NO_USAGE }: MachineState): Usage {
+  return runUsage === undefined ? usage : usageSince(runUsage, usage);
+}
+
+/** Why the run's budget, or the swarm's if it shares that, allows no new work; undefined while some is left. */
+export function runExhaustion(state: MachineState, { budget, plan, usage }: RunRecord): string | undefined {
+  const shared = plan.sharesBudget === true ? exhaustion(usageWithoutRuns(state), state.settings) : undefined;
+  return exhaustion(usage, budget) ?? (shared && `${shared} in the swarm`);
+}
+
+/** The limits that apply to a task of `run` besides its own. Where both have one, that of the run is returned. */
+export function budgetOver(run: RunRecord | undefined, swarm: RunRecord['budget']): RunRecord['budget'] {
+  if (run === undefined) return swarm;
+  if (run.plan.sharesBudget !== true) return run.budget;
+  const { maxCostMicros, maxTokens } = run.budget;
+  return present({ maxTokens: maxTokens || swarm.maxTokens, maxCostMicros: maxCostMicros || swarm.maxCostMicros });
+}
+
+/** The run, if it has limits of its own. Otherwise those of `budgetOver` are the swarm's. */
+export function budgetOwner(run: RunRecord | undefined): { readonly runId?: string } {
+  return run !== undefined && Object.values(run.budget).some(isBound) ? { runId: run.id } : {};
+}
+
+export function toRunJson(state: MachineState, run: RunRecord): RunJson {
+  const { budget, plan, result } = run;
+  const runState = stateOf(state, run);
+  const queue = state.queues.get(run.id);
+  return {
+    id: run.id,
+    key: run.key,
+    file: plan.file ?? null,
+    state: runState,
+    counts: { ...state.index.ofRun(run.id).counts },
+    usage: run.usage,
+    budget: {
+      maxTokens: isBound(budget.maxTokens) ? budget.maxTokens : null,
+      maxCostUsd: isBound(budget.maxCostMicros) ? usdOf(budget.maxCostMicros) : null,
+      exhausted: runExhaustion(state, run) ?? null,
+    },
+    paused: run.paused ?? null,
+    base: plan.base ?? null,
+    branch: plan.base === undefined ? null : `raft/${run.id}/result`,
+    queue: queue === undefined ? null : toQueueJson(state, queue, bareId),
+    ...present({ grantedCommands: run.granted }),
+    into: plan.into ?? null,
+    result: result === undefined ? null : resultJson(result),
+    createdAt: run.createdAt,
+    endedAt: runState === 'running' ? null : run.changedAt,
+    fence: run.fence,
+    settledIndex: hasEnded(run.phase) ? run.changedIndex : settledIndexOf(tasksOfRun(state, run.id)),
+    settings: plan.settings,
+  };
+}
+
+export function resultJson({ error, into, pullRequest }: RunResult): RunJson['result'] {
+  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null };
+}
+
+function settledIndexOf(tasks: readonly TaskRecord[]): number {
+  return tasks.reduce(
+    (last, { changedIndex = 0, phase }) => Math.max(last, isSettled(phase.state) ? changedIndex : 0),
+    0,
+  );
+}
+
+function stateOf(state: MachineState, { id, phase }: RunRecord): RunState {
+  if (phase === 'landing') return 'running';
+  if (phase !== 'stopped') return phase;
+  const tasks = tasksOfRun(state, id).map(toJson);
+  return !canProgress(tasks) && tasks.some((task) => waitsForPerson(task, 'run')) ? 'needs-review' : 'interrupted';
+}

@@ -1,0 +1,81 @@
+import type { CommandOf } from '../commands/command.ts';
+import { type DeniedCommands, type GrantScope, grantableCommands } from './denial.ts';
+import { waitsForSubmission } from './submission-gate.ts';
+import { isFinished, type TaskJson } from './task.ts';
+
+/** What a person can decide on a task that waits for one. */
+export type Choice = 'approve' | 'grant' | 'answer' | 'retry' | 'drop';
+
+export type Decision =
+  | { readonly choice: Exclude<Choice, 'answer' | 'grant'> }
+  /** Allows exactly these commands, which the agent was denied, and lets it continue. */
+  | { readonly choice: 'grant'; readonly commands: readonly string[]; readonly scope: GrantScope }
+  /** Tells the agent something, and lets it continue. */
+  | { readonly choice: 'answer'; readonly text: string };
+
+/** By task id. Tasks without a decision stay as they are. */
+export type Decisions = ReadonlyMap<string, Decision>;
+
+/**
+ * True when the task needs a decision by a person. A failed task counts only in a run, which does not end without it.
+ */
+export function waitsForPerson(
+  { reason, state }: Pick<TaskJson, 'reason' | 'state'>,
+  place: 'run' | 'service',
+): boolean {
+  if (state === 'failed') return place === 'run';
+  return state === 'parked' && !waitsForSubmission(reason);
+}
+
+/** Starts the reason of a task that is parked because it adds a secret or other content that must not land. */
+export const HELD_BACK = 'held back: ';
+
+/** What the log accepts for a task that waits. */
+export function choicesOf(
+  task: Pick<TaskJson, 'attempts' | 'commit' | 'isPrompt' | 'runId' | 'state'> & DeniedCommands,
+): readonly Choice[] {
+  const { attempts, commit, isPrompt, runId, state } = task;
+  const grant = state === 'cancelled' || grantableCommands(task).length === 0 ? [] : (['grant'] as const);
+  if (state !== 'parked') {
+    const drop = state === 'failed' && runId != null ? (['drop'] as const) : [];
+    return isPrompt ? [...grant, 'answer', 'retry', ...drop] : ['retry', ...drop];
+  }
+  // Only a gate parks a task that was never tried.
+  if (attempts === 0) return ['approve', 'drop'];
+  return [
+    ...grant,
+    ...(commit === null ? [] : (['approve'] as const)),
+    ...(isPrompt ? (['answer'] as const) : []),
+    ...(['retry', 'drop'] as const),
+  ];
+}
+
+/** `by`: the person. */
+export function commandFor(
+  taskId: string,
+  decision: Decision,
+  by: string,
+): CommandOf<'approve'> | CommandOf<'grant'> | CommandOf<'retry'> | CommandOf<'cancel'> {
+  switch (decision.choice) {
+    case 'approve':
+      return { kind: 'approve', taskId, by };
+    case 'grant':
+      return { kind: 'grant', taskId, by, commands: decision.commands, scope: decision.scope };
+    case 'answer':
+      return { kind: 'retry', taskId, answer: { by, text: decision.text } };
+    case 'retry':
+      return { kind: 'retry', taskId };
+    case 'drop':
+      return { kind: 'cancel', taskId, reason: `dropped by ${by}` };
+  }
+}
+
+/** Ids of the unfinished tasks that depend on `id`, also through others. */
+export function dependentsOf(id: string, tasks: readonly TaskJson[]): readonly string[] {
+  const found = new Set([id]);
+  // Grows during the loop.
+  for (const one of found) {
+    for (const task of tasks) if (!isFinished(task.state) && task.dependsOn.includes(one)) found.add(task.id);
+  }
+  return [...found].slice(1);
+}

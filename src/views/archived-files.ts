@@ -1,0 +1,20 @@
+/** The retention and description of the archive of an agent's ignored files. */
+import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '../protocol/limits.ts';
+import { asPath } from '../protocol/text.ts';
+import type { ArchivedFiles } from '../tasks/task/worktree.ts';
+
+const MAX_NAMED = 5;
+
+/** How many days an archive of this size is kept. */
+export function retentionDays(bytes: number): number {
+  return bytes > LARGE_ARCHIVE_BYTES ? LARGE_ARCHIVE_DAYS : ARCHIVE_DAYS;
+}
+
+/** `2 ignored files in LOCATION (kept for 90 days): a, b`. Safe to print. */
+export function archiveText({ bytes, files, location, paths }: ArchivedFiles, most = MAX_NAMED): string {
+  const named = paths.slice(0, most).map(asPath);
+  const more = files > named.length ? ` and ${files - named.length} more` : '';
+  const size = bytes < 1e6 ? '' : `${Math.round(bytes / 1e6)} MB, `;
+  const count = `${files} ignored ${files === 1 ? 'file' : 'files'}`;
+  return `${count} in ${asPath(location)} (${size}kept for ${retentionDays(bytes)} days): ${named.join(', ')}${more}`;
+}

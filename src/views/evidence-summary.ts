@@ -1,0 +1,91 @@
+/** Summarizes the evidence of many tasks, so that what they have in common is said once. */
+import { counted } from '../protocol/text.ts';
+import type { Verification } from '../tasks/task/evidence.ts';
+import type { TaskJson } from '../tasks/task/task.ts';
+import {
+  type CheckedTask,
+  EDITED_TESTS,
+  type EvidenceLine,
+  evidenceLines,
+  isUnverified,
+  testsText,
+} from './evidence-text.ts';
+
+type Task = CheckedTask & Pick<TaskJson, 'endedAt' | 'id'>;
+
+/** The tasks that passed one `verify` command. */
+interface VerifiedGroup {
+  readonly command: string;
+  /** The tree that passed last. */
+  readonly tree: string;
+  /** `12 tasks in batches of up to 4` */
+  readonly tasks: string;
+  /** The counts of the last tree, and those before the first; or that only the exit code counted. */
+  readonly tests: string;
+}
+
+export interface EvidenceSummary {
+  readonly verified: readonly VerifiedGroup[];
+  /** Counts of tasks: those without `verify`, and those with the reviewer's approval. */
+  readonly totals: readonly string[];
+  /** The notable lines: edited tests, the others by task, then the reviewer's. Tasks with the same line share it. */
+  readonly notes: readonly (EvidenceLine & { readonly ids: readonly string[] })[];
+}
+
+/** Covers the completed ones of `all`. */
+export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
+  const tasks = all.filter(({ state }) => state === 'completed');
+  const total = (text: string, isCounted: (task: Task) => boolean): readonly string[] => {
+    const count = tasks.filter(isCounted).length;
+    return count === 0 ? [] : [text.replace('%', counted(count, 'task'))];
+  };
+  const totals = [
+    ...total('% not verified: no verify command was set', isUnverified),
+    ...total('% approved by the reviewer', isApproved),
+  ];
+  return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
+}
+
+/** Once the review is dropped, the last verdict may be about other work than was merged. */
+function isApproved({ evidence }: Task): boolean {
+  return evidence?.reviews.at(-1)?.verdict === 'approve' && evidence.reviewDropped !== true;
+}
+
+function verifiedGroups(tasks: readonly Task[]): readonly VerifiedGroup[] {
+  const groups = new Map<string, { first: Verification; last: Verification; count: number; largest: number }>();
+  for (const { evidence } of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0))) {
+    const last = evidence?.verification;
+    if (last === undefined) continue;
+    // Counted runs must not vouch for those that were judged by exit code.
+    const key = `${last.tests === undefined} ${last.command}`;
+    const { count = 0, first = last, largest = 1 } = groups.get(key) ?? {};
+    groups.set(key, { first, last, count: count + 1, largest: Math.max(largest, last.batchSize) });
+  }
+  const all = [...groups.values()];
+  const hinted = all.findIndex(({ last }) => last.tests?.packages !== undefined);
+  return all.map(({ count, first, largest, last }, at) => ({
+    command: last.command,
+    tree: last.tree,
+    tasks: counted(count, 'task') + (largest > 1 ? ` in batches of up to ${largest}` : ''),
+    tests: testsText(last.tests, first.parentTests) + (at === hinted ? '; go test -v counts single tests' : ''),
+  }));
+}
+
+function notesOf(tasks: readonly Task[]): EvidenceSummary['notes'] {
+  const notes = new Map<string, EvidenceLine & { readonly ids: string[] }>();
+  for (const task of tasks) {
+    for (const line of evidenceLines(task).filter(({ isNotable }) => isNotable)) {
+      const key = `${line.label}\n${line.text}`;
+      const note = notes.get(key) ?? { ...line, ids: [] };
+      if (note.ids.at(-1) !== task.id) note.ids.push(task.id);
+      notes.set(key, note);
+    }
+  }
+  return [...notes.values()].sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Views show only the first notes, and the one on edited tests may stand for many tasks. */
+function rankOf({ label }: EvidenceLine): number {
+  if (label === EDITED_TESTS.label) return 0;
+  return label === 'reviewer' || label === 'comment' ? 2 : 1;
+}

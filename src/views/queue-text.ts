@@ -1,0 +1,47 @@
+/** How all surfaces name the phase of a task and the state of a merge queue. */
+import { BASE_FAILS } from '../tasks/queue/queue-record.ts';
+import type { QueueJson } from '../tasks/queue/queue-view.ts';
+import { countsText, type TaskJson } from '../tasks/task/task.ts';
+
+/** The lists of a queue, in the order in which they are shown. */
+export const QUEUE_LISTS = ['verifying', 'waiting', 'returned', 'standby'] as const;
+
+/** True while the merge queue has the task's commit. No agent works on it then, whatever its state. */
+export function isMerging({ phase }: Pick<TaskJson, 'phase'>): boolean {
+  return phase === 'queued-for-merge' || phase === 'verifying';
+}
+
+/** `running`, or `running (verifying)` if the phase says more than the state. */
+export function stateAndPhase({ phase, state }: Pick<TaskJson, 'phase' | 'state'>): string {
+  return phase == null || phase === 'working' ? state : `${state} (${phase})`;
+}
+
+/** True if a queue has neither work, a holder nor a problem. */
+export function isQueueIdle(queue: QueueJson): boolean {
+  const { baseFailure, holder, waitsFor } = queue;
+  return (baseFailure ?? holder ?? waitsFor) === null && QUEUE_LISTS.every((list) => queue[list].length === 0);
+}
+
+/** `2 verifying, 3 waiting, held by coder-1` */
+export function queueSummary(queue: QueueJson): string {
+  const counts = countsText(Object.fromEntries(QUEUE_LISTS.map((list) => [list, queue[list].length])));
+  return `${counts || 'empty'}, ${queue.holder === null ? 'no holder' : `held by ${queue.holder}`}`;
+}
+
+/** A failing base, and why the queue cannot progress. `quote` is applied to the text from commands. */
+export function queueProblems({ baseFailure, waitsFor }: QueueJson, quote = (text: string): string => text): string[] {
+  return [
+    ...(baseFailure === null ? [] : [`base fails: ${quote(baseFailure)}`]),
+    ...(waitsFor === null ? [] : [`delayed: ${quote(waitsFor)}`]),
+  ];
+}
+
+/** The notices except those about a failing base, which may pass by now. `baseFailure` is its current state. */
+export function currentNotices({ notices }: QueueJson): readonly string[] {
+  return notices.filter((notice) => !notice.startsWith(BASE_FAILS));
+}
+
+/** True if a run's queue is worth showing: it is in use, or has something to report. */
+export function isQueueNotable(queue: QueueJson | null | undefined): queue is QueueJson {
+  return queue != null && (!isQueueIdle(queue) || currentNotices(queue).length > 0);
+}

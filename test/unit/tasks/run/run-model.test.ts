@@ -1,0 +1,131 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
+import { leaseOf, noTasks } from '../../../../src/tasks/task/task.ts';
+import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
+import { RunLedger } from '../../../correctness/simulation/instances/run-ledger.ts';
+import { bytesOf, iterated, type Log, replay, restored } from '../../../support/tasks/log.ts';
+import { PLAN, RunLog } from '../../../support/tasks/run-log.ts';
+
+type Command = Parameters<Log['apply']>[0];
+/** Commands with a fence depend on the log. */
+type Step = (log: RunLog) => Command;
+
+const runId = fc.constantFrom('r', 'r', 'r-2');
+const key = fc.constantFrom('k1', 'k2', 'k3');
+const name = fc.constantFrom('a', 'b', 'c');
+const prefix = fc.constantFrom('r/', 'r/', 'r-2/', '');
+const taskId = fc.tuple(prefix, name).map((parts) => parts.join(''));
+const maxTokens = fc.constantFrom(null, null, 5, 20);
+const kinds = <const K extends Command['kind']>(...all: K[]) => fc.constantFrom(...all);
+const constant = (command: fc.Arbitrary<Command>) =>
+  command.map(
+    (body): Step =>
+      () =>
+        body,
+  );
+
+const submit = fc.tuple(prefix, name, fc.option(name), fc.nat(4)).map(([run, id, on, gate]): Step => {
+  const task = { id: run + id, retries: 0, dependsOn: on !== null && on < id ? [run + on] : [] };
+  return (log) => ({ kind: 'submit', key: `s${log.index}`, tasks: [gate === 0 ? { ...task, gate: 'ci' } : task] });
+});
+
+const hosted = fc.tuple(kinds('close-run', 'close-run', 'finish-run', 'stop-run'), runId, fc.nat(4)).map(
+  ([kind, id, stale]): Step =>
+    (log) => ({ kind, runId: id, fence: (log.machine.runs.get(id)?.fence ?? 2) - (stale === 0 ? 1 : 0) }),
+);
+
+const report = fc.tuple(kinds('complete', 'complete', 'fail', 'release'), fc.nat(5), fc.nat(12)).map(
+  ([kind, pick, inputTokens]): Step =>
+    (log) => {
+      const leased = log.machine.leased();
+      const record = leased[pick % leased.length];
+      const held = { taskId: record?.id ?? 'a', fence: (record && leaseOf(record)?.fence) ?? 1 };
+      const more = kind === 'complete' ? { claimNext: {} } : { reason: 'broke' };
+      return { kind, ...held, ...more, usage: { ...NO_USAGE, inputTokens } };
+    },
+);
+
+const claim = fc.record({ runId, taskId }, { requiredKeys: [] }).map(
+  (asked): Step =>
+    (log) => ({ kind: 'claim', requestId: `c${log.index}`, claimant: { id: 'c', capabilities: [] }, ...asked }),
+);
+
+const assign = fc.option(fc.record({ taskId, instanceId: fc.constantFrom('w1', 'w2') }), { freq: 2 }).map(
+  (outdated): Step =>
+    (log) => ({ kind: 'assign', assignments: [...(outdated === null ? [] : [outdated]), ...log.machine.plan(log.at)] }),
+);
+
+const register = fc.record({ instanceId: fc.constantFrom('w1', 'w2'), runKey: fc.option(key) }).map(
+  ({ instanceId, runKey }): Step =>
+    () => {
+      const worker = { instanceId, agent: 'any', capabilities: [], capacity: 2, life: runKey ?? 'none' };
+      return { kind: 'register', ...worker, ...(runKey === null ? {} : { runKey }) };
+    },
+);
+
+const start = fc.record({ kind: kinds('start-run'), key, name: fc.constant('r'), plan: fc.constant(PLAN), maxTokens });
+const control = fc.oneof(
+  fc.record({ kind: kinds('cancel-run', 'delete-run', 'delete-run'), runId }),
+  fc.record({ kind: kinds('pause', 'resume', 'resume'), runId }, { requiredKeys: ['kind'] }),
+  fc.record({ kind: kinds('configure'), runId, maxTokens }),
+  fc.record({ kind: kinds('cancel', 'retry', 'retry'), taskId }),
+  fc.record({ kind: kinds('approve'), taskId, by: fc.constant('ann') }),
+  fc.record({ kind: kinds('revise'), task: fc.record({ id: taskId }) }),
+);
+
+const steps = fc.array(
+  fc.oneof(
+    { weight: 2, arbitrary: constant(start) },
+    { weight: 4, arbitrary: submit },
+    { weight: 3, arbitrary: hosted },
+    { weight: 5, arbitrary: report },
+    { weight: 3, arbitrary: claim },
+    { weight: 3, arbitrary: assign },
+    { weight: 2, arbitrary: register },
+    { weight: 4, arbitrary: constant(control) },
+  ),
+  { minLength: 20, maxLength: 150, size: 'max' },
+);
+
+function checkCounts({ machine }: RunLog): void {
+  for (const { counts, id } of machine.describeRuns()) {
+    const counted = noTasks();
+    for (const task of machine.tasks.values()) if (task.runId === id) counted[task.phase.state] += 1;
+    expect(counts).toEqual(counted);
+  }
+}
+
+test('after any commands the runs keep their promises, and their counts are those of their tasks', () => {
+  const changes = new Set<string>();
+  fc.assert(
+    fc.property(steps, (all) => {
+      const [log, ledger] = [new RunLog(), new RunLedger()];
+      for (const step of all) {
+        const command = step(log);
+        const applied = log.apply(command);
+        ledger.onApplied(parseCommand(command), applied, log.machine);
+        for (const event of applied.events) if (event.type === 'run') changes.add(event.change);
+      }
+      checkCounts(log);
+    }),
+    { numRuns: 100 },
+  );
+  expect([...changes].sort()).toEqual(['cancelled', 'deleted', 'finished', 'landing', 'running', 'stopped']);
+});
+
+test('a machine with runs that is restored from a snapshot continues like the original', () => {
+  fc.assert(
+    fc.property(steps, fc.nat(), (all, at) => {
+      const log = new RunLog();
+      for (const step of all) log.apply(step(log));
+      const cut = at % log.entries.length;
+      const original = replay(log.entries.slice(0, cut));
+      const copy = restored([...iterated(original.capture())]);
+      for (const entry of log.entries.slice(cut)) expect(copy.apply(entry)).toEqual(original.apply(entry));
+      expect([copy.describeRuns(), copy.plan(log.at)]).toEqual([original.describeRuns(), original.plan(log.at)]);
+      expect(bytesOf(copy)).toBe(bytesOf(log.machine));
+    }),
+    { numRuns: 50 },
+  );
+});
