@@ -1,7 +1,7 @@
 /** Locates the comments of reviewers in the current diff of a task, which may have changed since the review. */
 import { clip } from '../protocol/text.ts';
 import type { Review, ReviewComment } from '../tasks/task/evidence.ts';
-import { readLinesAt } from '../workspace/task-work.ts';
+import { readLinesAt } from '../worktree/diff/task-work.ts';
 import type { ChangedFile, Finding } from './task-wire.ts';
 
 /** The agent gets two rounds of changes, and a third request parks the task. */

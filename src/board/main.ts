@@ -8,7 +8,7 @@ import { expectRunning } from '../swarm/client/client.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
 import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster, loadToken } from '../swarm/data-dir/roster.ts';
-import { findRepository } from '../workspace/check.ts';
+import { findRepository } from '../worktree/open/check.ts';
 import { OneTimeCode } from './guard.ts';
 import { BoardMetrics, type MeteredSwarm } from './metrics.ts';
 import { loadPage } from './page-files.ts';

@@ -4,7 +4,7 @@ import { whyUngrantable } from '../tasks/task/denial.ts';
 import { isFinished, type TaskDetail } from '../tasks/task/task.ts';
 import { visibleCommand } from '../tasks/task/visible-command.ts';
 import { evidenceLines } from '../views/evidence-text.ts';
-import { findWork } from '../workspace/task-work.ts';
+import { findWork } from '../worktree/diff/task-work.ts';
 import type { OpenedTask } from './task-wire.ts';
 import type { Card } from './wire.ts';
 

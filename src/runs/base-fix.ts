@@ -1,10 +1,10 @@
 /** Brings a fix that the user has committed into a run whose base fails `verify`. */
 
+import { isAncestor } from '../git/place.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { canProgress } from '../tasks/run/completion.ts';
-import { openCheckout } from '../workspace/merge-checkout.ts';
-import { isAncestor } from '../workspace/place.ts';
-import { updateResult } from '../workspace/stack.ts';
+import { openCheckout } from '../worktree/open/merge-checkout.ts';
+import { updateResult } from '../worktree/result/stack.ts';
 import type { RunContext } from './context.ts';
 import type { HeldResult } from './held-result.ts';
 import type { RunStore } from './run-store.ts';

@@ -21,8 +21,8 @@ import { confinementOf } from '../swarm/worker/task-confinement.ts';
 import type { TaskFence, TaskSpec } from '../tasks/commands/command.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
-import { findRepository } from '../workspace/check.ts';
-import { requireConfinement } from '../workspace/confinement.ts';
+import { findRepository } from '../worktree/open/check.ts';
+import { requireConfinement } from '../worktree/steps/confinement.ts';
 import { type Claimant, type ClaimLog, RemoteLease } from './claim-lease.ts';
 import { settingsOf } from './settings.ts';
 

@@ -24,8 +24,8 @@ import type { ResultValues, TaskFence } from '../tasks/commands/command.ts';
 import { resultAt } from '../tasks/commands/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
-import { closeWorktree } from '../workspace/clean-up.ts';
-import { enterDirectory } from '../workspace/directory.ts';
+import { closeWorktree } from '../worktree/cleanup/clean-up.ts';
+import { enterDirectory } from '../worktree/open/directory.ts';
 import { isHeld } from './claim-lease.ts';
 import { type ClaimContext, type ClaimSwarm, type WorktreeClaim, withClaimAttempt } from './claim-worktree.ts';
 

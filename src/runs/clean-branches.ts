@@ -1,11 +1,11 @@
 /** Removes the worktrees and branches that the runs of a project no longer need. */
+import { taskBranch } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { isSettled, type TaskJson } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
-import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../workspace/clean-up.ts';
-import { taskBranch } from '../workspace/place.ts';
+import { type Cleaned, type CleanOptions, cleanWorktrees, runsWithLeftovers } from '../worktree/cleanup/clean-up.ts';
 import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 

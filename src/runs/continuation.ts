@@ -1,6 +1,7 @@
 /** Plans a run with one task that continues the result of an ended run. Nothing is changed, and no process is started. */
 
 import { checkExecutor, createWorkforce } from '../executors/registry.ts';
+import { commitOf, resultBranch, resultTip } from '../git/place.ts';
 import { lackingVariable } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
@@ -9,10 +10,9 @@ import { newRunKey } from '../swarm/data-dir/run-folder.ts';
 import type { SubmitCommand, TaskSpec } from '../tasks/commands/command.ts';
 import { parseCommand } from '../tasks/commands/schema.ts';
 import type { RunJson } from '../tasks/run/run.ts';
-import { checkRepository } from '../workspace/check.ts';
-import { hasLandedIn } from '../workspace/later-base.ts';
-import { commitOf, resultBranch, resultTip } from '../workspace/place.ts';
-import { usableRoot } from '../workspace/worktree-root.ts';
+import { checkRepository } from '../worktree/open/check.ts';
+import { usableRoot } from '../worktree/open/worktree-root.ts';
+import { hasLandedIn } from '../worktree/result/later-base.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
 import { continuedRuns } from './result-work.ts';

@@ -4,7 +4,7 @@ import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { removeRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '../swarm/data-dir/transcript-folder.ts';
 import type { RunJson } from '../tasks/run/run.ts';
-import { removeArchives } from '../workspace/archive.ts';
+import { removeArchives } from '../worktree/cleanup/archive.ts';
 import { removePrivateLog } from './clean-up.ts';
 import { keepRunCosts } from './costs.ts';
 import { takeRunLock } from './lock.ts';

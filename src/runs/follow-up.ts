@@ -1,5 +1,6 @@
 /** Continues the conversation of a finished task as a new task. */
 
+import { commitOf, resultBranch } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { DEFAULT_CHECKS } from '../swarm/task-file/checks.ts';
@@ -9,8 +10,7 @@ import type { TaskSpec } from '../tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { TOP_DIRECTORY } from '../tasks/task/directory.ts';
 import { secretWarning } from '../views/secrets.ts';
-import { findRepository } from '../workspace/check.ts';
-import { commitOf, resultBranch } from '../workspace/place.ts';
+import { findRepository } from '../worktree/open/check.ts';
 import type { RunContext } from './context.ts';
 import { keepsTarget, planContinuation } from './continuation.ts';
 import { type Destination, destinationIn } from './destination.ts';

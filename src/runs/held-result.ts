@@ -1,5 +1,7 @@
 /** The result of a run while this process holds its merge queue. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { tipOf } from '../git/branches.ts';
+import { headRef, type RunPlace, resultBranch } from '../git/place.ts';
 import { lackingVariable } from '../hooks/environment.ts';
 import { pause, systemClock } from '../node/clock.ts';
 import { hasCode, ifSwarmError, invariant, isTransient, SwarmError } from '../protocol/errors.ts';
@@ -12,8 +14,6 @@ import { backOffMs, lineOf } from '../swarm/merge-queue/back-off.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import type { QueueRecord } from '../tasks/queue/queue-record.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
-import { tipOf } from '../workspace/branches.ts';
-import { headRef, type RunPlace, resultBranch } from '../workspace/place.ts';
 import {
   dropStaging,
   fetchCommits,
@@ -21,8 +21,8 @@ import {
   followHead,
   pinCandidate,
   readResultTip,
-} from '../workspace/result-branch.ts';
-import { type BranchEdit, findBranchEdit } from '../workspace/result-edit.ts';
+} from '../worktree/result/result-branch.ts';
+import { type BranchEdit, findBranchEdit } from '../worktree/result/result-edit.ts';
 import type { RunListener } from './events.ts';
 import type { ResultWork } from './result-work.ts';
 import type { HeadChange, HeldQueue } from './run-log.ts';

@@ -1,5 +1,7 @@
 /** Lands a run that has ended, from outside its host. */
 
+import { checkBranchName, currentBranch, hasCommits, tipOf } from '../git/branches.ts';
+import { commitOf, headRef, resultBranch } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { shellWord } from '../shell/processes.ts';
@@ -7,10 +9,8 @@ import { type RunWorktrees, removeIfOnlyLock, runFolderOf } from '../swarm/data-
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { qualifiedId } from '../tasks/task/task-id.ts';
-import { hasTaskCommits } from '../workspace/base-commits.ts';
-import { checkBranchName, currentBranch, hasCommits, tipOf } from '../workspace/branches.ts';
-import { hasLandedIn } from '../workspace/later-base.ts';
-import { commitOf, headRef, resultBranch } from '../workspace/place.ts';
+import { hasTaskCommits } from '../worktree/result/base-commits.ts';
+import { hasLandedIn } from '../worktree/result/later-base.ts';
 import { archiveLog } from './archive-log.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';

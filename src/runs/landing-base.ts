@@ -1,15 +1,15 @@
 /** Decides what becomes of the commits that a run builds on and its target lacks. */
+import { switchCommand, tipOf } from '../git/branches.ts';
+import { commitOf, isAncestor, type RunPlace, resultBranch } from '../git/place.ts';
+import { fetchObjects, hasObjects, listRemote } from '../git/remote-refs.ts';
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { shellWord } from '../shell/processes.ts';
 import type { BaseApproval, RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import { type Division, lackedText } from '../workspace/base-commits.ts';
-import { switchCommand, tipOf } from '../workspace/branches.ts';
-import { USER_BRANCHES } from '../workspace/landed.ts';
-import { readCheckout } from '../workspace/later-base.ts';
-import { commitOf, isAncestor, type RunPlace, resultBranch } from '../workspace/place.ts';
-import { fetchObjects, hasObjects, listRemote } from '../workspace/remote-refs.ts';
-import { readLog } from '../workspace/task-start.ts';
+import { type Division, lackedText } from '../worktree/result/base-commits.ts';
+import { USER_BRANCHES } from '../worktree/result/landed.ts';
+import { readCheckout } from '../worktree/result/later-base.ts';
+import { readLog } from '../worktree/task-start.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;

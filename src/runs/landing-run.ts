@@ -6,7 +6,7 @@ import { executorOf, newClusterId } from '../swarm/data-dir/roster.ts';
 import { newRunKey } from '../swarm/data-dir/run-folder.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { microsOf, tokensOf } from '../tasks/task/usage.ts';
-import { findBranchEdit } from '../workspace/result-edit.ts';
+import { findBranchEdit } from '../worktree/result/result-edit.ts';
 import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { UNATTENDED } from './detach.ts';

@@ -1,5 +1,7 @@
 /** Delivers the result of a run: into a local branch, or as a pull request. */
 
+import { currentBranch, mergeCommand, tipOf } from '../git/branches.ts';
+import { resultBranch, taskBranch } from '../git/place.ts';
 import type { PullRequestWork } from '../integrations/github/pull-request.ts';
 import { type Tool, toolNamed } from '../integrations/import/tool.ts';
 import { hasCode, ifSwarmError, isTransient, messageOf, SwarmError } from '../protocol/errors.ts';
@@ -11,14 +13,12 @@ import { isFinal } from '../tasks/run/completion.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { archiveText } from '../views/archived-files.ts';
-import { listArchives, type TaskArchive } from '../workspace/archive.ts';
-import { divideResult, lackedText } from '../workspace/base-commits.ts';
-import { currentBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
-import { type Cleaned, cleanWorktrees } from '../workspace/clean-up.ts';
-import { resultMergeCommand } from '../workspace/local-result.ts';
-import { resultBranch, taskBranch } from '../workspace/place.ts';
-import { reportSharedState } from '../workspace/shared-state/guard.ts';
-import type { LogEntry } from '../workspace/task-start.ts';
+import { listArchives, type TaskArchive } from '../worktree/cleanup/archive.ts';
+import { type Cleaned, cleanWorktrees } from '../worktree/cleanup/clean-up.ts';
+import { divideResult, lackedText } from '../worktree/result/base-commits.ts';
+import { resultMergeCommand } from '../worktree/result/local-result.ts';
+import { reportSharedState } from '../worktree/shared-state/guard.ts';
+import type { LogEntry } from '../worktree/task-start.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import type { RunContext } from './context.ts';
 import type { RunListener } from './events.ts';

@@ -1,13 +1,13 @@
 /** What the user must know before merging a result that belongs to no run, which `git merge` takes as it is. */
+import { commitOf, type RunPlace, resultBranch } from '../git/place.ts';
 import { ifBadInput, SwarmError } from '../protocol/errors.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
-import { divideResult, lackedText } from '../workspace/base-commits.ts';
-import { locateWorktrees } from '../workspace/check.ts';
-import { type Origin, readCheckout, readResultTips } from '../workspace/later-base.ts';
-import { updateLocalResult } from '../workspace/local-result.ts';
-import { commitOf, type RunPlace, resultBranch } from '../workspace/place.ts';
-import { type LogEntry, readLog } from '../workspace/task-start.ts';
+import { locateWorktrees } from '../worktree/open/check.ts';
+import { divideResult, lackedText } from '../worktree/result/base-commits.ts';
+import { type Origin, readCheckout, readResultTips } from '../worktree/result/later-base.ts';
+import { updateLocalResult } from '../worktree/result/local-result.ts';
+import { type LogEntry, readLog } from '../worktree/task-start.ts';
 
 type Result = Pick<WorktreeSpec, 'base' | 'remote' | 'run'>;
 

@@ -117,7 +117,7 @@ const MAX_PATCH_CHARS = 10_000_000;
 
 /** Reads the diffs of the merged tasks. */
 export async function readPatches(worktrees: RunWorktrees, tasks: readonly TaskJson[]): Promise<RunChanges> {
-  const { readPatch } = await import('../workspace/task-work.ts');
+  const { readPatch } = await import('../worktree/diff/task-work.ts');
   const patches = new Map<string, string>();
   let omitted = 0;
   let remaining = MAX_PATCH_CHARS;

@@ -1,9 +1,9 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
+import { advanceBranch, mergeCommand, tipOf } from '../git/branches.ts';
+import { operationOn } from '../git/operation.ts';
+import { isAncestor, resultBranch } from '../git/place.ts';
 import { invariant } from '../protocol/errors.ts';
-import { divideResult, lackedText } from '../workspace/base-commits.ts';
-import { advanceBranch, mergeCommand, tipOf } from '../workspace/branches.ts';
-import { operationOn } from '../workspace/operation.ts';
-import { isAncestor, resultBranch } from '../workspace/place.ts';
+import { divideResult, lackedText } from '../worktree/result/base-commits.ts';
 import type { HeldResult } from './held-result.ts';
 import { hasDiscarded, localBranch, type NamedCommit } from './landing-base.ts';
 import { type Blocker, isMismatch, type Refusal } from './landing-blocker.ts';

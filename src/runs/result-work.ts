@@ -4,7 +4,7 @@ import { checkKey } from '../tasks/queue/merge-policy.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
-import type { Authorship } from '../workspace/base-commits.ts';
+import type { Authorship } from '../worktree/result/base-commits.ts';
 import { Catalog } from './catalog.ts';
 import type { ReadContext } from './context.ts';
 import { isLandingTask } from './landing-task.ts';

@@ -1,4 +1,5 @@
 /** Validates the revert of a task, and decides which run makes it. Nothing is changed, and no process is started. */
+import { commitOf } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
@@ -7,9 +8,8 @@ import { QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '../tasks/task/task.ts';
 import { bareId } from '../tasks/task/task-id.ts';
-import { checkRepository } from '../workspace/check.ts';
-import { commitOf } from '../workspace/place.ts';
-import { findTaskCommit } from '../workspace/revert.ts';
+import { checkRepository } from '../worktree/open/check.ts';
+import { findTaskCommit } from '../worktree/result/revert.ts';
 import type { RunContext } from './context.ts';
 import { planContinuation } from './continuation.ts';
 import { type Destination, destinationAfter, destinationIn } from './destination.ts';

@@ -1,9 +1,9 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
+import { resultBranch } from '../git/place.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '../tasks/task/task.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
-import { resultMergeCommand } from '../workspace/local-result.ts';
-import { resultBranch } from '../workspace/place.ts';
+import { resultMergeCommand } from '../worktree/result/local-result.ts';
 import type { Submission } from './add.ts';
 import { taskAfter } from './progress.ts';
 import type { FoundTask, Project } from './project.ts';

@@ -12,8 +12,8 @@ import type { MergeOptions, TaskDefaults } from '../swarm/task-file/fields.ts';
 import { FILE_ONLY, type Keys, REVIEWER, SHARED } from '../swarm/task-file/keys.ts';
 import type { Form } from '../swarm/task-file/value-types.ts';
 import type { RunJson } from '../tasks/run/run.ts';
-import { possibleRoots } from '../workspace/directory-names.ts';
-import { defaultRoot } from '../workspace/worktree-root.ts';
+import { possibleRoots } from '../worktree/open/directory-names.ts';
+import { defaultRoot } from '../worktree/open/worktree-root.ts';
 
 /** Without the bounds of the reader, so that the values of every release stay valid. */
 function storedValue(form: Form): z.ZodMiniType {

@@ -1,4 +1,5 @@
 /** Records a run and its tasks in the log. */
+import { runsWithBranches } from '../git/branches.ts';
 import { present } from '../protocol/present.ts';
 import type { ClusterClient } from '../swarm/client/client.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
@@ -10,8 +11,7 @@ import { choicesOf, commandFor, type Decisions, waitsForPerson } from '../tasks/
 import { ABANDONED } from '../tasks/task/submission.ts';
 import { waitsForSubmission } from '../tasks/task/submission-gate.ts';
 import { limitsOf, type UsageLimits } from '../tasks/task/usage.ts';
-import { runsWithBranches } from '../workspace/branches.ts';
-import { pushResult } from '../workspace/remote.ts';
+import { pushResult } from '../worktree/result/remote.ts';
 import { Catalog } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';

@@ -1,10 +1,10 @@
 /** Checks before any agent or command starts that tasks with `sandbox: strict` can be confined. */
+import { hasCommitHook } from '../git/git-hooks.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { whyMixed } from '../tasks/run/strict-results.ts';
-import { requireConfinement } from '../workspace/confinement.ts';
-import { hasCommitHook } from '../workspace/git-hooks.ts';
+import { requireConfinement } from '../worktree/steps/confinement.ts';
 
 interface Machine {
   readonly environment: Environment;

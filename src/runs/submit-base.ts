@@ -1,4 +1,5 @@
 /** Chooses the commit from which a task starts when it is added to an existing result. */
+import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { ifGitRefuses } from '../shell/git.ts';
@@ -17,8 +18,7 @@ import {
   readResultTips,
   recordOrigin,
   restartResult,
-} from '../workspace/later-base.ts';
-import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranch } from '../workspace/place.ts';
+} from '../worktree/result/later-base.ts';
 import { baseWarnings } from './manual-merge.ts';
 import type { RunSettings } from './settings.ts';
 import type { Target } from './submit-target.ts';

@@ -1,6 +1,7 @@
 /** Imports the items of a source into the default run or a run. */
 
 import { dirname } from 'node:path';
+import { resultBranch } from '../git/place.ts';
 import { applyImport, planForSwarm, pruneTasks } from '../integrations/import/apply.ts';
 import type { FollowResult } from '../integrations/import/follow.ts';
 import {
@@ -29,7 +30,6 @@ import { TOP_DIRECTORY, worktreeSpec } from '../tasks/task/directory.ts';
 import { isFinished, type TaskJson } from '../tasks/task/task.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
 import { secretWarning } from '../views/secrets.ts';
-import { resultBranch } from '../workspace/place.ts';
 import type { RunContext } from './context.ts';
 import { otherRunWarnings } from './import-history.ts';
 import { landsLocally, markAfterLanding, markWhenCompleted, type WriteBackJob } from './import-write-back.ts';

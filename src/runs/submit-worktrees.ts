@@ -1,6 +1,8 @@
 /** Chooses the branches of submitted tasks that work in worktrees. */
 
 import { existsSync } from 'node:fs';
+import { currentBranch, moveTakenResult } from '../git/branches.ts';
+import { commitOf } from '../git/place.ts';
 import { ifBadInput, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { workingTreesAround } from '../swarm/data-dir/layout.ts';
@@ -11,12 +13,10 @@ import type { TaskSpec } from '../tasks/commands/command.ts';
 import { QUEUE_LEVEL } from '../tasks/queue/queue-record.ts';
 import type { SandboxMode } from '../tasks/task/sandbox.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';
-import { currentBranch, moveTakenResult } from '../workspace/branches.ts';
-import { checkRepository, findRepository } from '../workspace/check.ts';
-import { recordOrigin } from '../workspace/later-base.ts';
-import { resultMergeCommand } from '../workspace/local-result.ts';
-import { commitOf } from '../workspace/place.ts';
-import { fetchRun, pushResult } from '../workspace/remote.ts';
+import { checkRepository, findRepository } from '../worktree/open/check.ts';
+import { recordOrigin } from '../worktree/result/later-base.ts';
+import { resultMergeCommand } from '../worktree/result/local-result.ts';
+import { fetchRun, pushResult } from '../worktree/result/remote.ts';
 import { checkResult } from './manual-merge.ts';
 import { settingsOf } from './settings.ts';
 import { checkStrict } from './strict-checks.ts';

@@ -1,10 +1,10 @@
 /** Checks before any agent starts that new tasks can work in their worktrees. */
+import { packageOfHooks } from '../git/hook-programs.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
-import { packageOfHooks } from '../workspace/hook-programs.ts';
-import { isolationWarnings, whyNotIsolated } from '../workspace/isolation/commands.ts';
-import { checkoutsOf } from '../workspace/isolation/other-checkouts.ts';
+import { isolationWarnings, whyNotIsolated } from '../worktree/isolation/commands.ts';
+import { checkoutsOf } from '../worktree/isolation/other-checkouts.ts';
 import { checkDirectories } from './task-directories.ts';
 
 /**

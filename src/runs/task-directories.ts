@@ -1,14 +1,14 @@
 /** Chooses and checks the directories in which new tasks work. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { resultTip } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { asData } from '../protocol/text.ts';
 import { pathFrom, realPathOf } from '../swarm/data-dir/discovery.ts';
 import { workingTreesAround } from '../swarm/data-dir/layout.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { isDirectoryPath } from '../tasks/task/directory.ts';
-import { checkDirectory } from '../workspace/directory.ts';
-import { resultTip } from '../workspace/place.ts';
+import { checkDirectory } from '../worktree/open/directory.ts';
 
 const REMEDY = 'To work at the top of the repository, start there, or add "directory: /" to the task file';
 

@@ -1,12 +1,12 @@
 /** Verifies one commit in a clean checkout, as the merge queue does. */
 
+import type { RunPlace } from '../git/place.ts';
 import { invariant, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
 import type { CheckOutcome } from '../swarm/merge-queue/port.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
-import type { RunPlace } from '../workspace/place.ts';
 
 /** `flaky`: how the first of two runs failed. */
 export type Verdict =

@@ -1,6 +1,8 @@
 /** Assigns branches to tasks that run in worktrees, before they are submitted. */
 
 import { basename, extname } from 'node:path';
+import { checkBranchName, currentBranch } from '../git/branches.ts';
+import { commitOf, resultBranch } from '../git/place.ts';
 import { toolNamed } from '../integrations/import/tool.ts';
 import { present } from '../protocol/present.ts';
 import { realPathOf } from '../swarm/data-dir/discovery.ts';
@@ -14,9 +16,7 @@ import {
   WORKTREE_KEYS,
   writeKeys,
 } from '../swarm/task-file/fields.ts';
-import { checkBranchName, currentBranch } from '../workspace/branches.ts';
-import { checkRepository } from '../workspace/check.ts';
-import { commitOf, resultBranch } from '../workspace/place.ts';
+import { checkRepository } from '../worktree/open/check.ts';
 import { reviewBase } from './landing-base.ts';
 import type { RunSettings } from './settings.ts';
 import { checkTasksIn } from './task-checks.ts';

@@ -32,7 +32,7 @@ import { readArchive, readReleasedRun, readRunOrder } from '../../src/swarm/data
 import { readTranscriptFile } from '../../src/swarm/data-dir/transcript-file.ts';
 import { TaskMachine } from '../../src/tasks/machine/machine.ts';
 import type { RunJson } from '../../src/tasks/run/run.ts';
-import { readRecord } from '../../src/workspace/record.ts';
+import { readRecord } from '../../src/worktree/record.ts';
 import { unpack } from './recording.ts';
 
 const NAME = 'builder-1' as NodeId;

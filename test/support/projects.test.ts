@@ -89,7 +89,7 @@ test.each([
   },
   { why: 'of etcd needs no server outside e2e/', path: 'test/unit/etcd/a.test.ts', text: '', project: 'unit' },
   { why: 'of processes stays out of npm test', path: 'test/e2e/cli/a.test.ts', text: '', project: 'stories' },
-  { why: 'that starts git gets a small worker', path: 'test/unit/workspace/a.test.ts', text: '', project: 'git' },
+  { why: 'that starts git gets a small worker', path: 'test/unit/worktree/a.test.ts', text: '', project: 'git' },
 ])('a new test file $why', ({ path, project, text }) => {
   expect(projectOf(path, text)).toBe(project);
 });

@@ -38,7 +38,7 @@ export const LINUX_ONLY = [
   'test/e2e/runs/mcp-worker.test.ts',
   'test/e2e/runs/daemons.test.ts',
   'test/unit/shell/marked-processes.test.ts',
-  'test/unit/workspace/daemons.test.ts',
+  'test/unit/worktree/steps/daemons.test.ts',
   'test/security/trust/task-environment.test.ts',
   'test/security/trust/task-leftovers.test.ts',
 ];

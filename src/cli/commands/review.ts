@@ -6,7 +6,7 @@ import { type Choice, choicesOf, type Decision, type Decisions } from '../../tas
 import { GRANT_SCOPES, type GrantScope, grantableCommands } from '../../tasks/task/denial.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { visibleCommand } from '../../tasks/task/visible-command.ts';
-import { pageChanges, readChanges } from '../../workspace/task-diff.ts';
+import { pageChanges, readChanges } from '../../worktree/diff/task-diff.ts';
 import { reportError } from '../exit.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
 import { printJson, printLine, printLines, tableOptions } from '../reach.ts';

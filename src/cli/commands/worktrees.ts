@@ -3,8 +3,14 @@ import { cleanRuns } from '../../runs/clean-branches.ts';
 import { plain } from '../../shell/plain-text.ts';
 import { openProject } from '../../swarm/data-dir/state-folder.ts';
 import { archiveText } from '../../views/archived-files.ts';
-import { findRepository } from '../../workspace/check.ts';
-import { type Cleaned, type KeptRun, listWorktrees, sizesOf, type WorktreeEntry } from '../../workspace/clean-up.ts';
+import {
+  type Cleaned,
+  type KeptRun,
+  listWorktrees,
+  sizesOf,
+  type WorktreeEntry,
+} from '../../worktree/cleanup/clean-up.ts';
+import { findRepository } from '../../worktree/open/check.ts';
 import { jsonOption, type PlaceOptions, withExamples } from '../options.ts';
 import { printLine, printResult, tableLines } from '../reach.ts';
 import { contextOf } from '../run-context.ts';

@@ -1,7 +1,7 @@
+import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../git/place.ts';
 import { reworded, SwarmError } from '../../protocol/errors.ts';
 import type { RunWorktrees } from '../../swarm/data-dir/run-folder.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
-import { commitOf, gitAt, headRef, isMergedInto, type RunPlace, resultBranch } from '../../workspace/place.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { findRepository, type Repository } from '../import/github.ts';
 import type { Tool } from '../import/tool.ts';

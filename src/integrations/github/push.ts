@@ -1,12 +1,12 @@
 /** Publishes the commits of a pull request. */
+import { hasPrePushHook } from '../../git/git-hooks.ts';
+import { uploadLfsObjects } from '../../git/lfs.ts';
+import { gitAt, type RunPlace } from '../../git/place.ts';
 import { externalError } from '../../protocol/errors.ts';
 import { gitFolderOf, runGit } from '../../shell/git.ts';
 import { userVariables } from '../../shell/git-environment.ts';
 import { plainLines } from '../../shell/plain-text.ts';
-import { hasPrePushHook } from '../../workspace/git-hooks.ts';
-import { uploadLfsObjects } from '../../workspace/lfs.ts';
-import { gitAt, type RunPlace } from '../../workspace/place.ts';
-import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
+import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 
 interface Push {
   readonly remote: string;

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { taskBranch } from '../../git/place.ts';
 import { hasCode, type SwarmError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
 import { tolerate } from '../../swarm/client/retry.ts';
@@ -6,7 +7,6 @@ import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
-import { taskBranch } from '../../workspace/place.ts';
 import { ownTasks } from './own-tasks.ts';
 import { type ImportPlan, type Placement, planImport } from './plan.ts';
 import type { ParsedSource } from './source.ts';

@@ -1,6 +1,6 @@
+import { recordingMarks } from '../../git/marks.ts';
 import { messageOf } from '../../protocol/errors.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
-import { recordingMarks } from '../../workspace/marks.ts';
 import { rekeyedItems } from './own-tasks.ts';
 import { keyIn, openKeys, type ParsedSource } from './source.ts';
 import type { Source } from './sources.ts';

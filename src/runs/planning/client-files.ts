@@ -2,9 +2,9 @@
 import { lstat, readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { directoriesUpTo, readSettingsFile } from '../../executors/agent-cli/settings-files.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { rm, writeFile } from '../../shell/files.ts';
-import { gitIn, type Worktree } from '../../workspace/place.ts';
 
 /**
  * What can make a client run a program. Codex is missing because it loads `.codex` only in a project that the user has

@@ -1,8 +1,8 @@
 /** Whether the work for a goal will reach the user's branch. */
+import { currentBranch } from '../../git/branches.ts';
+import { uncommittedFiles } from '../../git/marks.ts';
 import { ifSwarmError } from '../../protocol/errors.ts';
-import { currentBranch } from '../../workspace/branches.ts';
-import { findRepository } from '../../workspace/check.ts';
-import { uncommittedFiles } from '../../workspace/marks.ts';
+import { findRepository } from '../../worktree/open/check.ts';
 import type { PlannedRun } from '../plan.ts';
 
 const MAX_NAMED_FILES = 5;

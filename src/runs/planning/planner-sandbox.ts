@@ -3,7 +3,7 @@ import type { AgentDefinition } from '../../agents/definition.ts';
 import type { TaskFile } from '../../swarm/task-file/admit.ts';
 import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
 import { taskPolicy } from '../../swarm/worker/task-confinement.ts';
-import { type Confinement, requireConfinement } from '../../workspace/confinement.ts';
+import { type Confinement, requireConfinement } from '../../worktree/steps/confinement.ts';
 import type { RunContext } from '../context.ts';
 
 interface Planned extends Pick<RunContext, 'environment' | 'project'> {

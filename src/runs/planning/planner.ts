@@ -1,5 +1,6 @@
 /** The conversation with a planner, until it gives a valid plan. */
 import type { Execution, ExecutionResult, SavedTurn } from '../../executors/port.ts';
+import type { Worktree } from '../../git/place.ts';
 import type { Environment } from '../../hooks/environment.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
@@ -11,10 +12,9 @@ import { plain } from '../../shell/plain-text.ts';
 import { type ConsultedAgent, consultationOf } from '../../swarm/reviewer/consultation.ts';
 import { taskEnvironment } from '../../swarm/worker/task-environment.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
-import { type Confinement, guardSubmodules } from '../../workspace/confinement.ts';
-import type { Worktree } from '../../workspace/place.ts';
-import { planningMark } from '../../workspace/planning-checkout.ts';
-import { guardSharedState } from '../../workspace/shared-state/guard.ts';
+import { planningMark } from '../../worktree/open/planning-checkout.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { type Confinement, guardSubmodules } from '../../worktree/steps/confinement.ts';
 import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from './answer.ts';
 import type { PlanningEvent } from './goal-plan.ts';
 import { PLANNING_RULES, rejectionMessage } from './messages.ts';

@@ -1,13 +1,13 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
 
+import { runVerify } from '../../checks/verify.ts';
+import type { Worktree } from '../../git/place.ts';
 import { present } from '../../protocol/present.ts';
 import { stepReason } from '../../protocol/reasons.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
-import { hasDirectory } from '../../workspace/directory.ts';
-import type { Worktree } from '../../workspace/place.ts';
-import { guardSharedState } from '../../workspace/shared-state/guard.ts';
-import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../workspace/step.ts';
-import { runVerify } from '../../workspace/verify.ts';
+import { hasDirectory } from '../../worktree/open/directory.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../../worktree/steps/step.ts';
 import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
 import type { CheckOutcome } from './port.ts';
 

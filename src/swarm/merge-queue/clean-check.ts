@@ -1,11 +1,17 @@
 /** Runs `setup` and `verify` in a clean checkout, so that no server of another checkout answers the tests. */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Worktree } from '../../git/place.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import { makeClean } from '../../workspace/clean-checkout.ts';
-import { endAbandonedDaemons, endDaemons, hasDaemons, listServers, type Servers } from '../../workspace/daemons.ts';
-import { isMergeCheckout } from '../../workspace/merge-checkout.ts';
-import type { Worktree } from '../../workspace/place.ts';
-import { STEP_TIMEOUT_MS } from '../../workspace/step.ts';
+import { makeClean } from '../../worktree/open/clean-checkout.ts';
+import { isMergeCheckout } from '../../worktree/open/merge-checkout.ts';
+import {
+  endAbandonedDaemons,
+  endDaemons,
+  hasDaemons,
+  listServers,
+  type Servers,
+} from '../../worktree/steps/daemons.ts';
+import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
 import { type CheckOptions, checkSetup, checkVerify } from './check.ts';
 import type { CheckOutcome } from './port.ts';
 

@@ -2,14 +2,14 @@
  * Merges one task in a swarm whose log is below level 6, because a member of an earlier release has no queue. Those members
  * exclude each other with the `merge` reservation, read the result from its branch, and expect merge commits there.
  */
+import { moveForward } from '../../git/branches.ts';
+import { commitOf, type RunPlace, resultBranch } from '../../git/place.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { Batch } from '../../tasks/queue/merge-policy.ts';
 import type { CheckedTask, RequestView } from '../../tasks/queue/queue-view.ts';
-import { moveForward } from '../../workspace/branches.ts';
-import { commitOf, type RunPlace, resultBranch } from '../../workspace/place.ts';
-import { pushResult } from '../../workspace/remote.ts';
-import { followHead, readResultTip } from '../../workspace/result-branch.ts';
+import { pushResult } from '../../worktree/result/remote.ts';
+import { followHead, readResultTip } from '../../worktree/result/result-branch.ts';
 import type { MergeLock } from '../worker/merge-lock.ts';
 import { conflictIn } from './driver.ts';
 import type { MergeVerdict, Submission } from './merger.ts';

@@ -1,4 +1,5 @@
 /** Executes the steps of the merge policy while a queue is held. */
+import { failsAlike } from '../../checks/failure-signature.ts';
 import { pause, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import { hasCode, ifCode, SwarmError } from '../../protocol/errors.ts';
@@ -10,7 +11,6 @@ import type { Rejection } from '../../tasks/commands/queue-command.ts';
 import { type Batch, type Failure, isWaiting, MergePolicy } from '../../tasks/queue/merge-policy.ts';
 import { isMergeable } from '../../tasks/queue/queue-record.ts';
 import type { QueueView, RequestView } from '../../tasks/queue/queue-view.ts';
-import { failsAlike } from '../../workspace/failure-signature.ts';
 import { isRetriable } from '../client/retry.ts';
 import { backOffMs, delayOf } from './back-off.ts';
 import { Build } from './build.ts';

@@ -1,5 +1,6 @@
 /** The repository of a merge queue on this machine. */
 
+import { type RunPlace, treeOf, type Worktree } from '../../git/place.ts';
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
 import { ifSwarmError, isTransient } from '../../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
@@ -8,14 +9,13 @@ import { clip } from '../../protocol/text.ts';
 import type { Batch } from '../../tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../tasks/queue/queue-view.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
-import { makeClean } from '../../workspace/clean-checkout.ts';
-import { requireConfinement } from '../../workspace/confinement.ts';
-import { markBuildOutput, missingFrom } from '../../workspace/ignored-files.ts';
-import { openCheckout } from '../../workspace/merge-checkout.ts';
-import { type RunPlace, treeOf, type Worktree } from '../../workspace/place.ts';
-import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../../workspace/result-branch.ts';
-import { stackWork, updateResult } from '../../workspace/stack.ts';
-import { worktreeOf } from '../../workspace/task-work.ts';
+import { markBuildOutput, missingFrom } from '../../worktree/commit/ignored-files.ts';
+import { worktreeOf } from '../../worktree/diff/task-work.ts';
+import { makeClean } from '../../worktree/open/clean-checkout.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { dropStaging, fetchCommits, followDecision, pinCandidate } from '../../worktree/result/result-branch.ts';
+import { stackWork, updateResult } from '../../worktree/result/stack.ts';
+import { requireConfinement } from '../../worktree/steps/confinement.ts';
 import { confinementOf } from '../worker/task-confinement.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
 import { checkClean } from './clean-check.ts';

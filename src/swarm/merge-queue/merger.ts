@@ -1,4 +1,5 @@
 /** An attempt's side of the merge queue: it learns the head, submits its commit and waits for the verdict. */
+import type { RunPlace } from '../../git/place.ts';
 import { pause, systemClock } from '../../node/clock.ts';
 import { ifCode, ifSwarmError, isTransient, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
@@ -8,8 +9,7 @@ import { isDecided, isInQueue, QUEUE_LEVEL } from '../../tasks/queue/queue-recor
 import type { QueueView, RequestView } from '../../tasks/queue/queue-view.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import type { WorktreeResult, WorktreeSpec } from '../../tasks/task/worktree.ts';
-import type { RunPlace } from '../../workspace/place.ts';
-import { fetchCommits, followTasks, readResultTip } from '../../workspace/result-branch.ts';
+import { fetchCommits, followTasks, readResultTip } from '../../worktree/result/result-branch.ts';
 import { retry } from '../client/retry.ts';
 import { backOffMs, delayOf } from './back-off.ts';
 import { driveQueue } from './driver.ts';

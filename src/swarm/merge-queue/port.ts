@@ -1,11 +1,11 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
+import type { TestResults } from '../../checks/test-results/results.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { ResultValues, TaskCommand } from '../../tasks/commands/command.ts';
 import type { Rewrite } from '../../tasks/commands/queue-command.ts';
 import type { Batch, Failure } from '../../tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../tasks/queue/queue-view.ts';
-import type { TestResults } from '../../workspace/test-results/results.ts';
 
 export interface QueueReading {
   /** Undefined if the queue does not exist. */

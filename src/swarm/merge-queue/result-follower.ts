@@ -1,10 +1,10 @@
+import type { RunPlace } from '../../git/place.ts';
 import type { Clock } from '../../node/port.ts';
 import { ifBadInput, isTransient, SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
-import { updateLocalResult } from '../../workspace/local-result.ts';
-import type { RunPlace } from '../../workspace/place.ts';
+import { updateLocalResult } from '../../worktree/result/local-result.ts';
 import { retry } from '../client/retry.ts';
 
 interface FollowerOptions {

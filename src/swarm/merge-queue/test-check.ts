@@ -1,9 +1,9 @@
 /** Obtains the test results of a candidate's parent, from an earlier run of `verify` or a new one, and compares the two. */
+import type { TestResults } from '../../checks/test-results/results.ts';
 import { present } from '../../protocol/present.ts';
 import type { Batch } from '../../tasks/queue/merge-policy.ts';
 import type { RequestView } from '../../tasks/queue/queue-view.ts';
 import type { TestCounts } from '../../tasks/task/evidence.ts';
-import type { TestResults } from '../../workspace/test-results/results.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun } from './port.ts';
 import {
   asIfFixed,

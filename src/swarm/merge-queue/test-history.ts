@@ -4,15 +4,15 @@ import { createHash, randomUUID } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { isTestFile } from '../../checks/earlier-tests/test-files.ts';
+import { gitAt, type RunPlace, treeOf } from '../../git/place.ts';
 import { type Environment, lackingVariable } from '../../hooks/environment.ts';
 import { hasCode, ifMissing, ifSwarmError, isSystemError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdir, rename, rm, writeFile } from '../../shell/files.ts';
 import { confinementKey } from '../../tasks/queue/merge-policy.ts';
 import type { CheckedTask } from '../../tasks/queue/queue-view.ts';
-import { isTestFile } from '../../workspace/earlier-tests/test-files.ts';
-import { gitAt, type RunPlace, treeOf } from '../../workspace/place.ts';
-import { recordFolder } from '../../workspace/record.ts';
+import { recordFolder } from '../../worktree/record.ts';
 import { taskEnvironment } from '../worker/task-environment.ts';
 import type { Checked, TestHistory, VerifyRun } from './port.ts';
 

@@ -1,4 +1,5 @@
 /** Compares the test results of a candidate with those of its parent. Pure. */
+import type { TestResults } from '../../checks/test-results/results.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip, listText } from '../../protocol/text.ts';
 import { plain } from '../../shell/plain-text.ts';
@@ -6,7 +7,6 @@ import type { RequestedWork } from '../../tasks/commands/queue-command.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import type { TestCounts } from '../../tasks/task/evidence.ts';
 import { countsText } from '../../views/evidence-text.ts';
-import type { TestResults } from '../../workspace/test-results/results.ts';
 import { MAX_FEEDBACK_CHARS } from './output.ts';
 import type { VerifyRun } from './port.ts';
 import { asGoPackages, failingTests, pair, shapeOf, titleOf } from './test-names.ts';

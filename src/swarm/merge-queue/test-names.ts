@@ -1,5 +1,5 @@
 /** Matches the names of tests in two runs. Names need not be unique, so every list is a multiset. */
-import { SEPARATOR, type TestResults } from '../../workspace/test-results/results.ts';
+import { SEPARATOR, type TestResults } from '../../checks/test-results/results.ts';
 
 type Names = readonly string[];
 

@@ -1,9 +1,9 @@
 /** What the calls of a reviewer and of a planner have in common: a question to a read-only agent without a swarm. */
 import type { AgentDefinition } from '../../agents/definition.ts';
 import type { Execution, Executor, JsonSchema, SwarmTools } from '../../executors/port.ts';
+import type { Worktree } from '../../git/place.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
-import type { Worktree } from '../../workspace/place.ts';
 
 export interface ConsultedAgent {
   /** Read-only. */

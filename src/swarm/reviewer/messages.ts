@@ -3,7 +3,7 @@ import { MAX_EVIDENCE_ITEMS } from '../../protocol/limits.ts';
 import { asData, asPath, DATA_NOTICE, withoutMiddle } from '../../protocol/text.ts';
 import type { Review, ReviewComment } from '../../tasks/task/evidence.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
-import type { DiffExcerpt } from '../../workspace/review-diff.ts';
+import type { DiffExcerpt } from '../../worktree/diff/review-diff.ts';
 import type { ReviewOrder } from './port.ts';
 import { markerOf } from './verdict.ts';
 

@@ -10,7 +10,7 @@ import { review as reviewSchema } from '../../tasks/commands/evidence-schema.ts'
 import type { Review } from '../../tasks/task/evidence.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { exhaustion, type Usage } from '../../tasks/task/usage.ts';
-import { diffId, isRestackOf } from '../../workspace/review-diff.ts';
+import { diffId, isRestackOf } from '../../worktree/diff/review-diff.ts';
 import { retry, tolerate } from '../client/retry.ts';
 import type { Measure } from '../merge-queue/measure.ts';
 import type { CommandLog } from '../merge-queue/port.ts';

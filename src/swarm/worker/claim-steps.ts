@@ -1,11 +1,11 @@
 /** The steps of an attempt for a claimant that works between them. Each may run in a new process. */
 
+import { commitOf } from '../../git/place.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import type { AttemptResult } from '../../tasks/commands/command.ts';
-import { commitOf } from '../../workspace/place.ts';
-import { changeRecord, readRecord } from '../../workspace/record.ts';
-import { watchClaim } from '../../workspace/shared-state/guard.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
+import { watchClaim } from '../../worktree/shared-state/guard.ts';
 import { followUpOf } from './comments.ts';
 import { Delivery } from './delivery.ts';
 import type { Attempt } from './open-attempt.ts';

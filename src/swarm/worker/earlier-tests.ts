@@ -1,24 +1,24 @@
 /** Runs the earlier versions of the tests that a task has changed or removed against its source. */
 
 import { createHash } from 'node:crypto';
+import {
+  commitTree,
+  findTestEdits,
+  type TestEdits,
+  writeEarlierTree,
+} from '../../checks/earlier-tests/earlier-tree.ts';
+import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip, listText } from '../../protocol/text.ts';
 import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import type { EarlierTests } from '../../tasks/task/evidence.ts';
 import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
-import { makeClean } from '../../workspace/clean-checkout.ts';
-import {
-  commitTree,
-  findTestEdits,
-  type TestEdits,
-  writeEarlierTree,
-} from '../../workspace/earlier-tests/earlier-tree.ts';
-import { type Judgement, judgeEarlierTests, type Trial } from '../../workspace/earlier-tests/judge.ts';
-import { openCheckout } from '../../workspace/merge-checkout.ts';
-import { gitIn, type Worktree } from '../../workspace/place.ts';
-import { changeRecord, readRecord, type WorktreeRecord } from '../../workspace/record.ts';
-import { withGitWrapper, withoutGitWrapper } from '../../workspace/wrapper-path.ts';
+import { makeClean } from '../../worktree/open/clean-checkout.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record.ts';
 import { checkClean } from '../merge-queue/clean-check.ts';
 import { outputTail } from '../merge-queue/output.ts';
 import type { Attempt } from './open-attempt.ts';

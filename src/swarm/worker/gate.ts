@@ -1,4 +1,5 @@
 /** Decides whether a task's commit may enter the merge queue, or needs its agent or a user first. */
+import { findWeakenedChecks } from '../../checks/weakened/find.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip } from '../../protocol/text.ts';
@@ -7,7 +8,6 @@ import type { Failure } from '../../tasks/queue/merge-policy.ts';
 import type { AgentResult, Checks, Hold } from '../../tasks/task/evidence.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 import type { WorktreeResult } from '../../tasks/task/worktree.ts';
-import { findWeakenedChecks } from '../../workspace/weakened/find.ts';
 import { checkEarlierTests } from './earlier-tests.ts';
 import { acceptedKinds, holdReason, testsAllowance } from './holds.ts';
 import { forgetLostTests, lostTestsOf } from './lost-tests.ts';

@@ -1,13 +1,13 @@
 /** Keeps content that must not land out of the remote and the merge queue, until it is removed or approved. */
 import { hostname } from 'node:os';
+import type { Described, Finding } from '../../checks/held/inspector.ts';
+import { screenCommit } from '../../checks/held/screen.ts';
+import { commitOf } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { clip, firstItems } from '../../protocol/text.ts';
 import { HELD_BACK } from '../../tasks/task/decision.ts';
 import { protectedListOf } from '../../tasks/task/task-list.ts';
-import type { Described, Finding } from '../../workspace/held/inspector.ts';
-import { screenCommit } from '../../workspace/held/screen.ts';
-import { commitOf } from '../../workspace/place.ts';
-import { changeRecord, readRecord } from '../../workspace/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
 import type { Attempt } from './open-attempt.ts';
 
 interface Screening {

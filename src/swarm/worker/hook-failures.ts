@@ -1,5 +1,5 @@
 /** Decides when a rejection by a git hook is one that the agent cannot fix. */
-import { missingProgramIn } from '../../workspace/hook-programs.ts';
+import { missingProgramIn } from '../../git/hook-programs.ts';
 import { firstLine } from '../merge-queue/output.ts';
 
 /** The rejections of one attempt. */

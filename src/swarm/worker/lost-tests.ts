@@ -3,9 +3,9 @@
  * to explain; submitting the same files again makes the loss a hold. The state is in the worktree's record, because a
  * claimant submits from a new process each time.
  */
+import { treeOf, type Worktree } from '../../git/place.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
-import { treeOf, type Worktree } from '../../workspace/place.ts';
-import { changeRecord, readRecord } from '../../workspace/record.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
 
 type Loss = Pick<Rejection, 'output' | 'reason'>;
 

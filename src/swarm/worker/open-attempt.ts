@@ -1,19 +1,19 @@
 /** Assembles an attempt in a worktree from its lease and its host. */
 import { randomUUID } from 'node:crypto';
+import type { RunPlace } from '../../git/place.ts';
 import { present } from '../../protocol/present.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { sandboxSpecOf } from '../../tasks/task/sandbox.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import { bareId } from '../../tasks/task/task-id.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
-import { checkWorktrees, findRepository } from '../../workspace/check.ts';
-import { endDaemons } from '../../workspace/daemons.ts';
-import type { RunPlace } from '../../workspace/place.ts';
-import { detachSubmodules } from '../../workspace/planted-submodules.ts';
-import { withOwnMoves } from '../../workspace/reflog.ts';
-import { catchUp, fetchRun } from '../../workspace/remote.ts';
-import { fetchCommits } from '../../workspace/result-branch.ts';
-import { openWorktree, type TaskWorktree } from '../../workspace/worktree.ts';
+import { withOwnMoves } from '../../worktree/commit/reflog.ts';
+import { checkWorktrees, findRepository } from '../../worktree/open/check.ts';
+import { catchUp, fetchRun } from '../../worktree/result/remote.ts';
+import { fetchCommits } from '../../worktree/result/result-branch.ts';
+import { endDaemons } from '../../worktree/steps/daemons.ts';
+import { detachSubmodules } from '../../worktree/steps/planted-submodules.ts';
+import { openWorktree, type TaskWorktree } from '../../worktree/worktree.ts';
 import { mergeDirectly } from '../merge-queue/direct-merge.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import { type Measure, unmeasured } from '../merge-queue/measure.ts';

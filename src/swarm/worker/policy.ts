@@ -1,6 +1,6 @@
 /** What follows a round of work: the end of the attempt, or another round. No input or output. */
+import { failsAlike } from '../../checks/failure-signature.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
-import { failsAlike } from '../../workspace/failure-signature.ts';
 import { type CheckFailure, type Completed, type Failed, parked } from './outcome.ts';
 
 /** The result of checking one round of work: the outcome of the attempt, or the reason for another round. */

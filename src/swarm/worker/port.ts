@@ -5,7 +5,7 @@ import type { Execution, ExecutionResult, Executor } from '../../executors/port.
 import type { Environment } from '../../hooks/environment.ts';
 import type { HookRecord, TaskFence } from '../../tasks/commands/command.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
-import type { Confinement } from '../../workspace/confinement.ts';
+import type { Confinement } from '../../worktree/steps/confinement.ts';
 import type { Measure } from '../merge-queue/measure.ts';
 import type { QueueLog } from '../merge-queue/port.ts';
 import type { ReviewedWorker } from '../reviewer/choice.ts';

@@ -1,9 +1,9 @@
 /** How an instance verifies and merges the work of a merge queue. */
+import type { RunPlace } from '../../git/place.ts';
 import { raftVariables } from '../../hooks/environment.ts';
 import { present } from '../../protocol/present.ts';
 import type { CheckedTask } from '../../tasks/queue/queue-view.ts';
-import { locateWorktrees } from '../../workspace/check.ts';
-import type { RunPlace } from '../../workspace/place.ts';
+import { locateWorktrees } from '../../worktree/open/check.ts';
 import { GitWorkspace } from '../merge-queue/git-workspace.ts';
 import type { MergeSettings } from '../merge-queue/keeper.ts';
 import type { AttemptOptions } from './attempt-options.ts';

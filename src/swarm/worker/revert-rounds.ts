@@ -1,15 +1,15 @@
 /** The part of a task with `WorktreeSpec.reverts` that needs no agent. */
 
 import type { ExecutionResult } from '../../executors/port.ts';
+import { commitOf, gitIn } from '../../git/place.ts';
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { beginAgain, type Conflict, openConflicts } from '../../workspace/catch-up.ts';
-import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
-import { mergeEncryptedFiles } from '../../workspace/filtered-conflicts.ts';
-import { isLockFile } from '../../workspace/lock-tools.ts';
-import { commitOf, gitIn } from '../../workspace/place.ts';
-import { revertCommit } from '../../workspace/revert.ts';
-import { ownStart } from '../../workspace/task-start.ts';
+import { beginAgain, type Conflict, openConflicts } from '../../worktree/conflicts/catch-up.ts';
+import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
+import { mergeEncryptedFiles } from '../../worktree/conflicts/filtered-conflicts.ts';
+import { isLockFile } from '../../worktree/conflicts/lock-tools.ts';
+import { revertCommit } from '../../worktree/result/revert.ts';
+import { ownStart } from '../../worktree/task-start.ts';
 import type { Attempt } from './open-attempt.ts';
 
 /** The result of the round, or what the agent must be told; undefined for its prompt alone. */

@@ -1,12 +1,12 @@
 /** What `sandbox: strict` adds to an attempt, besides the sandbox of its executor. */
 
+import type { Worktree } from '../../git/place.ts';
 import type { HookRun } from '../../hooks/runner.ts';
 import { hasCode } from '../../protocol/errors.ts';
 import { runConfined } from '../../sandbox/confine.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
-import { findRepository } from '../../workspace/check.ts';
-import { type Confinement, requireConfinement, runIn } from '../../workspace/confinement.ts';
-import type { Worktree } from '../../workspace/place.ts';
+import { findRepository } from '../../worktree/open/check.ts';
+import { type Confinement, requireConfinement, runIn } from '../../worktree/steps/confinement.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { sandboxModeOf } from './sandbox-trust.ts';
 import { confinementOf } from './task-confinement.ts';

@@ -1,7 +1,7 @@
 /** The sandbox policy of a task, and the confinement of `setup`, `verify` and the other commands of a strict one. */
 import { join } from 'node:path';
 import { type PolicyRequest, type SandboxPolicy, sandboxPolicy } from '../../sandbox/policy.ts';
-import type { Confinement } from '../../workspace/confinement.ts';
+import type { Confinement } from '../../worktree/steps/confinement.ts';
 import { locateProject } from '../data-dir/layout.ts';
 import { type HostSpec, taskHosts } from './sandbox-trust.ts';
 

@@ -1,7 +1,7 @@
+import { agentEnvironment, type Worktree } from '../../git/place.ts';
+import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '../../hooks/environment.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
-import { agentEnvironment, type Worktree } from '../../workspace/place.ts';
-import { withGitWrapper } from '../../workspace/wrapper-path.ts';
 
 /** Variables that commands commonly need besides PATH, HOME, LANG and TERM. Secrets are passed by `env` only. */
 const TASK_VARIABLES = ['USER', 'LOGNAME', 'SHELL', 'TMPDIR', 'TZ', 'LC_ALL', 'LC_CTYPE', 'CI', 'NO_COLOR'];

@@ -1,9 +1,9 @@
 /** The points of an attempt at which files that no commit has are saved. */
+import type { Worktree } from '../../git/place.ts';
 import { isSystemError, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import type { WorktreeResult } from '../../tasks/task/worktree.ts';
-import { archiveWork } from '../../workspace/archive.ts';
-import type { Worktree } from '../../workspace/place.ts';
+import { archiveWork } from '../../worktree/cleanup/archive.ts';
 
 /**
  * Archives the ignored files of finished work, and adds the archive to its result. A failure does not fail the task: its

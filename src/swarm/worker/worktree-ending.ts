@@ -1,15 +1,15 @@
 /** Compares the result that an agent reports with the work in its worktree. */
 import { isStop, readFinalMessage, unclosedStop } from '../../agents/final-message.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
+import { isMergedInto } from '../../git/place.ts';
 import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import { clip, shortened } from '../../protocol/text.ts';
 import type { Rejection, RequestedWork } from '../../tasks/commands/queue-command.ts';
 import type { AgentResult } from '../../tasks/task/evidence.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
-import { isMergedInto } from '../../workspace/place.ts';
-import { changeRecord, readRecord } from '../../workspace/record.ts';
-import type { TaskWorktree } from '../../workspace/worktree.ts';
+import { changeRecord, readRecord } from '../../worktree/record.ts';
+import type { TaskWorktree } from '../../worktree/worktree.ts';
 import { outputTail } from '../merge-queue/output.ts';
 import { wordsOf } from './stops.ts';
 

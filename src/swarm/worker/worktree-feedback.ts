@@ -1,7 +1,7 @@
 import { listText } from '../../protocol/text.ts';
 import type { Rejection } from '../../tasks/commands/queue-command.ts';
-import type { Conflict } from '../../workspace/catch-up.ts';
-import { HOW_TO_KEEP, quotedPath } from '../../workspace/conflict-text.ts';
+import type { Conflict } from '../../worktree/conflicts/catch-up.ts';
+import { HOW_TO_KEEP, quotedPath } from '../../worktree/conflicts/conflict-text.ts';
 import { outputTail } from '../merge-queue/output.ts';
 
 // Messages for agents and users about work in a worktree that cannot be merged yet.

@@ -8,7 +8,7 @@ import { type Reply, says, use, wants } from '../../support/anthropic-api/script
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { eventually, kill, openProject } from '../../support/process/harness.ts';
 import { coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 import { Gate, taskIn } from './scripted-agents.ts';
 
 const GOAL = 'Add the functions of the shop';

@@ -12,7 +12,7 @@ import { type Files, writeFiles } from '../../support/executors/agent-cli/files.
 import { executionOf } from '../../support/executors/execution.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { startModelApi } from './model-api.ts';
 import { GEMINI, OPENCODE } from './scripted-clients.ts';
 

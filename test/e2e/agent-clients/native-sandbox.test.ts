@@ -14,8 +14,8 @@ import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { addWorktree, type Files, writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentOf, executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { startNpmRegistry } from '../../support/workspace/npm-registry.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { startNpmRegistry } from '../../support/worktree/npm-registry.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { startModelApi } from './model-api.ts';
 import { CODEX } from './scripted-clients.ts';
 

@@ -8,7 +8,7 @@ import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { executionOf } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { write } from '../../support/workspace/repository.ts';
+import { write } from '../../support/worktree/repository.ts';
 import { startModelApi } from './model-api.ts';
 import { CODEX, GEMINI } from './scripted-clients.ts';
 

@@ -6,7 +6,7 @@ import type { ApiRequest } from '../../support/anthropic-api/request.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { startModelApi, toolsIn } from './model-api.ts';
 import { CODEX } from './scripted-clients.ts';
 

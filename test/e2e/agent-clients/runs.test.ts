@@ -9,7 +9,7 @@ import { type Reply, says, use, wants } from '../../support/anthropic-api/script
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { eventually, kill, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { ask, coordinatorOf } from '../../support/process/swarm-view.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 import { Gate, meeting, playAgents, taskIn } from './scripted-agents.ts';
 
 const IDS = ['express', 'gift', 'port'];

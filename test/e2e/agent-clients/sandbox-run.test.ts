@@ -6,7 +6,7 @@ import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { eventually, kill, openProject } from '../../support/process/harness.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('a killed Claude Code leaves no placeholder behind, and a command that the sandbox blocked runs after a grant', async () => {
   const repository = new TestRepository();

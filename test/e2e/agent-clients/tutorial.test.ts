@@ -6,7 +6,7 @@ import { type Reply, says, use, wants } from '../../support/anthropic-api/script
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { PageReader, stepsOf } from '../../support/cli/page-steps.ts';
 import { allGone, openProject, ROOT } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { taskIn } from './scripted-agents.ts';
 
 const ANSWER = 'Use three dots.';

@@ -7,7 +7,7 @@ import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';
 import { ask, coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 import { startModelApi } from './model-api.ts';
 import { editsLeft, Gate, type Job, type Jobs, limitReached, meeting, playAgents, taskIn } from './scripted-agents.ts';
 import { CODEX, GEMINI, type ScriptedClient } from './scripted-clients.ts';

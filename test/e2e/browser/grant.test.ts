@@ -4,7 +4,7 @@ import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { writeDeniedClient } from '../../support/executors/agent-cli/denied-client.ts';
 import { openProject, PATIENCE_MS } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { useBrowser } from './browser.ts';
 
 const open = useBrowser();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { eventually, kill, ok, openProject } from '../../support/process/harness.ts';
 import { coordinatorOf, standingFolder } from '../../support/process/swarm-view.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { useBrowser } from './browser.ts';
 
 const open = useBrowser();

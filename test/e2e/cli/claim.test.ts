@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually, openProject } from '../../support/process/harness.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 
 test('a script claims a task with its worktree, and completes it there once verify passes', async () => {
   const repository = new TestRepository();

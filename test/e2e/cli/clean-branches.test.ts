@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { json, ok, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('worktrees clean spares a landed run until it has ended, and names the candidates for an unknown one', async () => {
   const repository = new TestRepository();

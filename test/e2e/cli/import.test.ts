@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
-import { read, TestRepository, write } from '../../support/workspace/repository.ts';
+import { read, TestRepository, write } from '../../support/worktree/repository.ts';
 
 /** A program that answers like `gh` for one repository with two issues, and writes down how it was called. */
 const GH = `#!/usr/bin/env node

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
 import { watchProcess } from '../../support/process/command.ts';
 import { eventually, MAIN } from '../../support/process/harness.ts';
-import { write } from '../../support/workspace/repository.ts';
+import { write } from '../../support/worktree/repository.ts';
 
 /** First adds a misspelled key, and then corrects it. */
 const EDITOR = `if grep -q '^histroy' "$1"; then sed -i 's/^histroy/history/' "$1"; else echo 'histroy: linear' >> "$1"; fi`;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
 import { eventually } from '../../support/process/harness.ts';
-import { write } from '../../support/workspace/repository.ts';
+import { write } from '../../support/worktree/repository.ts';
 
 test('a goal becomes verified commits on the current branch', async () => {
   const { plan, repository } = plannedProject();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NO_SANDBOX } from '../../../src/sandbox/availability.ts';
 import { openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 const UNAVAILABLE = 'cannot use "sandbox: strict"';
 const task = (id: string, more: object = {}) => ({ id, run: 'touch begun', ...more });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually, kill, openProject } from '../../support/process/harness.ts';
 import { coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 /** Stands in for a coding agent. Two tasks change the same line, and conflicts are resolved by keeping both sides. */
 const AGENT = `import { existsSync, readFileSync, writeFileSync } from 'node:fs';

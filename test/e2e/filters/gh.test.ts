@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { GitHub, rejected } from '../../support/github.ts';
 import { ok, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 /** The one host for which gh uses plain HTTP. */
 const HOST = 'github.localhost';

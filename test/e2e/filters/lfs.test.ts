@@ -1,18 +1,18 @@
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { advanceBranch } from '../../../src/git/branches.ts';
+import type { RunPlace } from '../../../src/git/place.ts';
+import { pushRefs } from '../../../src/git/remote-refs.ts';
 import { openPullRequest } from '../../../src/integrations/github/pull-request.ts';
-import { advanceBranch } from '../../../src/workspace/branches.ts';
-import { checkRepository } from '../../../src/workspace/check.ts';
-import type { RunPlace } from '../../../src/workspace/place.ts';
-import { pushResult } from '../../../src/workspace/remote.ts';
-import { pushRefs } from '../../../src/workspace/remote-refs.ts';
-import { readResultTip } from '../../../src/workspace/result-branch.ts';
-import { openWorktree } from '../../../src/workspace/worktree.ts';
+import { checkRepository } from '../../../src/worktree/open/check.ts';
+import { pushResult } from '../../../src/worktree/result/remote.ts';
+import { readResultTip } from '../../../src/worktree/result/result-branch.ts';
+import { openWorktree } from '../../../src/worktree/worktree.ts';
 import { GitHub } from '../../support/github.ts';
 import { ok, openProject } from '../../support/process/harness.ts';
-import { commitIn } from '../../support/workspace/landing.ts';
-import { finish, read, TestRepository } from '../../support/workspace/repository.ts';
+import { commitIn } from '../../support/worktree/landing.ts';
+import { finish, read, TestRepository } from '../../support/worktree/repository.ts';
 import { unfilteredIn } from './unfiltered.ts';
 
 const RESULT = 'raft/r1/result';

@@ -1,8 +1,8 @@
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { bash, openTask, pathWith } from '../../support/workspace/isolation.ts';
-import { startedRun, write } from '../../support/workspace/repository.ts';
+import { bash, openTask, pathWith } from '../../support/worktree/isolation.ts';
+import { startedRun, write } from '../../support/worktree/repository.ts';
 
 const { BUN_PROGRAM } = process.env;
 const TOOLS = pathWith(resolve('node_modules/.bin'), ...(BUN_PROGRAM === undefined ? [] : [dirname(BUN_PROGRAM)]));

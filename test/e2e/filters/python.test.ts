@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeClean } from '../../../src/workspace/clean-checkout.ts';
+import { makeClean } from '../../../src/worktree/open/clean-checkout.ts';
 import { openProject } from '../../support/process/harness.ts';
-import { bash, openTask, pathWith } from '../../support/workspace/isolation.ts';
-import { read, startedRun, write } from '../../support/workspace/repository.ts';
+import { bash, openTask, pathWith } from '../../support/worktree/isolation.ts';
+import { read, startedRun, write } from '../../support/worktree/repository.ts';
 
 /** A build backend that needs no network. With FINDER, an editable install is an import hook, as in setuptools. */
 const BACKEND = String.raw`

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { runPlan } from '../../../src/index.ts';
 import { writeDeniedClient } from '../../support/executors/agent-cli/denied-client.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('a program grants a denied command, and the run continues', async () => {
   const repository = new TestRepository();

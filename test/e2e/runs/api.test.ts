@@ -14,7 +14,7 @@ import {
   type Work,
 } from '../../../src/index.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 function openSetting() {
   const repository = new TestRepository();

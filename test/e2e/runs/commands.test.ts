@@ -13,7 +13,7 @@ import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { GH_SCRIPT } from '../../support/github.ts';
 import { allGone, eventually, json, MAIN, ok, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 const idsOf = (items: readonly { readonly id: string }[]): readonly string[] => items.map(({ id }) => id);
 

@@ -5,7 +5,7 @@ import { detachRun, UNATTENDED } from '../../../src/runs/detach.ts';
 import { planRun } from '../../../src/runs/plan.ts';
 import { openProject as openState } from '../../../src/swarm/data-dir/state-folder.ts';
 import { allGone, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('the error of a detached host keeps its kind', async () => {
   const repository = new TestRepository();

@@ -7,7 +7,7 @@ import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
-import { read, TestRepository } from '../../support/workspace/repository.ts';
+import { read, TestRepository } from '../../support/worktree/repository.ts';
 
 interface Costs {
   readonly total: { readonly usage: { readonly turns: number } };

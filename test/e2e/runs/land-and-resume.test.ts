@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { eventually, json, ok, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('landing records a result that was merged by hand, whether or not its branch still exists', async () => {
   const project = openProject();

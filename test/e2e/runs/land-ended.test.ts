@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ok } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
-import { read } from '../../support/workspace/repository.ts';
+import { read } from '../../support/worktree/repository.ts';
 
 function commitOnResult({ git, repository }: LandingProject, run: string, files: Record<string, string>): void {
   git('switch', '--quiet', `raft/${run}/result`);

@@ -7,7 +7,7 @@ import { Catalog } from '../../../src/runs/catalog.ts';
 import { continuedRuns } from '../../../src/runs/result-work.ts';
 import { GH_SCRIPT } from '../../support/github.ts';
 import { LandingProject, type LandingScripts } from '../../support/runs/landing.ts';
-import { addRemote } from '../../support/workspace/queue.ts';
+import { addRemote } from '../../support/worktree/queue.ts';
 
 const AMEND = 'git -C "$top" rm -q secret.txt; git -C "$top" commit -q --amend -m amended';
 

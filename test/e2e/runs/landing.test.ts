@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/process/harness.ts';
 import { LandingProject } from '../../support/runs/landing.ts';
-import { read } from '../../support/workspace/repository.ts';
+import { read } from '../../support/worktree/repository.ts';
 
 const INTO = ['--into', 'main'];
 const MOVES = 'commit_on_main user.txt user';

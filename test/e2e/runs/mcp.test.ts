@@ -8,7 +8,7 @@ import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';
 import { runContract } from '../../support/runs/contract.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 interface Shown {
   readonly run: string;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { QueueJson } from '../../../src/tasks/queue/queue-view.ts';
 import { allGone, eventually, openProject } from '../../support/process/harness.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('a failing base is reported during the run, and status, task list and why-slow show the queue', async () => {
   const repository = new TestRepository();

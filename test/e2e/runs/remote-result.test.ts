@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { eventually, json, ok } from '../../support/process/harness.ts';
 import { standingFolder } from '../../support/process/swarm-view.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
-import { addRemote, cloneOf } from '../../support/workspace/queue.ts';
+import { addRemote, cloneOf } from '../../support/worktree/queue.ts';
 
 const RESULT = 'raft/tasks/result';
 

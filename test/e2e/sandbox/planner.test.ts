@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { draftPlan } from '../../../src/runs/planning/draft.ts';
 import { PlanningBench } from '../../support/runs/planning.ts';
-import { write } from '../../support/workspace/repository.ts';
+import { write } from '../../support/worktree/repository.ts';
 
 test("a strict planner reads the project, but neither reads credentials nor writes to the user's checkout", async () => {
   const bench = new PlanningBench({ 'price.txt': '10' });

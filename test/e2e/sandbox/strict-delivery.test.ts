@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { mayWrite } from '../../../src/sandbox/policy.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';
-import { read, write } from '../../support/workspace/repository.ts';
+import { read, write } from '../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../../unit/swarm/worker/worktree-swarm.ts';
 
 const STRICT = { sandbox: 'strict', retries: 0 };

@@ -2,7 +2,7 @@ import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openProject } from '../../support/process/harness.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 import { serve } from './machine.ts';
 
 /**

@@ -18,14 +18,14 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/integrations/import/github.ts': 'message',
   'src/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
-  'src/workspace/catch-up.ts': 'message',
-  'src/workspace/closing-keywords.ts': 'message',
-  'src/workspace/left-behind.ts': 'message',
-  'src/workspace/lineage.ts': 'message',
-  'src/workspace/local-commits.ts': 'message',
-  'src/workspace/reconcile.ts': 'message',
-  'src/workspace/reflog.ts': 'message',
-  'src/workspace/revert.ts': 'message',
+  'src/worktree/conflicts/catch-up.ts': 'message',
+  'src/worktree/commit/closing-keywords.ts': 'message',
+  'src/worktree/commit/left-behind.ts': 'message',
+  'src/worktree/commit/lineage.ts': 'message',
+  'src/worktree/commit/local-commits.ts': 'message',
+  'src/worktree/commit/reconcile.ts': 'message',
+  'src/worktree/commit/reflog.ts': 'message',
+  'src/worktree/result/revert.ts': 'message',
 };
 
 /** The places that search the text of an error for words. A constant that its writer exports is not reported. */

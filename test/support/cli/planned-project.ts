@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openProject } from '../process/harness.ts';
-import { read, TestRepository } from '../workspace/repository.ts';
+import { read, TestRepository } from '../worktree/repository.ts';
 
 const task = (id: string, more: object = {}): object => ({
   id,

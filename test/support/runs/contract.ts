@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually, openProject, type Project } from '../process/harness.ts';
-import { TestRepository } from '../workspace/repository.ts';
+import { TestRepository } from '../worktree/repository.ts';
 
 /** Where a driver works. Its commands run in `repository.top`, with `project.env`. */
 export interface RunSetting {

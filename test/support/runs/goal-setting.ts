@@ -1,6 +1,6 @@
 /** A repository with a scripted planner and coding agent, for tests of planning and steering. */
 import { openProject } from '../process/harness.ts';
-import { TestRepository } from '../workspace/repository.ts';
+import { TestRepository } from '../worktree/repository.ts';
 
 /** Words in the goal or the revision choose what it does. */
 const PLANNER = `import { readFileSync, writeFileSync } from 'node:fs';

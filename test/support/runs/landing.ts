@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { type Command, type Ended, openProject, type Project } from '../process/harness.ts';
-import { TestRepository } from '../workspace/repository.ts';
+import { TestRepository } from '../worktree/repository.ts';
 
 /** Shell scripts. They can call `commit_on_main FILE TEXT`, and find the test's files in `$here`. */
 export interface LandingScripts {

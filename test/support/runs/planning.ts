@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { RunContext } from '../../../src/runs/context.ts';
 import type { GoalRequest, PlanningEvent } from '../../../src/runs/planning/goal-plan.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
-import { TestRepository, write } from '../workspace/repository.ts';
+import { TestRepository, write } from '../worktree/repository.ts';
 
 export class PlanningBench {
   readonly repository = new TestRepository('shop');

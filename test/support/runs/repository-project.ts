@@ -2,7 +2,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TaskDetail } from '../../../src/tasks/task/task.ts';
 import { json, openProject, type Project } from '../process/harness.ts';
-import { read, TestRepository } from '../workspace/repository.ts';
+import { read, TestRepository } from '../worktree/repository.ts';
 
 export interface RepositoryProject extends Project {
   readonly repository: TestRepository;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 import { openSwarm } from './swarms.ts';
 
 test('tasks in worktrees are set up, verified and merged in the repository of the swarm', async () => {

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { changesIn, readTaskChanges } from '../../../src/board/changes.ts';
-import { checkRepository } from '../../../src/workspace/check.ts';
-import { readResultTip } from '../../../src/workspace/result-branch.ts';
-import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { commitWork, TestRepository, write } from '../../support/workspace/repository.ts';
+import { checkRepository } from '../../../src/worktree/open/check.ts';
+import { readResultTip } from '../../../src/worktree/result/result-branch.ts';
+import { openWorktree } from '../../../src/worktree/worktree.ts';
+import { commitWork, TestRepository, write } from '../../support/worktree/repository.ts';
 
 const NOT_ABORTED = new AbortController().signal;
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { changesIn } from '../../../src/board/changes.ts';
 import { findingsOn } from '../../../src/board/findings.ts';
 import type { Review } from '../../../src/tasks/task/evidence.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 test('a finding follows its line, and is kept if the diff does not have that line', async () => {
   const repository = new TestRepository();

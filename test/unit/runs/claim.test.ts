@@ -10,7 +10,7 @@ import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { eventually, startSwarm } from '../../support/claude-code/playground.ts';
 import { connectClient } from '../../support/mcp/client.ts';
-import { read, TestRepository, write } from '../../support/workspace/repository.ts';
+import { read, TestRepository, write } from '../../support/worktree/repository.ts';
 import { openClient, openSwarm } from '../api/swarms.ts';
 
 const RESULT = 'raft/r1/result';

@@ -1,8 +1,8 @@
 import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkTasksIn } from '../../../src/runs/task-checks.ts';
-import { isolationWarnings } from '../../../src/workspace/isolation/commands.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { isolationWarnings } from '../../../src/worktree/isolation/commands.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 
 test.each([
   { setup: 'docker compose up --wait', platform: 'linux', warnings: 1 },

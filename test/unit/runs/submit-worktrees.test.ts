@@ -7,7 +7,7 @@ import { planBranches } from '../../../src/runs/submit-worktrees.ts';
 import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 const RESULT = 'raft/tasks/result';
 

@@ -1,12 +1,12 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { watchCheckout } from '../../../src/git/changes.ts';
 import { planWorktrees } from '../../../src/runs/worktree-plan.ts';
 import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
 import { levelOf } from '../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';
-import { watchCheckout } from '../../../src/workspace/changes.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 
 function openMonorepo() {
   const repository = new TestRepository();

@@ -4,12 +4,12 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { gitAt } from '../../../src/git/place.ts';
+import { listRemote, pushRefs } from '../../../src/git/remote-refs.ts';
 import { taskEnvironment } from '../../../src/swarm/worker/task-environment.ts';
-import { gitAt } from '../../../src/workspace/place.ts';
-import { listRemote, pushRefs } from '../../../src/workspace/remote-refs.ts';
-import { readResultTip } from '../../../src/workspace/result-branch.ts';
-import { openWorktree } from '../../../src/workspace/worktree.ts';
-import { committed, read, startedRun, type TestRepository, write } from '../../support/workspace/repository.ts';
+import { readResultTip } from '../../../src/worktree/result/result-branch.ts';
+import { openWorktree } from '../../../src/worktree/worktree.ts';
+import { committed, read, startedRun, type TestRepository, write } from '../../support/worktree/repository.ts';
 
 const REF = 'refs/heads/shared';
 const ORIGIN = { remote: 'origin' };

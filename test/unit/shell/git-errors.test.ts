@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { git, runGit } from '../../../src/shell/git.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
-import { TestRepository } from '../../support/workspace/repository.ts';
+import { TestRepository } from '../../support/worktree/repository.ts';
 
 function repository(): string {
   const cwd = ownFolder();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { gitPathSetting, gitSettings, runGit } from '../../../src/shell/git.ts';
 import { lastValue } from '../../../src/shell/git-settings.ts';
-import { TestRepository, write } from '../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../support/worktree/repository.ts';
 
 let repository: TestRepository;
 

@@ -4,7 +4,7 @@ import { join, posix, relative } from 'node:path';
 import { findProgram } from '../../../shell/parent-shell.ts';
 import { shellWord } from '../../../shell/processes.ts';
 import { absolutePath } from '../../../shell/program.ts';
-import { findRepository } from '../../../workspace/check.ts';
+import { findRepository } from '../../../worktree/open/check.ts';
 import { cargo } from './cargo.ts';
 import type { Choice } from './choice.ts';
 import type { Ecosystem, Finding, Findings, Site, Step } from './ecosystem.ts';

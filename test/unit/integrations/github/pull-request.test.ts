@@ -4,7 +4,7 @@ import { openPullRequest, planPullRequest, titleOf } from '../../../../src/integ
 import type { Tool } from '../../../../src/integrations/import/tool.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { TASK } from '../../../support/tasks/ended-task.ts';
-import { finish, read, startedRun, type TestRepository } from '../../../support/workspace/repository.ts';
+import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';
 import { withoutDelays } from '../import/github-answers.ts';
 
 const MERGED = { ...TASK, merged: true };

@@ -9,9 +9,9 @@ import { checkPlanPath, savePlan } from '../../../../src/runs/planning/save.ts';
 import { MAX_SPECIFICATION_BYTES, readObjective } from '../../../../src/runs/planning/specification.ts';
 import { NO_SANDBOX } from '../../../../src/sandbox/availability.ts';
 import { BOOTSTRAP_DEFAULTS } from '../../../../src/swarm/cluster/bootstrap.ts';
-import { openCheckout } from '../../../../src/workspace/merge-checkout.ts';
+import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 
 const FILES = { 'price.txt': '10\n', Makefile: 'test:\n\ttrue\n' };
 const PRICE = { id: 'price', title: 'Set a price', prompt: 'Set it.', acceptance: ['It is 12'], files: ['price.txt'] };

@@ -6,7 +6,7 @@ import { importToFile } from '../../../../src/integrations/import/import-work.ts
 import { markdownSource } from '../../../../src/integrations/import/sources.ts';
 import { refreshSchemaCopy, withSchemaComment } from '../../../../src/swarm/data-dir/schema-comment.ts';
 import { schemaText } from '../../../../src/swarm/task-file/json-schema.ts';
-import { TestRepository, write } from '../../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const PLAN = 'tasks: [{ id: a, run: b }]\n';
 const COPY = '.raft-manager/task-file.schema.json';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { toJson } from '../../../../src/tasks/task/task.ts';
-import { read, write } from '../../../support/workspace/repository.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
 
 /** The nth call of the agent writes the nth files; later calls write nothing. */

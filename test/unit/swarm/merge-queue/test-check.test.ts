@@ -5,9 +5,9 @@ import { GitWorkspace } from '../../../../src/swarm/merge-queue/git-workspace.ts
 import { TestCheck } from '../../../../src/swarm/merge-queue/test-check.ts';
 import type { RequestedWork } from '../../../../src/tasks/commands/queue-command.ts';
 import type { RequestView } from '../../../../src/tasks/queue/queue-view.ts';
-import { recordFolder } from '../../../../src/workspace/record.ts';
+import { recordFolder } from '../../../../src/worktree/record.ts';
 import { PATH } from '../../../support/shell/playground.ts';
-import { read, TestRepository, write } from '../../../support/workspace/repository.ts';
+import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worker/worktree-swarm.ts';
 
 type Files = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { TestResults } from '../../../../src/checks/test-results/results.ts';
 import type { VerifyRun } from '../../../../src/swarm/merge-queue/port.ts';
 import { baselineOf, describeLoss, findLoss, type Waivers } from '../../../../src/swarm/merge-queue/test-loss.ts';
-import type { TestResults } from '../../../../src/workspace/test-results/results.ts';
 
 /** Names, separated by commas. `-` before one: skipped. `!`: failed. */
 function named(text: string): TestResults {

@@ -6,7 +6,7 @@ import { REVIEW_AGENT } from '../../../../src/agents/places.ts';
 import { checkReviewers, chooseReviewer } from '../../../../src/swarm/reviewer/choice.ts';
 import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import type { ReviewSpec } from '../../../../src/tasks/task/evidence.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 
 const agentFile = (name: string, ...lines: readonly string[]): string =>
   `---\nname: ${name}\ndescription: reviews\n${lines.join('\n')}\n---\nReview.\n`;

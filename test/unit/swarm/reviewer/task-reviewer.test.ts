@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Execution, ExecutionResult } from '../../../../src/executors/port.ts';
 import { NO_USAGE } from '../../../../src/tasks/task/usage.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worker/worktree-swarm.ts';
 
 type Answer = (execution: Execution) => string | Partial<ExecutionResult>;

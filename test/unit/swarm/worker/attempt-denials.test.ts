@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ExecutionResult } from '../../../../src/executors/port.ts';
 import { AttemptDenials } from '../../../../src/swarm/worker/attempt-denials.ts';
 import { executionOf } from '../../../support/executors/execution.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 const DONE: ExecutionResult = { outcome: 'completed', exitCode: 0, reason: undefined, output: '', durationMs: 0 };

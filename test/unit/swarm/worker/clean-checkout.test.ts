@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
-import { read, write } from '../../../support/workspace/repository.ts';
+import { cleanWorktrees } from '../../../../src/worktree/cleanup/clean-up.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 /** The n-th call of the agent writes the n-th files; later calls write nothing. */

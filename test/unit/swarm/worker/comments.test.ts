@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { UserMessage } from '../../../../src/executors/inbox.ts';
 import type { Execution } from '../../../../src/executors/port.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 const SHARED = { fix: { worktree: undefined } };

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkEarlierTests } from '../../../../src/swarm/worker/earlier-tests.ts';
 import type { WorktreeSpec } from '../../../../src/tasks/task/worktree.ts';
-import { openCheckout } from '../../../../src/workspace/merge-checkout.ts';
-import { openWorktree } from '../../../../src/workspace/worktree.ts';
+import { openCheckout } from '../../../../src/worktree/open/merge-checkout.ts';
+import { openWorktree } from '../../../../src/worktree/worktree.ts';
 import { PATH } from '../../../support/shell/playground.ts';
-import { read, startedRun, write } from '../../../support/workspace/repository.ts';
+import { read, startedRun, write } from '../../../support/worktree/repository.ts';
 
 type Files = Readonly<Record<string, string>>;
 

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { endingOf } from '../../../../src/executors/agent-result.ts';
-import { read, write } from '../../../support/workspace/repository.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 type Round = string | readonly [text: string, files: Readonly<Record<string, string>>];

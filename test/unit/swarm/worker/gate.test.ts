@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { madeUpToken } from '../../../support/workspace/made-up-secrets.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { madeUpToken } from '../../../support/worktree/made-up-secrets.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 const testOf = (name: string, assertion: string) =>

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { listedLines } from '../../../../src/cli/view/review.ts';
 import { itemsOfChecklist } from '../../../../src/integrations/import/checklist-items.ts';
 import type { TaskDetail } from '../../../../src/tasks/task/task.ts';
-import { madeUpToken } from '../../../support/workspace/made-up-secrets.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { madeUpToken } from '../../../support/worktree/made-up-secrets.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 const TOKEN = madeUpToken();

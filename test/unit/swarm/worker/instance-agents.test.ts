@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_AGENT } from '../../../../src/agents/places.ts';
 import type { TaskSpec } from '../../../../src/tasks/commands/command.ts';
-import { TestRepository, write } from '../../../support/workspace/repository.ts';
+import { TestRepository, write } from '../../../support/worktree/repository.ts';
 import { openSwarm } from '../../api/swarms.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { read, write } from '../../../support/workspace/repository.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 const FILES = {

@@ -3,7 +3,7 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Execution } from '../../../../src/executors/port.ts';
-import { write } from '../../../support/workspace/repository.ts';
+import { write } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 test('setup, the agent and the reviewer see an election and a budget from the time of the pre hook', async () => {

@@ -7,7 +7,7 @@ import type { AttemptOptions } from '../../../../src/swarm/worker/attempt-option
 import { whyNotConfined } from '../../../../src/swarm/worker/strict-attempt.ts';
 import { agentOf } from '../../../support/executors/execution.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';
-import { TestRepository } from '../../../support/workspace/repository.ts';
+import { TestRepository } from '../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from './worktree-swarm.ts';
 
 const environment = { [NO_SANDBOX]: '1' };

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listArchives } from '../../../../src/workspace/archive.ts';
-import { cleanWorktrees } from '../../../../src/workspace/clean-up.ts';
-import { read, write } from '../../../support/workspace/repository.ts';
-import { withSubmodule } from '../../../support/workspace/submodule.ts';
+import { listArchives } from '../../../../src/worktree/cleanup/archive.ts';
+import { cleanWorktrees } from '../../../../src/worktree/cleanup/clean-up.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
+import { withSubmodule } from '../../../support/worktree/submodule.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 const files = { '.gitignore': 'tmp/\n' };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { read, write } from '../../../support/workspace/repository.ts';
+import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 const edits =

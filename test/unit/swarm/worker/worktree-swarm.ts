@@ -16,7 +16,7 @@ import { isSettled, PROMPT_WORK, type TaskJson, toJson, WORKTREE_WORK } from '..
 import { agentOf } from '../../../support/executors/execution.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { Log } from '../../../support/tasks/log.ts';
-import { TestRepository } from '../../../support/workspace/repository.ts';
+import { TestRepository } from '../../../support/worktree/repository.ts';
 
 /** What an agent does when it is asked for the n-th time, counted from 1. Returns its answer, or a whole result. */
 export type Script = (execution: Execution, round: number) => Answer | Promise<Answer>;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { failsAlike } from '../../../../src/checks/failure-signature.ts';
 import { type Batch, type Failure, MergePolicy } from '../../../../src/tasks/queue/merge-policy.ts';
 import { bareId } from '../../../../src/tasks/task/task-id.ts';
-import { failsAlike } from '../../../../src/workspace/failure-signature.ts';
 import { Chance } from '../../../support/simulation/chance.ts';
 import { MergeLog } from '../../../support/tasks/merge-log.ts';
 

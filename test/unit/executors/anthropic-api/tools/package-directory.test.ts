@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openBench } from '../../../../support/executors/anthropic-api/tools-of.ts';
 import { ownFolder } from '../../../../support/shell/playground.ts';
-import { read } from '../../../../support/workspace/repository.ts';
+import { read } from '../../../../support/worktree/repository.ts';
 
 function openPackage(directory: string, tools: string) {
   const root = ownFolder();

@@ -1,0 +1,145 @@
+/** Builds the tree that has a task's source and the tests from before the task. */
+import { posix } from 'node:path';
+import { type Entry, isPresent, Objects } from '../../git/objects.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { editTree, isFile, modeOf, objectOf, readBlob, type Version } from '../../git/versions.ts';
+import { baselineOf } from '../../worktree/commit/baseline.ts';
+import { readRecord } from '../../worktree/record.ts';
+import { withEarlierModules } from './rust-modules.ts';
+import { isTestFile, testFileKind } from './test-files.ts';
+
+/** A path that differs between two trees. `from` and `to` differ for a rename. */
+interface Change {
+  readonly from: string;
+  readonly to: string;
+  readonly before: Version;
+  readonly after: Version;
+}
+
+/** The existing tests that a task has changed or removed. */
+export interface TestEdits {
+  /** Their paths before the task, sorted. Never empty. */
+  readonly files: readonly string[];
+  /** The tree or commit that has their earlier versions. */
+  readonly baseline: string;
+  readonly commit: string;
+  readonly changes: readonly Change[];
+  /** Rust sources with their earlier test modules, by path. */
+  readonly sources: ReadonlyMap<string, { readonly mode: string; readonly text: string }>;
+}
+
+/** Undefined if the work only adds test files or moves them unchanged. */
+export async function findTestEdits(
+  worktree: Worktree,
+  { commit, start }: Record<'commit' | 'start', string>,
+): Promise<TestEdits | undefined> {
+  const hasBase = (await readRecord(worktree.record))?.base !== undefined;
+  const baseline = hasBase ? await baselineOf(worktree, commit) : start;
+  const objects = new Objects(worktree.place, undefined);
+  // Earlier checks have read this list. Finding renames takes another process.
+  const changedPaths = await objects.changes(baseline, commit);
+  if (!changedPaths.some(({ before, path }) => before.length > 0 && testsIn(path) !== 'none')) return undefined;
+  const changes = (await objects.changesWithRenames(baseline, commit)).map(({ before: [before], ...after }) => ({
+    from: (before ?? after).path,
+    to: after.path,
+    before: versionOf(before),
+    after: versionOf(after),
+  }));
+  const files = changes.filter(isEditedTest).map(({ from }) => from);
+  const sources = new Map<string, { readonly mode: string; readonly text: string }>();
+  for (const change of changes) {
+    const text = await restoreRustSource(worktree, change);
+    if (text === undefined) continue;
+    sources.set(change.to, { mode: modeOf(change.after) ?? '100644', text });
+    files.push(change.from);
+  }
+  return files.length === 0 ? undefined : { files: files.sort(), baseline, commit, changes, sources };
+}
+
+/**
+ * Writes the task's tree with the test files of the baseline. Added test files are left out, because they may need the
+ * new helpers or define the same symbols as a restored file, unless `commands` or a changed configuration file names them.
+ */
+export async function writeEarlierTree(worktree: Worktree, edits: TestEdits, commands: string): Promise<string> {
+  const { changes, commit, sources } = edits;
+  const entries = new Map<string, Version>();
+  const tests = changes.filter((change) => !(isMovedUnchanged(change) && testFileKind(change.to) === 'test'));
+  const added = tests.filter((change) => isAddedTest(change) && !isMovedUnchanged(change));
+  const named = added.length === 0 ? new Set() : await namesIn(worktree, changes, commands);
+  for (const { to } of added) if (!named.has(posix.basename(to)) && !isRustModule(to)) entries.set(to, undefined);
+  const moves = new Set(changes.filter(({ from, to }) => from !== to && !isTestFile(from)).map(directoriesOf));
+  for (const change of tests) {
+    const { before, from, to } = change;
+    if (before === undefined || !isTestFile(from)) continue;
+    // A test that has moved with its source imports that source relative to the new directory.
+    const follows = isTestFile(to) && posix.dirname(from) !== posix.dirname(to) && moves.has(directoriesOf(change));
+    entries.set(follows ? to : from, before);
+  }
+  for (const [path, { mode, text }] of sources) {
+    const { stdout } = await gitIn(worktree, ['hash-object', '-w', '--no-filters', '--stdin'], { input: text });
+    entries.set(path, `${mode} ${stdout.trim()}`);
+  }
+  return editTree(worktree, commit, entries);
+}
+
+/** A commit with the files of `tree`, for a checkout. No ref points to it. */
+export async function commitTree(worktree: Worktree, tree: string, parent: string): Promise<string> {
+  const args = ['commit-tree', '--no-gpg-sign', '-p', parent, '-m', 'Restore the earlier tests', `${tree}^{tree}`];
+  const settings = ['user.name=raft-manager', 'user.email=raft-manager@localhost'];
+  return (await gitIn(worktree, args, { settings })).stdout.trim();
+}
+
+function versionOf(entry: Entry | undefined): Version {
+  return entry !== undefined && isPresent(entry) ? `${entry.mode} ${entry.id}` : undefined;
+}
+
+/** Which part of a file may be tests. */
+function testsIn(path: string): 'all' | 'rust-modules' | 'none' {
+  if (isTestFile(path)) return 'all';
+  return path.endsWith('.rs') ? 'rust-modules' : 'none';
+}
+
+function isEditedTest(change: Change): boolean {
+  return change.before !== undefined && testsIn(change.from) === 'all' && !isMovedUnchanged(change);
+}
+
+function isAddedTest({ before, from, to }: Change): boolean {
+  return (before === undefined || from !== to) && isTestFile(to);
+}
+
+/** Renaming `a.test.js` to `a.test.js.off` removes a test. */
+function isMovedUnchanged({ after, before, from, to }: Change): boolean {
+  return before === after && testFileKind(from) === testFileKind(to) && posix.extname(from) === posix.extname(to);
+}
+
+function directoriesOf({ from, to }: Change): string {
+  return `${posix.dirname(from)}\0${posix.dirname(to)}`;
+}
+
+/** A file below `src` is compiled only if a `mod` declaration names it, and is required then. */
+function isRustModule(path: string): boolean {
+  return path.endsWith('.rs') && path.split('/').includes('src');
+}
+
+const CONFIGURATION =
+  /\.(?:jsonc?|toml|ya?ml|ini|cfg|xml|gradle|kts|cmake|mk|sh|bazel|\w+proj)$|(?:config|conf|rc)\.[cm]?[jt]s$|(?:^|\/)(?:\.\w+rc|[Mm]akefile|CMakeLists\.txt|[Jj]ustfile|BUILD|meson\.build|Rakefile)$/;
+const MAX_CONFIGURATIONS = 50;
+
+/** The words of `commands` and of the configuration files that the task has changed, which may be file names. */
+async function namesIn(worktree: Worktree, changes: readonly Change[], commands: string): Promise<ReadonlySet<string>> {
+  const files = changes.filter(({ after, to }) => isFile(after) && CONFIGURATION.test(to) && !isTestFile(to));
+  const names = new Set<string>();
+  const add = (text: string): void => {
+    for (const [word] of text.matchAll(/[\p{L}\p{N}_.+@-]+/gu)) names.add(word);
+  };
+  add(commands);
+  for (const { after } of files.slice(0, MAX_CONFIGURATIONS)) add(await readBlob(worktree, objectOf(after)));
+  return names;
+}
+
+async function restoreRustSource(worktree: Worktree, { after, before, from, to }: Change): Promise<string | undefined> {
+  const isSource = testsIn(from) === 'rust-modules' && to.endsWith('.rs');
+  if (!isSource || !isFile(before) || !isFile(after) || before === after) return undefined;
+  const earlier = await readBlob(worktree, objectOf(before));
+  return earlier.includes('test') ? withEarlierModules(earlier, await readBlob(worktree, objectOf(after))) : undefined;
+}

@@ -1,0 +1,120 @@
+/** The files before and after the work on a task. They are read from git on demand, and never executed. */
+import { type Entry, isFile, Objects } from '../../git/objects.ts';
+import type { RunPlace } from '../../git/place.ts';
+
+/** The regular files of one commit. */
+export interface Tree {
+  /** Relative to the top of the repository. */
+  paths(): Promise<ReadonlySet<string>>;
+  /** The text with LF line endings and no byte order mark. Undefined if the file is missing or over 1 MiB. */
+  read(path: string): Promise<string | undefined>;
+  /** Prepares `read` for many files with a constant number of git calls. */
+  load(paths: readonly string[]): Promise<void>;
+}
+
+export interface Comparison {
+  readonly before: Tree;
+  readonly after: Tree;
+  /** Paths that were added, modified or deleted. */
+  readonly changed: ReadonlySet<string>;
+  /** Both versions of the changed files that `accept` selects. Files over 1 MiB are left out. */
+  changes(accept: (path: string) => boolean): Promise<readonly FileChange[]>;
+}
+
+/** A version is undefined where the file does not exist. */
+export interface FileChange {
+  readonly path: string;
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+}
+
+/** Larger files are not written by hand. */
+const MAX_FILE_BYTES = 1024 * 1024;
+
+/**
+ * Compares two commits or trees.
+ *
+ * @throws SwarmError BAD_INPUT if git cannot read them.
+ */
+export async function compareTrees(
+  place: Pick<RunPlace, 'repository'>,
+  { from, to }: { readonly from: string; readonly to: string },
+): Promise<Comparison> {
+  const objects = new Objects(place, undefined);
+  const blobs = new Blobs(objects);
+  const changes = (await objects.changes(from, to)).map((change) => ({
+    path: change.path,
+    before: change.before.find(isFile)?.id,
+    after: isFile(change) ? change.id : undefined,
+  }));
+  const oldIds = once(async () => idsByPath(await objects.tree(from)));
+  const newIds = once(async () => {
+    const ids = new Map(await oldIds());
+    for (const { path, after } of changes) {
+      if (after === undefined) ids.delete(path);
+      else ids.set(path, after);
+    }
+    return ids;
+  });
+  return {
+    before: treeOf(oldIds, blobs),
+    after: treeOf(newIds, blobs),
+    changed: new Set(changes.filter(({ before, after }) => before !== after).map(({ path }) => path)),
+    async changes(accept) {
+      const selected = changes.filter(({ path, before, after }) => before !== after && accept(path));
+      await blobs.load(selected.flatMap(({ before, after }) => [before, after]));
+      return selected
+        .filter(({ before, after }) => [before, after].every((id) => id === undefined || blobs.text(id) !== undefined))
+        .map(({ path, before, after }) => ({ path, before: blobs.text(before), after: blobs.text(after) }));
+    },
+  };
+}
+
+function idsByPath(entries: readonly Entry[]): ReadonlyMap<string, string> {
+  return new Map(entries.filter(isFile).map(({ path, id }) => [path, id]));
+}
+
+function treeOf(ids: () => Promise<ReadonlyMap<string, string>>, blobs: Blobs): Tree {
+  return {
+    paths: once(async () => new Set((await ids()).keys())),
+    async read(path) {
+      const id = (await ids()).get(path);
+      await blobs.load([id]);
+      return blobs.text(id);
+    },
+    async load(paths) {
+      const known = await ids();
+      await blobs.load(paths.map((path) => known.get(path)));
+    },
+  };
+}
+
+/** A cache that both trees share, so that an unchanged file is read once. */
+class Blobs {
+  readonly #objects: Objects;
+  readonly #texts = new Map<string, string | undefined>();
+
+  constructor(objects: Objects) {
+    this.#objects = objects;
+  }
+
+  async load(ids: readonly (string | undefined)[]): Promise<void> {
+    const missing = ids.filter((id): id is string => id !== undefined && !this.#texts.has(id));
+    for await (const [id, text] of this.#objects.texts(missing, MAX_FILE_BYTES)) {
+      this.#texts.set(id, text.replace(/^(?:\uFEFF|\uFFFD{2})/, '').replace(/\r\n?/g, '\n'));
+    }
+    for (const id of missing) if (!this.#texts.has(id)) this.#texts.set(id, undefined);
+  }
+
+  text(id: string | undefined): string | undefined {
+    return id === undefined ? undefined : this.#texts.get(id);
+  }
+}
+
+function once<T>(make: () => Promise<T>): () => Promise<T> {
+  let value: Promise<T> | undefined;
+  return () => {
+    value ??= make();
+    return value;
+  };
+}

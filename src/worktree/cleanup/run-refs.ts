@@ -1,0 +1,50 @@
+/** Reads and deletes the refs of runs, with a number of git processes that does not depend on the number of tasks. */
+import { gitAt, idOf, type RunPlace } from '../../git/place.ts';
+
+type Repository = Pick<RunPlace, 'repository'>;
+
+/** Commits by full ref name. */
+export type Refs = ReadonlyMap<string, string>;
+
+/** The branches and private refs of each run. */
+export async function readRunRefs(place: Repository): Promise<ReadonlyMap<string, Refs>> {
+  const args = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads/raft', 'refs/raft-manager'];
+  const { stdout } = await gitAt(place, args);
+  const runs = new Map<string, Map<string, string>>();
+  const line = /^(\S+) (refs\/(?:heads\/raft|raft-manager)\/([^/\n]+)\/.+)$/gm;
+  for (const [, commit = '', ref = '', name = ''] of stdout.matchAll(line)) {
+    const run = idOf(name);
+    runs.set(run, (runs.get(run) ?? new Map<string, string>()).set(ref, commit));
+  }
+  return runs;
+}
+
+/** The branches that preserve commits which someone else made on a result branch. They are never deleted. */
+export function foreignBranches(refs: Refs): readonly string[] {
+  return [...refs.keys()].flatMap((ref) => /^refs\/heads\/(raft\/[^/]+\/foreign\/.+)$/.exec(ref)?.[1] ?? []);
+}
+
+export function isPrivate(ref: string): boolean {
+  return ref.startsWith('refs/raft-manager/');
+}
+
+/** Keeps the command line short. */
+const BRANCHES_PER_CALL = 500;
+
+/** Deletes `branches`, except those that are checked out, and the private refs among `refs`. Returns the deleted branches. */
+export async function deleteRefs(
+  place: Repository,
+  branches: readonly string[],
+  refs: Refs,
+): Promise<readonly string[]> {
+  const existing = branches.filter((branch) => refs.has(`refs/heads/${branch}`));
+  for (let at = 0; at < existing.length; at += BRANCHES_PER_CALL) {
+    // Exit code 1: a user has checked out one of them. The others are still deleted.
+    await gitAt(place, ['branch', '--quiet', '-D', ...existing.slice(at, at + BRANCHES_PER_CALL)], { exitCodes: [1] });
+  }
+  const input = [...refs.keys()].flatMap((ref) => (isPrivate(ref) ? `delete ${ref}\n` : [])).join('');
+  if (input !== '') await gitAt(place, ['update-ref', '--stdin'], { input });
+  const { stdout } = await gitAt(place, ['for-each-ref', '--format=%(refname:lstrip=2)', 'refs/heads/raft']);
+  const left = new Set(stdout.split('\n'));
+  return existing.filter((branch) => !left.has(branch));
+}

@@ -1,0 +1,125 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { commitOf, gitAt, gitIn, type RunPlace, refName, type Worktree } from '../../git/place.ts';
+import { cp, makeTemporaryFolder, rm } from '../../shell/files.ts';
+import { gitFolderOf } from '../../shell/git.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { newFiles } from '../commit/stage.ts';
+import { isRegistered, readRecord, recordFolder } from '../record.ts';
+import { findStart } from '../task-start.ts';
+
+/** A task whose work is looked at. `worktree` is null if it works in the folder that all share. */
+export interface LookedAtTask {
+  readonly id: string;
+  /** Of its latest ended attempt. */
+  readonly commit: string | null;
+  readonly worktree: { readonly run: string; readonly base?: string } | null;
+}
+
+/** Where the work of a task in a worktree can be seen. */
+export interface ShownWork {
+  readonly repository: string;
+  /** Its worktree; null when there is none on this machine. */
+  readonly folder: string | null;
+  /** The commit at which its work began; null when this repository does not have its commit. */
+  readonly start: string | null;
+  readonly commit: string | null;
+}
+
+/** Undefined for a task that works in the folder that all share. */
+export async function findWork(task: LookedAtTask, repository: string | undefined): Promise<ShownWork | undefined> {
+  const { commit } = task;
+  const place = placeOf(task, repository);
+  if (place === undefined) return undefined;
+  const folder = (await worktreeOf(place, task.id))?.path ?? null;
+  const isHere = commit !== null && (await commitOf(place, commit)) !== undefined;
+  return { repository: place.repository, folder, commit, start: isHere ? await startOf(place, task, commit) : null };
+}
+
+function placeOf({ worktree }: LookedAtTask, repository: string | undefined): RunPlace | undefined {
+  return worktree === null || repository === undefined ? undefined : { repository, root: '', run: worktree.run };
+}
+
+async function startOf(place: RunPlace, { id, worktree }: LookedAtTask, commit: string): Promise<string> {
+  const taskId = bareId(id);
+  const { base = worktree?.base, starts } = (await readRecord(recordFolder(place, refName(taskId)))) ?? {};
+  return findStart(place, { taskId, commit, starts, base });
+}
+
+/** The worktree of a task, without locking it; undefined if this machine has none. `id` is the bare id. */
+export async function worktreeOf(place: RunPlace, id: string): Promise<Pick<Worktree, 'path' | 'record'> | undefined> {
+  const record = recordFolder(place, refName(bareId(id)));
+  const stored = await readRecord(record);
+  if (stored === undefined || !existsSync(stored.path) || !(await isRegistered(record, stored))) return undefined;
+  return { path: stored.path, record };
+}
+
+/** No program runs that the repository's own settings name. */
+export const DIFF = ['diff', '--no-ext-diff', '--no-textconv'];
+
+const PATCH = [...DIFF, '--no-color', '--find-renames', '--src-prefix=a/', '--dst-prefix=b/'];
+
+/** Larger files are no source code that people wrote, and are told to be binary. */
+const SETTINGS = ['core.bigFileThreshold=1m', 'core.quotePath=false'];
+
+export interface Patch {
+  /** The commit that the work is compared with. */
+  readonly base: string;
+  /** As `git diff` prints it. */
+  readonly text: string;
+}
+
+/**
+ * What the task has changed so far: in its worktree while there is one, also what is not committed; afterwards in its commit.
+ * Undefined if neither is on this machine.
+ */
+export async function readPatch(
+  task: LookedAtTask,
+  repository: string | undefined,
+  signal?: AbortSignal,
+): Promise<Patch | undefined> {
+  const place = placeOf(task, repository);
+  if (place === undefined) return undefined;
+  const worktree = await worktreeOf(place, task.id);
+  if (worktree !== undefined) {
+    const tip = (await gitIn(worktree, ['rev-parse', 'HEAD'], { signal })).stdout.trim();
+    return patchIn(worktree, await startOf(place, task, tip), signal);
+  }
+  const { commit } = task;
+  if (commit === null || (await commitOf(place, commit)) === undefined) return undefined;
+  const base = await startOf(place, task, commit);
+  const { stdout } = await gitAt(place, [...PATCH, base, commit], { settings: SETTINGS, signal });
+  return { base, text: stdout };
+}
+
+/** New files count too. They are noted in a copy of the index, as the agent may use its own at the same moment. */
+async function patchIn(
+  worktree: Pick<Worktree, 'path' | 'record'>,
+  base: string,
+  signal: AbortSignal | undefined,
+): Promise<Patch> {
+  const folder = await makeTemporaryFolder();
+  try {
+    const index = join(folder, 'index');
+    await cp(join(gitFolderOf(worktree.path) ?? '', 'index'), index);
+    const run = { environment: { GIT_INDEX_FILE: index }, settings: SETTINGS, signal };
+    const empty = (await gitIn(worktree, ['hash-object', '-w', '--stdin'], { input: '', signal })).stdout.trim();
+    const input = (await newFiles(worktree, signal)).map((path) => `100644 ${empty}\t${path}\0`).join('');
+    await gitIn(worktree, ['update-index', '-z', '--index-info'], { ...run, input });
+    // Looking for changes inside a submodule would run the filters that an agent has configured there.
+    return { base, text: (await gitIn(worktree, [...PATCH, '--ignore-submodules=dirty', base], run)).stdout };
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** The lines of a file in a commit. Undefined if this machine does not have the commit, or the commit does not have the file. */
+export async function readLinesAt(
+  { repository, signal }: { readonly repository: string | undefined; readonly signal: AbortSignal },
+  { commit, path }: { readonly commit: string; readonly path: string },
+): Promise<readonly string[] | undefined> {
+  if (repository === undefined || path.includes('\0')) return undefined;
+  const args = ['cat-file', 'blob', '--', `${commit}:${path}`];
+  const { exitCode, stdout } = await gitAt({ repository }, args, { exitCodes: [128], signal });
+  return exitCode === 0 ? stdout.split('\n') : undefined;
+}

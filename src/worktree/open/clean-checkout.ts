@@ -1,0 +1,27 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type AbortOptions, gitIn, type Worktree } from '../../git/place.ts';
+import { rm } from '../../shell/files.ts';
+import { gitFolderOf } from '../../shell/git.ts';
+import { removeAll } from '../cleanup/remove-all.ts';
+import { changeRecord } from '../record.ts';
+import { endDaemons } from '../steps/daemons.ts';
+import { populate, writeExcludes } from '../worktree.ts';
+
+/**
+ * Deletes everything in a worktree, then checks out `commit` and copies the files of `.worktreeinclude`. The next
+ * `runSetup` runs again, because its output may depend on any file, and `verify` may have changed it.
+ *
+ * `git clean` is not enough: it skips submodules, and fails on read-only folders.
+ */
+export async function makeClean(worktree: Worktree, commit: string, { signal }: AbortOptions = {}): Promise<void> {
+  const { path, place, record } = worktree;
+  await endDaemons(worktree);
+  await changeRecord(record, { prepared: undefined });
+  await removeAll((await readdir(path)).filter((name) => name !== '.git').map((name) => join(path, name)));
+  // The index can mark files as not to be checked out.
+  await rm(join(gitFolderOf(path) ?? path, 'index'), { force: true });
+  await writeExcludes(place, record);
+  await gitIn(worktree, ['update-ref', '--no-deref', 'HEAD', commit], { signal });
+  await populate(worktree, signal);
+}

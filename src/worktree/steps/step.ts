@@ -1,0 +1,171 @@
+import { join } from 'node:path';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { durationText } from '../../protocol/duration.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { timeoutReason } from '../../protocol/reasons.ts';
+import { withSandboxCause } from '../../sandbox/blocked.ts';
+import { runBash } from '../../shell/bash.ts';
+import { sha256Of } from '../../shell/digest.ts';
+import { failureOf, type ProgramResult } from '../../shell/program.ts';
+import { attributeRepositories } from '../commit/nested-repositories.ts';
+import { asSetup } from '../commit/provenance.ts';
+import { runIsolated } from '../isolation/environment.ts';
+import { unshareFiles } from '../isolation/shared-files.ts';
+import { includeAllFiles } from '../open/sparse-checkout.ts';
+import { changeRecord, readRecord } from '../record.ts';
+import type { Confinement } from './confinement.ts';
+import { daemonMark, endDaemons, hasDaemons } from './daemons.ts';
+import { removeDependencyLinks } from './dependency-links.ts';
+
+/** A command of the plan that this program runs in a worktree. */
+export interface Step {
+  /** A script for bash. */
+  readonly command: string;
+  /** Where it runs, relative to the top of the worktree. Default: the top. */
+  readonly directory?: string | undefined;
+  /** For `verify`: a path or glob, from `directory`, of the reports that are read instead of the output. */
+  readonly report?: string | undefined;
+  /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Undefined only for a task without `sandbox: strict`. */
+  readonly confinement: Confinement | undefined;
+  readonly timeoutMs: Millis;
+  /** Aborting ends the command and all that it has started. */
+  readonly signal: AbortSignal;
+  onOutput?(text: string): void;
+}
+
+/**
+ * `could-not-start`: nothing is proven, neither good nor bad: a program is missing, or the command failed
+ * without finding a test.
+ * `reason`: for people; undefined when it passed.
+ */
+export interface StepResult {
+  readonly kind: 'passed' | 'failed' | 'could-not-start' | 'timed-out' | 'cancelled';
+  readonly exitCode: number | undefined;
+  readonly reason: string | undefined;
+  /** The end of both streams. */
+  readonly output: string;
+  readonly durationMs: Millis;
+}
+
+/** Longer, and others could not verify their work for too long. */
+export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
+
+/** Files from which dependencies are installed. */
+const DEPENDENCIES = [
+  'package.json',
+  'package-lock.json',
+  'npm-shrinkwrap.json',
+  '.npmrc',
+  'yarn.lock',
+  '.yarnrc*',
+  '.yarn/releases/**',
+  '.yarn/plugins/**',
+  'pnpm-lock.yaml',
+  'pnpm-workspace.yaml',
+  '.pnpmfile.*',
+  'patches/**',
+  'bun.lock*',
+  'bunfig.toml',
+  'requirements*.txt',
+  'requirements*.in',
+  'requirements/*.txt',
+  'constraints*.txt',
+  'pyproject.toml',
+  'setup.py',
+  'setup.cfg',
+  'poetry.lock',
+  'uv.lock',
+  'uv.toml',
+  'pdm.lock',
+  'pylock*.toml',
+  'environment.y*ml',
+  'pixi.*',
+  'Pipfile*',
+  'Gemfile*',
+  '*.gemspec',
+  'composer.*',
+  'go.mod',
+  'go.sum',
+  'go.work*',
+  'Cargo.*',
+  '.cargo/config*',
+  'rust-toolchain*',
+  'pom.xml',
+  '*.gradle*',
+  '*.versions.toml',
+  'gradle.lockfile',
+  '*.csproj',
+  'Directory.Packages.props',
+  'packages.lock.json',
+  'mix.*',
+  'pubspec.*',
+  'Package.swift',
+  'Package.resolved',
+  'Podfile*',
+  'deno.*',
+  '.gitmodules',
+  '.tool-versions',
+  'mise.toml',
+  '.mise.toml',
+  '.nvmrc',
+  '.node-version',
+  '.python-version',
+  '.ruby-version',
+];
+
+/**
+ * Runs `setup` in a worktree, unless it has succeeded there and the files that name dependencies are still the same. Call
+ * it before each use: also after a merge, the packages of others may be missing. Its daemons keep running until
+ * `endDaemons`, after which it is needed again.
+ */
+export async function runSetup(worktree: Worktree, step: Step): Promise<StepResult> {
+  const paths = DEPENDENCIES.map((name) => `:(glob)**/${name}`);
+  const { stdout } = await gitIn(worktree, ['ls-files', '--stage', '-z', '--', ...paths], { signal: step.signal });
+  const prepared = sha256Of(`${step.command}\0${stdout}`);
+  const { needsDaemons, prepared: earlier } = (await readRecord(worktree.record)) ?? {};
+  if (earlier === prepared && (!needsDaemons || (await hasDaemons(worktree)))) return NOT_NEEDED;
+  await endDaemons(worktree);
+  // A setup that fails or is killed may have removed what the earlier one installed.
+  if (earlier !== undefined) await changeRecord(worktree.record, { prepared: undefined });
+  await removeDependencyLinks(worktree);
+  const startedAt = Date.now();
+  // A sandbox prevents hard links to a cache, and a copy could give the command a file that is hidden from it.
+  const unshare = () => (step.confinement === undefined ? unshareFiles(worktree, startedAt) : undefined);
+  const run = () => attributeRepositories(worktree, () => runStep(worktree, step, 'setup')).finally(unshare);
+  const result = await asSetup(worktree, run);
+  if (result.kind !== 'passed') return result;
+  await includeAllFiles(worktree);
+  await changeRecord(worktree.record, { prepared, needsDaemons: await hasDaemons(worktree) });
+  return result;
+}
+
+const NOT_NEEDED: StepResult = { kind: 'passed', exitCode: 0, reason: undefined, output: '', durationMs: 0 };
+
+/** Runs the command once. `kind` marks its daemons, which the caller must end. */
+export async function runStep(worktree: Worktree, step: Step, kind: 'setup' | 'verify'): Promise<StepResult> {
+  const mark = daemonMark(worktree, kind === 'setup' ? step : kind);
+  const result = await runBash({
+    ...step,
+    script: step.command,
+    // Without a terminal, runners must neither watch for changes nor write missing snapshots.
+    environment: { CI: 'true', ...step.environment, ...mark, RAFT_SLOT: String(worktree.slot) },
+    cwd: join(worktree.path, step.directory ?? ''),
+    launch: (run) => runIsolated(worktree, step.confinement, run),
+  });
+  return resultOf(result, step);
+}
+
+function resultOf({ durationMs, end, output }: ProgramResult, { confinement, timeoutMs }: Step): StepResult {
+  const failure = failureOf(end, timeoutMs);
+  const common = { exitCode: failure === undefined ? 0 : failure.exitCode, output, durationMs };
+  if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
+  const { exitCode, outcome, reason } = failure;
+  if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
+  if (outcome === 'timed-out') return { kind: outcome, reason: timeoutReason(durationText(timeoutMs)), ...common };
+  // As bash defines them.
+  if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
+  if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };
+  return { kind: outcome, reason: confinement ? withSandboxCause(reason, output) : reason, ...common };
+}
