@@ -8,9 +8,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { CDPSession, Page } from 'playwright-core';
 import type { NodeId } from '../src/protocol/ids.ts';
+import { swarmFolder } from '../src/shell/state-layout.ts';
 import { ClusterClient } from '../src/swarm/client/client.ts';
 import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
-import { swarmFolder } from '../src/swarm/data-dir/layout.ts';
 import { launchChromium } from '../test/support/board/chromium.ts';
 import { cpuMs, residentMiB } from './children.ts';
 

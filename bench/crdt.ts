@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../src/protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../src/shell/state-layout.ts';
 import { type CrdtClient, crdt } from '../src/siblings/crdt-synchronizer/client.ts';
 import type { Operation } from '../src/siblings/crdt-synchronizer/operation.ts';
 import { ClusterClient } from '../src/swarm/client/client.ts';
 import { findEndpoint } from '../src/swarm/data-dir/endpoints.ts';
-import { type SwarmFolder, swarmFolder } from '../src/swarm/data-dir/layout.ts';
 import { residentMiB } from './children.ts';
 
 /**

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { swarmFolder } from '../src/shell/state-layout.ts';
 import { withClient } from '../src/swarm/client/client.ts';
-import { swarmFolder } from '../src/swarm/data-dir/layout.ts';
 import { addPastRuns } from './runs/past-runs.ts';
 
 /**

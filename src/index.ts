@@ -48,6 +48,7 @@ export type {
 export { SwarmClient } from './api/swarm-client.ts';
 export type { PlanTask, TaskPlan } from './api/task-plan.ts';
 export type { Assignment, Work, WorkResult } from './api/work.ts';
+export { type HookOccasion, runHooks } from './executors/trust/hook-policy.ts';
 export type { HookReport } from './hooks/runner.ts';
 export { type ErrorCode, SwarmError } from './protocol/errors.ts';
 export type { AssignedWorktree } from './runs/claim.ts';
@@ -103,7 +104,6 @@ export type {
   ReservationJson,
   Swarm,
 } from './swarm/port.ts';
-export { type HookOccasion, runHooks } from './swarm/worker/hook-policy.ts';
 export type { ResultValues, TaskCommand, TaskSpec } from './tasks/commands/command.ts';
 export type { TaskEvent } from './tasks/machine/change.ts';
 export type { QueueJson, QueueView } from './tasks/queue/queue-view.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { swarmFolder } from '../../src/shell/state-layout.ts';
 import type { ClusterClient } from '../../src/swarm/client/client.ts';
-import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { saveRunCosts } from '../../src/swarm/data-dir/run-costs.ts';
 import { historyName, TranscriptFolder } from '../../src/swarm/data-dir/transcript-folder.ts';
 import { TranscriptWriter } from '../../src/swarm/data-dir/transcript-writer.ts';

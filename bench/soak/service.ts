@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../../src/protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../src/swarm/client/client.ts';
-import { supervisorOf } from '../../src/swarm/cluster/launch.ts';
 import { findEndpoint } from '../../src/swarm/data-dir/endpoints.ts';
-import { type SwarmFolder, swarmFolder } from '../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../src/swarm/data-dir/roster.ts';
+import { supervisorOf } from '../../src/swarm/hosting/launch.ts';
 import { cpuMs } from '../children.ts';
 
 const MAIN = fileURLToPath(new URL('../../dist/bin/main.js', import.meta.url));

@@ -1,8 +1,8 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
 import { MAX_TASK_FILE_BYTES } from '../../src/protocol/limits.ts';
-import { SCHEMA_NAME } from '../../src/swarm/task-file/json-schema.ts';
-import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from '../../src/swarm/task-file/keys.ts';
+import { SCHEMA_NAME } from '../../src/task-file/json-schema.ts';
+import { FILE_ONLY, type Keys, REVIEWER, SHARED, TASK_ONLY } from '../../src/task-file/keys.ts';
 import { code, page, table } from './markdown.ts';
 
 const INTRODUCTION = `A task file is one YAML or JSON document of at most ${MAX_TASK_FILE_BYTES / 2 ** 20} MiB. Unknown keys, duplicate keys and YAML aliases are
@@ -23,7 +23,7 @@ See [editor support](../guides/task-files.md#editor-support). The schema checks 
 \`raft-manager run FILE --dry-run\` also checks ids, dependencies, the keys marked † and the repository.`;
 
 export function taskFilePage(): string {
-  return page('src/swarm/task-file/keys.ts', [
+  return page('src/task-file/keys.ts', [
     '# Task file',
     INTRODUCTION,
     '## Top level',

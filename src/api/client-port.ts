@@ -1,6 +1,6 @@
 import type { Millis } from '../protocol/ids.ts';
 import type { OpenedClaim } from '../runs/claim.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
+import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Overview } from '../swarm/port.ts';
 import type { FailCommand, ResultValues, TaskFence, TaskSpec } from '../tasks/commands/command.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';

@@ -3,10 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Executor } from '../executors/port.ts';
 import { hasCode, messageOf } from '../protocol/errors.ts';
 import type { Millis, NodeId } from '../protocol/ids.ts';
-import type { EmbeddedLaunch, Instances } from '../swarm/cluster/launch.ts';
-import { ORPHAN_TIMEOUT_MS } from '../swarm/cluster/supervisor.ts';
 import { isLeftDown } from '../swarm/data-dir/identity.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
+import type { EmbeddedLaunch, Instances } from '../swarm/hosting/launch.ts';
+import { ORPHAN_TIMEOUT_MS } from '../swarm/hosting/supervisor.ts';
 import { type StartedInstance, startNamedInstance } from './instance.ts';
 
 const POLL_MS: Millis = 100;

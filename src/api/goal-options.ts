@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import * as z from 'zod';
 import { present } from '../protocol/present.ts';
 import type { GoalRequest } from '../runs/planning/goal-plan.ts';
-import { readOptions, shapeOf } from '../swarm/task-file/surface-schemas.ts';
+import { readOptions, shapeOf } from '../task-file/surface-schemas.ts';
 import type { PlanGoalOptions } from './goal-port.ts';
 import { callback, checkArguments, executorName, modelName, text } from './run-options.ts';
 

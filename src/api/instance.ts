@@ -4,8 +4,8 @@ import type { NodeStatus } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
-import type { Assignment } from '../swarm/cluster/assignment.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
+import type { Assignment } from '../swarm/hosting/assignment.ts';
 
 /** An agent instance in this process: a Raft node, and a worker that executes the tasks assigned to it. */
 export interface SwarmInstance {

@@ -1,8 +1,8 @@
+import { type HeldLease, LeaseRenewer } from '../attempt/lease-renewer.ts';
 import { systemClock } from '../node/clock.ts';
 import type { Clock } from '../node/port.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import type { Swarm } from '../swarm/port.ts';
-import { type HeldLease, LeaseRenewer } from '../swarm/worker/lease-renewer.ts';
 import type { TaskEvent } from '../tasks/machine/change.ts';
 import type { Notices, SwarmEvent } from './notices.ts';
 

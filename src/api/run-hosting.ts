@@ -9,7 +9,7 @@ import type { RunEvent } from '../runs/events.ts';
 import { executeRun, type RunOptions } from '../runs/lifecycle.ts';
 import type { PlannedRun } from '../runs/plan.ts';
 import { Project } from '../runs/project.ts';
-import { takeOverProject } from '../swarm/cluster/take-over.ts';
+import { takeOverProject } from '../swarm/hosting/take-over.ts';
 import { EmbeddedInstances } from './embedded-instances.ts';
 import { resolveExecutor } from './executor.ts';
 import type { RunPlanOptions } from './run-port.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { SwarmError } from '../protocol/errors.ts';
 import { newId } from '../shell/random-id.ts';
-import { KEYS, TASK_KEYS } from '../swarm/task-file/fields.ts';
+import { KEYS, TASK_KEYS } from '../task-file/fields.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { bareId } from '../tasks/task/task-id.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { NO_TASK_NOW } from '../node/retry.ts';
 import { ifCode, SwarmError } from '../protocol/errors.ts';
 import { isId, type Millis } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
@@ -9,8 +10,7 @@ import { Project } from '../runs/project.ts';
 import type { Run } from '../runs/run.ts';
 import type { Told } from '../runs/tell.ts';
 import { newId } from '../shell/random-id.ts';
-import { NO_TASK_NOW } from '../swarm/client/retry.ts';
-import { fetchClusterStatus } from '../swarm/cluster/fetch-status.ts';
+import { fetchClusterStatus } from '../swarm/client/fetch-status.ts';
 import { openProject } from '../swarm/data-dir/state-folder.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import type { ResultValues, TaskCommand, TaskFence } from '../tasks/commands/command.ts';

@@ -1,6 +1,6 @@
 /** The task file, as an object. */
 
-import type { FileKey, TaskKey, Written } from '../swarm/task-file/fields.ts';
+import type { FileKey, TaskKey, Written } from '../task-file/fields.ts';
 import type { Priority } from '../tasks/commands/command.ts';
 import type { ReviewSpec } from '../tasks/task/evidence.ts';
 import type { SandboxSpec } from '../tasks/task/sandbox.ts';

@@ -1,3 +1,4 @@
+import type { AttemptOutcome } from '../attempt/outcome.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 import { hasCode, messageOf, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
@@ -8,7 +9,6 @@ import { type AssignedWorktree, workOnClaim } from '../runs/claim.ts';
 import type { ClaimContext } from '../runs/claim-worktree.ts';
 import { afterAwake } from '../shell/awake-timer.ts';
 import { recordOf } from '../swarm/client/task-requests.ts';
-import type { AttemptOutcome } from '../swarm/worker/outcome.ts';
 import type { FailCommand, ResultValues, TaskFence } from '../tasks/commands/command.ts';
 import type { PlanContext } from '../tasks/task/planned.ts';
 import type { TaskJson } from '../tasks/task/task.ts';

@@ -13,7 +13,7 @@ import { Project, type TaskLookup } from '../runs/project.ts';
 import { submitTasks } from '../runs/submit.ts';
 import { tellTask } from '../runs/tell.ts';
 import { execute } from '../swarm/client/task-requests.ts';
-import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
+import type { InlineTask } from '../task-file/inline-tasks.ts';
 import type { TaskCommand } from '../tasks/commands/command.ts';
 import type { Decision } from '../tasks/task/decision.ts';
 import { GRANT_SCOPES } from '../tasks/task/denial.ts';

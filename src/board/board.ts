@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../node/clock.ts';
 import type { Clock } from '../node/port.ts';
+import { isRetriable } from '../node/retry.ts';
 import { hasCode, isCode, isSystemError, SwarmError } from '../protocol/errors.ts';
-import { isRetriable } from '../swarm/client/retry.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
+import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '../swarm/port.ts';
 import type { QueueJson } from '../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';

@@ -1,10 +1,10 @@
 /** Splits the transcript of a task into its conversation and the output of its checks. */
+import { commentText } from '../attempt/comments.ts';
 import { STRUCTURED_TOOL } from '../executors/agent-cli/claude-code/events.ts';
 import { reportText } from '../executors/agent-result.ts';
 import { callLine } from '../executors/call-line.ts';
 import { withoutMiddle } from '../protocol/text.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '../runs/transcript.ts';
-import { commentText } from '../swarm/worker/comments.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import { outputLines } from './output.ts';
 import type { CheckOutput, Checks, ConversationItem, ConversationPage, Speaker, ToolArgument } from './task-wire.ts';

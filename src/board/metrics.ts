@@ -1,7 +1,7 @@
 import { ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { authorize } from '../siblings/security-manager/authorization.ts';
 import { querySecurityRecords, type SecurityRecords } from '../siblings/security-manager/records.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
+import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { Notice, Swarm } from '../swarm/port.ts';
 import type { SwarmMetrics } from '../swarm/telemetry/swarm-metrics.ts';
 import { bearerToken, type HttpText } from '../transport/port.ts';

@@ -7,7 +7,7 @@ import { draftPlan } from '../runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '../runs/planning/goal-plan.ts';
 import { readPlan } from '../runs/planning/read-plan.ts';
 import { plainLines } from '../shell/plain-text.ts';
-import { shapeOf } from '../swarm/task-file/surface-schemas.ts';
+import { shapeOf } from '../task-file/surface-schemas.ts';
 import { usageSchema } from '../tasks/commands/schema.ts';
 import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';

@@ -1,11 +1,11 @@
 import { delimiter, join } from 'node:path';
 import { loadAgentFile } from '../agents/load.ts';
+import { decideHooks } from '../executors/trust/hook-policy.ts';
 import { type HookContext, hookEnvironment, inheritedEnvironment, raftVariables } from '../hooks/environment.ts';
 import { type HookPhase, runHook } from '../hooks/runner.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { isId } from '../protocol/ids.ts';
 import { asData } from '../protocol/text.ts';
-import { decideHooks } from '../swarm/worker/hook-policy.ts';
 import type { HookInput } from './hook-format.ts';
 import { READ_TIMEOUT, type Session } from './session.ts';
 

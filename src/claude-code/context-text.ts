@@ -1,5 +1,5 @@
 import { asData } from '../protocol/text.ts';
-import type { Brief, ReservationNotice } from '../swarm/worker/brief.ts';
+import type { Brief, ReservationNotice } from '../swarm/brief.ts';
 import { countsText } from '../tasks/task/task.ts';
 
 // Renders the swarm's state as context for the model. Text from other agents is quoted as data.

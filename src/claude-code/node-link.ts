@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { isRetriable, retry } from '../node/retry.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { ClusterId, Millis, NodeId } from '../protocol/ids.ts';
-import { isRetriable, retry } from '../swarm/client/retry.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { pack, REQUEST, unpack, unpackError } from '../swarm/client/wire.ts';
 import { hasLiveProcess, outlineOf, outlineOfEndpoint } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { credentialsFor } from '../swarm/data-dir/link-credentials.ts';
 import type { Answers, Query } from '../swarm/port.ts';
 import { encodeEnvelope } from '../tasks/commands/codec.ts';

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExecutorName } from '../agents/executor-name.ts';
 import { DEFAULT_INSTANCES, MAX_LOCAL_INSTANCES } from '../protocol/limits.ts';
-import { BOOTSTRAP_DEFAULTS } from '../swarm/cluster/bootstrap.ts';
+import { BOOTSTRAP_DEFAULTS } from '../swarm/hosting/bootstrap.ts';
 import { compactOption } from './compact-etcd.ts';
 import {
   budgetOptions,

@@ -11,7 +11,7 @@ import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { importTasks, importToTaskFile } from '../runs/submit-import.ts';
-import { keyOptionsOf } from '../swarm/task-file/fields.ts';
+import { keyOptionsOf } from '../task-file/fields.ts';
 import { EXIT, Interrupts, warn } from './exit.ts';
 import type { ReachOptions } from './options.ts';
 import { printJson, printLine, printLines, printResult, tableOptions } from './reach.ts';

@@ -1,8 +1,8 @@
 /** The flags that the keys of the task file declare. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { fieldOf, KEYS, type KeyName } from '../swarm/task-file/fields.ts';
-import { parseFileSize } from '../swarm/task-file/file-size.ts';
-import { type Form, testReportError } from '../swarm/task-file/value-types.ts';
+import { fieldOf, KEYS, type KeyName } from '../task-file/fields.ts';
+import { parseFileSize } from '../task-file/file-size.ts';
+import { type Form, testReportError } from '../task-file/value-types.ts';
 import { isSandboxHost, SANDBOX_HOST_RULE } from '../tasks/task/sandbox.ts';
 import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
 

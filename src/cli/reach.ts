@@ -1,6 +1,6 @@
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { ClientIdentity, ClientOptions, ClusterClient } from '../swarm/client/client.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { ClusterStatus } from '../swarm/client/status.ts';
 import type { PlaceOptions, ReachOptions } from './options.ts';
 import { packageVersion } from './own-package.ts';
 import { type Column, paintFor, type TableOptions, table } from './view/table.ts';
@@ -44,7 +44,7 @@ export async function withClient<T>(
 
 /** The status of the cluster, from the nodes that respond within `timeoutMs`. */
 export async function clusterStatusOf(folder: SwarmFolder, timeoutMs = 2_000): Promise<ClusterStatus> {
-  const { fetchClusterStatus } = await import('../swarm/cluster/fetch-status.ts');
+  const { fetchClusterStatus } = await import('../swarm/client/fetch-status.ts');
   return fetchClusterStatus(folder, packageVersion(), timeoutMs);
 }
 

@@ -12,7 +12,7 @@ type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
 
 /** For commands that may start a swarm. @throws SwarmError DATA_FOREIGN */
 export async function runContext(options: Options): Promise<RunContext> {
-  const { takeOverProject } = await import('../swarm/cluster/take-over.ts');
+  const { takeOverProject } = await import('../swarm/hosting/take-over.ts');
   return contextOf(await takeOverProject({ dir: options.dir }), options);
 }
 

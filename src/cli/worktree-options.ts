@@ -1,8 +1,8 @@
 /** The flags of `WorktreeOptions`. */
 import { type Command, Option } from 'commander';
 import { MAX_VERIFY_JOBS } from '../protocol/limits.ts';
-import { MERGE_KEYS, namesOf, SHARED_KEYS } from '../swarm/task-file/fields.ts';
-import { FILE_ONLY } from '../swarm/task-file/keys.ts';
+import { MERGE_KEYS, namesOf, SHARED_KEYS } from '../task-file/fields.ts';
+import { FILE_ONLY } from '../task-file/keys.ts';
 import { withKeyFlags } from './key-flags.ts';
 import { parseInteger } from './options.ts';
 

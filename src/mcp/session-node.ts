@@ -5,12 +5,12 @@ import { startInstance } from '../compose.ts';
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import type { NodeId } from '../protocol/ids.ts';
 import { mkdirSync, rmSync, writeFileSync } from '../shell/files.ts';
-import { joinedFolder } from '../swarm/cluster/joined-folder.ts';
-import { prepareLearner, removeNode, SubagentHost, startOptions } from '../swarm/cluster/subagent-host.ts';
 import { publishHost, type SessionFolder, sessionFolder } from '../swarm/data-dir/claude-session.ts';
 import { memberIdOf } from '../swarm/data-dir/identity.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { prepareLearner, removeNode, SubagentHost, startOptions } from '../swarm/hosting/subagent-host.ts';
+import { joinedFolder } from '../swarm/members/joined-folder.ts';
 import { sessionName } from './session.ts';
 
 export interface SessionNodeOptions {

@@ -1,7 +1,7 @@
 import { ifCode } from '../protocol/errors.ts';
 import { asData } from '../protocol/text.ts';
-import type { ClusterStatus } from '../swarm/cluster/status.ts';
-import type { Brief } from '../swarm/worker/brief.ts';
+import type { Brief } from '../swarm/brief.ts';
+import type { ClusterStatus } from '../swarm/client/status.ts';
 import { countsText } from '../tasks/task/task.ts';
 import { queueRow, queueText } from './queue-view.ts';
 import type { Session } from './session.ts';

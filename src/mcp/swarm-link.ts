@@ -3,14 +3,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode, messageOf, orElse, SwarmError } from '../protocol/errors.ts';
 import type { Millis } from '../protocol/ids.ts';
 import { type RunChange, subscribe } from '../runs/watch.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { ClientIdentity, ClusterClient } from '../swarm/client/client.ts';
 import { runOfTask } from '../swarm/client/run-scope.ts';
-import { keeperOf } from '../swarm/cluster/background-swarm.ts';
-import { supervisorOf } from '../swarm/cluster/launch.ts';
 import { findSwarm, isUp, standingSwarm } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { keeperOf } from '../swarm/hosting/background-swarm.ts';
+import { supervisorOf } from '../swarm/hosting/launch.ts';
 
 /** Events of the swarm, in log order. `gone`: no process of the swarm is left. */
 export type SwarmEvent = RunChange | { readonly type: 'gone' };

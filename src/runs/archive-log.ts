@@ -1,6 +1,6 @@
 import { MAX_QUEUE_NOTICES } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { type RunArchive, readArchive, saveArchive } from '../swarm/data-dir/run-folder.ts';
 import type { QueueRecord } from '../tasks/queue/queue-record.ts';
 import { resultJson } from '../tasks/run/run.ts';

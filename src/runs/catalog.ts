@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SwarmError } from '../protocol/errors.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';

@@ -1,23 +1,23 @@
 /** Connects the attempt of a claimant to its swarm, and to the settings of this machine. */
 
-import { type Environment, lackingVariable } from '../hooks/environment.ts';
-import { ifCode, SwarmError } from '../protocol/errors.ts';
-import { present } from '../protocol/present.ts';
-import { recordOf } from '../swarm/client/task-requests.ts';
-import { locateProject, type SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { executorOf, loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
-import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
-import type { Swarm } from '../swarm/port.ts';
-import { savedCommentsUpTo } from '../swarm/worker/claim-steps.ts';
+import { savedCommentsUpTo } from '../attempt/claim/claim-steps.ts';
 import {
   type Attempt,
   beginAttempt,
   type OpenedAttempt,
   openAttempt,
   type WorktreeTask,
-} from '../swarm/worker/open-attempt.ts';
-import type { AttemptHost } from '../swarm/worker/port.ts';
-import { confinementOf } from '../swarm/worker/task-confinement.ts';
+} from '../attempt/open-attempt.ts';
+import type { AttemptHost } from '../attempt/port.ts';
+import { confinementOf } from '../executors/trust/task-confinement.ts';
+import { type Environment, lackingVariable } from '../hooks/environment.ts';
+import { remoteQueueLog } from '../merge-queue/queue-log.ts';
+import { ifCode, SwarmError } from '../protocol/errors.ts';
+import { present } from '../protocol/present.ts';
+import { locateProject, type SwarmFolder } from '../shell/state-layout.ts';
+import { recordOf } from '../swarm/client/task-requests.ts';
+import { executorOf, loadRoster, type Roster } from '../swarm/data-dir/roster.ts';
+import type { Swarm } from '../swarm/port.ts';
 import type { TaskFence, TaskSpec } from '../tasks/commands/command.ts';
 import type { TaskDetail } from '../tasks/task/task.ts';
 import type { WorktreeSpec } from '../tasks/task/worktree.ts';

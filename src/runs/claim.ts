@@ -1,25 +1,19 @@
 /** What happens around a claim, for every surface: a task in a worktree gets it, and is verified and merged. */
 
+import { type ClaimResult, startClaim, submitClaim } from '../attempt/claim/claim-steps.ts';
+import { followUpOf } from '../attempt/comments.ts';
+import { joinedMessage, setupText } from '../attempt/delivery/worktree-feedback.ts';
+import { AttemptDriver } from '../attempt/driver.ts';
+import type { Attempt } from '../attempt/open-attempt.ts';
+import { type AttemptOutcome, type Completed, completeCommand, type Failed, failCommand } from '../attempt/outcome.ts';
 import type { ExecutionResult } from '../executors/port.ts';
+import { tolerate } from '../node/retry.ts';
 import { hasCode, invariant, messageOf, SwarmError } from '../protocol/errors.ts';
 import { MAX_LINE_CHARS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { clip } from '../protocol/text.ts';
 import { plainLines } from '../shell/plain-text.ts';
-import { tolerate } from '../swarm/client/retry.ts';
 import { execute, recordOf } from '../swarm/client/task-requests.ts';
-import { type ClaimResult, startClaim, submitClaim } from '../swarm/worker/claim-steps.ts';
-import { followUpOf } from '../swarm/worker/comments.ts';
-import type { Attempt } from '../swarm/worker/open-attempt.ts';
-import {
-  type AttemptOutcome,
-  type Completed,
-  completeCommand,
-  type Failed,
-  failCommand,
-} from '../swarm/worker/outcome.ts';
-import { AttemptDriver } from '../swarm/worker/worktree-attempt.ts';
-import { joinedMessage, setupText } from '../swarm/worker/worktree-feedback.ts';
 import type { ResultValues, TaskFence } from '../tasks/commands/command.ts';
 import { resultAt } from '../tasks/commands/level.ts';
 import { type TaskDetail, WORKTREE_WORK } from '../tasks/task/task.ts';

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '../protocol/errors.ts';
 import { MAX_ENDED_RUNS } from '../protocol/limits.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
 import { runFolders } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import {
   clearRun,

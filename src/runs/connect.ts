@@ -1,10 +1,10 @@
 /** Connects to the log of a run in order to change it. */
 import { SwarmError } from '../protocol/errors.ts';
 import { type ClusterClient, withClient } from '../swarm/client/client.ts';
-import { openHost } from '../swarm/cluster/host.ts';
-import { withStartLock } from '../swarm/cluster/start-lock.ts';
 import { outlineOf } from '../swarm/data-dir/discovery.ts';
 import { upgradeReleasedRun } from '../swarm/data-dir/run-folder.ts';
+import { openHost } from '../swarm/hosting/host.ts';
+import { withStartLock } from '../swarm/hosting/start-lock.ts';
 import type { RunEntry } from './catalog.ts';
 import type { RunContext } from './context.ts';
 import { adoptionOf } from './released-run.ts';

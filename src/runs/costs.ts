@@ -1,8 +1,8 @@
 /** Reads what the runs and swarms of a project have used, from their logs and from the cost files that outlive those. */
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../protocol/errors.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { swarmFolders } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { saveRunCosts, storedRunCosts } from '../swarm/data-dir/run-costs.ts';
 import { keyOfRun, runFolderOf } from '../swarm/data-dir/run-folder.ts';

@@ -1,5 +1,5 @@
-import type { SupervisorEvent } from '../swarm/cluster/supervisor.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
+import type { SupervisorEvent } from '../swarm/hosting/supervisor.ts';
 import type { Notice, Overview } from '../swarm/port.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 

@@ -3,9 +3,9 @@
 import { commitOf, resultBranch } from '../git/place.ts';
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { DEFAULT_CHECKS } from '../swarm/task-file/checks.ts';
-import { SHARED_KEYS, writeKeys } from '../swarm/task-file/fields.ts';
-import type { InlineTask } from '../swarm/task-file/inline-tasks.ts';
+import { DEFAULT_CHECKS } from '../task-file/checks.ts';
+import { SHARED_KEYS, writeKeys } from '../task-file/fields.ts';
+import type { InlineTask } from '../task-file/inline-tasks.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 import { TOP_DIRECTORY } from '../tasks/task/directory.ts';

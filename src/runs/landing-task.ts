@@ -5,7 +5,7 @@ import { present } from '../protocol/present.ts';
 import { firstItems, withoutMiddle } from '../protocol/text.ts';
 import { plain, plainLines } from '../shell/plain-text.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
-import { withRunChecks } from '../swarm/task-file/checks.ts';
+import { withRunChecks } from '../task-file/checks.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';

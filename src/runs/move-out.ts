@@ -3,18 +3,18 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../protocol/ids.ts';
 import { mkdirSync, renameSync, rmSync } from '../shell/files.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
+import { standingSwarm } from '../swarm/data-dir/discovery.ts';
+import { loadRoster, newClusterId } from '../swarm/data-dir/roster.ts';
+import { runFolderOf, saveArchive } from '../swarm/data-dir/run-folder.ts';
+import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
 import {
   bootstrapFrom,
   findSurvivingData,
   initialStateFrom,
   type SurvivingData,
   withCommand,
-} from '../swarm/cluster/surviving-data.ts';
-import { standingSwarm } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
-import { loadRoster, newClusterId } from '../swarm/data-dir/roster.ts';
-import { runFolderOf, saveArchive } from '../swarm/data-dir/run-folder.ts';
-import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+} from '../swarm/data-dir/surviving-data.ts';
 import { findDetail } from '../swarm/server/queries.ts';
 import { hasEnded, type RunJson } from '../tasks/run/run.ts';
 

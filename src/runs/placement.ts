@@ -8,15 +8,11 @@ import { DEFAULT_LEASE_MS } from '../protocol/limits.ts';
 import { present } from '../protocol/present.ts';
 import { members } from '../protocol/state.ts';
 import { renameSync, rmSync } from '../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../shell/state-layout.ts';
 import { withClient } from '../swarm/client/client.ts';
-import { supervisorOf } from '../swarm/cluster/launch.ts';
-import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../swarm/cluster/reshape.ts';
-import { hasGuests } from '../swarm/cluster/run-helper.ts';
-import { finishReplacement } from '../swarm/cluster/take-over.ts';
 import { hasLiveNode, standingSwarm } from '../swarm/data-dir/discovery.ts';
 import { saveRetention } from '../swarm/data-dir/etcd-retention.ts';
 import { isLeftDown, memberIdOf, standingOf } from '../swarm/data-dir/identity.ts';
-import { type SwarmFolder, swarmFolder } from '../swarm/data-dir/layout.ts';
 import {
   createSwarmFolder,
   draftSwarm,
@@ -28,6 +24,10 @@ import {
 import { runFolderOf } from '../swarm/data-dir/run-folder.ts';
 import { isSecured } from '../swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { supervisorOf } from '../swarm/hosting/launch.ts';
+import { isImplicit, isInUse, markImplicit, reshapeSwarm } from '../swarm/hosting/reshape.ts';
+import { hasGuests } from '../swarm/hosting/run-helper.ts';
+import { finishReplacement } from '../swarm/hosting/take-over.ts';
 import { RUN_LEVEL } from '../tasks/run/run.ts';
 import type { RunContext } from './context.ts';
 import type { PlannedRun } from './plan.ts';
@@ -150,7 +150,7 @@ async function whyNotStart({ project }: RunContext, roster: Roster): Promise<str
   if (names.some((name) => isLeftDown(folder, name))) return LEFT_DOWN;
   // The instances of a supervisor that has just died, or a swarm that never started.
   if (hasLiveNode(folder) || !names.some((name) => existsSync(folder.wal(name)))) return undefined;
-  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../swarm/cluster/surviving-data.ts');
+  const { findSurvivingData, hasMajority, readStoppedSwarm } = await import('../swarm/data-dir/surviving-data.ts');
   const data = await findSurvivingData({ ...project, joined: '' });
   if (!hasMajority(data)) return "the project's swarm is stopped and needs voters that run elsewhere";
   if (names.some((name) => isFormerMember(folder, name, members(data.configuration)))) return LEFT_DOWN;

@@ -1,10 +1,10 @@
 /** Finds the runs and tasks of a project by the names that users give them. */
 import { hasCode } from '../protocol/errors.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { expectRunning } from '../swarm/client/client.ts';
 import { chooseScope, findRun, type Scope } from '../swarm/client/run-scope.ts';
 import { type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp } from '../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import { bareId, qualifiedId, splitTaskId } from '../tasks/task/task-id.ts';
 import { Catalog } from './catalog.ts';

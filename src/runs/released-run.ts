@@ -2,7 +2,7 @@
 import { invariant } from '../protocol/errors.ts';
 import { logIndex, TERM_ZERO } from '../protocol/ids.ts';
 import { present } from '../protocol/present.ts';
-import type { ProjectPlace, SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { ProjectPlace, SwarmFolder } from '../shell/state-layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import { keyOfRun, readReleasedRun } from '../swarm/data-dir/run-folder.ts';
 import { encodeEnvelope } from '../tasks/commands/codec.ts';

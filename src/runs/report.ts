@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { elapsed } from '../protocol/duration.ts';
 import { present } from '../protocol/present.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { writeWhole } from '../swarm/data-dir/files.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
 import { allCompleted, isActive } from '../tasks/run/completion.ts';
 import type { RunJson } from '../tasks/run/run.ts';

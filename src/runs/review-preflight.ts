@@ -1,7 +1,7 @@
 /** Finds out before any agent starts whether the reviewers of a run are available. */
+import { checkReviewers } from '../attempt/reviewer/choice.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { executorOf } from '../swarm/data-dir/roster.ts';
-import { checkReviewers } from '../swarm/reviewer/choice.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import type { RunSettings } from './settings.ts';
 

@@ -1,8 +1,8 @@
+import { withQueue } from '../merge-queue/hold.ts';
+import { remoteQueueLog } from '../merge-queue/queue-log.ts';
 import { present } from '../protocol/present.ts';
 import { queryRuns } from '../swarm/client/run-scope.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
-import { withQueue } from '../swarm/merge-queue/hold.ts';
-import { remoteQueueLog } from '../swarm/merge-queue/queue-log.ts';
 import type { ExecuteOptions } from '../swarm/port.ts';
 import type { RunResult, TaskCommand, TaskSpec } from '../tasks/commands/command.ts';
 import type { QueueCommandFields, QueueFence } from '../tasks/commands/queue-command.ts';

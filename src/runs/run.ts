@@ -1,8 +1,8 @@
 /** Reads and changes one run, wherever its log is. What hosts a run is loaded on demand, because reading must start fast. */
 import { hasCode } from '../protocol/errors.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { findRun } from '../swarm/client/run-scope.ts';
 import { clientOfRun, type TaskClient, withBareIds } from '../swarm/client/run-view.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { Answers, ExecuteOptions, Query, Swarm } from '../swarm/port.ts';
 import type { ResultValues, TaskCommand, TaskSpec } from '../tasks/commands/command.ts';
 import { parseCommand } from '../tasks/commands/schema.ts';

@@ -3,13 +3,13 @@ import type { AgentDefinition } from '../agents/definition.ts';
 import { loadAgentFile } from '../agents/load.ts';
 import { DEFAULT_AGENT, WORKTREE_AGENT } from '../agents/places.ts';
 import { confinesUnderAuto } from '../executors/port.ts';
+import { decideUnasked, sandboxModeOf, taskHosts } from '../executors/trust/sandbox-trust.ts';
 import type { Environment } from '../hooks/environment.ts';
 import { ifSwarmError } from '../protocol/errors.ts';
 import { isSandboxDisabled, sandboxProblem } from '../sandbox/availability.ts';
 import { pathProblem } from '../sandbox/confine.ts';
 import { unique } from '../sandbox/paths.ts';
 import { executorOf, type Roster } from '../swarm/data-dir/roster.ts';
-import { decideUnasked, sandboxModeOf, taskHosts } from '../swarm/worker/sandbox-trust.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { isPrompt } from '../tasks/task/task.ts';
 

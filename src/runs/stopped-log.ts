@@ -1,8 +1,8 @@
 import { SwarmError } from '../protocol/errors.ts';
-import { readStoppedSwarm } from '../swarm/cluster/surviving-data.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import { loadRoster } from '../swarm/data-dir/roster.ts';
 import type { ProjectFolder } from '../swarm/data-dir/state-folder.ts';
+import { readStoppedSwarm } from '../swarm/data-dir/surviving-data.ts';
 import { findDetail, findTask } from '../swarm/server/queries.ts';
 import { TaskMachine } from '../tasks/machine/machine.ts';
 import { toJson } from '../tasks/task/task.ts';

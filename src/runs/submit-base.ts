@@ -3,7 +3,7 @@ import { commitOf, isAncestor, mergeBase, type RunPlace, resultBranch, taskBranc
 import { SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
 import { ifGitRefuses } from '../shell/git.ts';
-import { type MergeOptions, mergeOptionsOf } from '../swarm/task-file/fields.ts';
+import { type MergeOptions, mergeOptionsOf } from '../task-file/fields.ts';
 import type { QueueView } from '../tasks/queue/queue-view.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import { isFinished } from '../tasks/task/task.ts';

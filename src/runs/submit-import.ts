@@ -16,7 +16,7 @@ import type { Source } from '../integrations/import/sources.ts';
 import type { WorkspaceChoice } from '../integrations/import/task-file.ts';
 import { hasCode, ifSwarmError, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { checkSpecOf, overlay, withChecks, worktreeStepsOf } from '../swarm/task-file/checks.ts';
+import { checkSpecOf, overlay, withChecks, worktreeStepsOf } from '../task-file/checks.ts';
 import {
   CHECK_KEYS,
   mergeOptionsOf,
@@ -24,7 +24,7 @@ import {
   STEP_KEYS,
   type TaskDefaults,
   taskDefaults,
-} from '../swarm/task-file/fields.ts';
+} from '../task-file/fields.ts';
 import { hasEnded } from '../tasks/run/run.ts';
 import { TOP_DIRECTORY, worktreeSpec } from '../tasks/task/directory.ts';
 import { isFinished, type TaskJson } from '../tasks/task/task.ts';

@@ -1,5 +1,5 @@
+import type { SwarmFolder } from '../shell/state-layout.ts';
 import type { TaskClient } from '../swarm/client/run-view.ts';
-import type { SwarmFolder } from '../swarm/data-dir/layout.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskJson } from '../tasks/task/task.ts';
 import type { RunContext } from './context.ts';

@@ -1,6 +1,6 @@
 import { hasCode, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { openTasks } from '../swarm/task-file/source.ts';
+import { openTasks } from '../task-file/source.ts';
 import { splitTaskId } from '../tasks/task/task-id.ts';
 import { type AddRequest, checkWithoutLog, isInline, type Submission } from './add.ts';
 import type { Project } from './project.ts';

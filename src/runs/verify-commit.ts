@@ -1,10 +1,10 @@
 /** Verifies one commit in a clean checkout, as the merge queue does. */
 
 import type { RunPlace } from '../git/place.ts';
+import { GitWorkspace } from '../merge-queue/git-workspace.ts';
+import type { CheckOutcome } from '../merge-queue/port.ts';
 import { invariant, SwarmError } from '../protocol/errors.ts';
 import { present } from '../protocol/present.ts';
-import { GitWorkspace } from '../swarm/merge-queue/git-workspace.ts';
-import type { CheckOutcome } from '../swarm/merge-queue/port.ts';
 import type { TaskSpec } from '../tasks/commands/command.ts';
 import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
 

@@ -7,7 +7,7 @@ import { toolNamed } from '../integrations/import/tool.ts';
 import { present } from '../protocol/present.ts';
 import { realPathOf } from '../swarm/data-dir/discovery.ts';
 import type { RunWorktrees } from '../swarm/data-dir/run-folder.ts';
-import type { TaskFile } from '../swarm/task-file/admit.ts';
+import type { TaskFile } from '../task-file/admit.ts';
 import {
   flagNeedsWorktrees,
   type KeyOptions,
@@ -15,7 +15,7 @@ import {
   mergeOptionsOf,
   WORKTREE_KEYS,
   writeKeys,
-} from '../swarm/task-file/fields.ts';
+} from '../task-file/fields.ts';
 import { checkRepository } from '../worktree/open/check.ts';
 import { reviewBase } from './landing-base.ts';
 import type { RunSettings } from './settings.ts';
@@ -75,7 +75,7 @@ export async function planWorktrees(
     'merging' | 'worktrees'
   >
 > {
-  const { inWorktrees, needsWorktrees } = await import('../swarm/task-file/task-file.ts');
+  const { inWorktrees, needsWorktrees } = await import('../task-file/task-file.ts');
   if (!needsWorktrees(file)) {
     checkNoWorktrees(options);
     return { taskFile: file };

@@ -7,7 +7,7 @@ import type { QueueJson, QueueView } from '../tasks/queue/queue-view.ts';
 import type { RunJson } from '../tasks/run/run.ts';
 import type { TaskDetail, TaskJson } from '../tasks/task/task.ts';
 import type { Usage } from '../tasks/task/usage.ts';
-import type { Brief, BriefQuery } from './worker/brief.ts';
+import type { Brief, BriefQuery } from './brief.ts';
 
 /** Queries. All but `status` are linearizable: the answer includes everything that was acknowledged before. */
 export type Query =

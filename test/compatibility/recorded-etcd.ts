@@ -4,7 +4,7 @@ import { accessTo } from '../../src/etcd/engine.ts';
 import { EtcdNode } from '../../src/etcd/node.ts';
 import { openEtcdLog } from '../../src/etcd/open.ts';
 import type { ClusterId, NodeId } from '../../src/protocol/ids.ts';
-import { swarmFolder } from '../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../src/shell/state-layout.ts';
 import { bootstrapConfiguration, loadRoster } from '../../src/swarm/data-dir/roster.ts';
 import { LATEST_LEVEL } from '../../src/tasks/commands/level.ts';
 import { TaskMachine } from '../../src/tasks/machine/machine.ts';

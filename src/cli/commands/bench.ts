@@ -19,10 +19,10 @@ import {
 } from '../../siblings/performance-benchmarker/temporary-swarm.ts';
 import { WORKLOADS, type Workload } from '../../siblings/performance-benchmarker/workloads.ts';
 import { installAuthority } from '../../siblings/security-manager/authority.ts';
-import { NODE_COMMAND } from '../../swarm/cluster/own-program.ts';
 import { readJsonText } from '../../swarm/data-dir/checked-json.ts';
 import { writeWhole } from '../../swarm/data-dir/files.ts';
 import { hasSecurity } from '../../swarm/data-dir/security-folder.ts';
+import { NODE_COMMAND } from '../../swarm/hosting/own-program.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import {
   jsonOption,

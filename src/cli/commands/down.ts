@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { ifSwarmError, SwarmError } from '../../protocol/errors.ts';
-import { stopBackgroundSwarm } from '../../swarm/cluster/background-swarm.ts';
 import { runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, type ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+import { stopBackgroundSwarm } from '../../swarm/hosting/background-swarm.ts';
 import { type PlaceOptions, withPlace } from '../options.ts';
 import { printResult } from '../reach.ts';
 

@@ -2,15 +2,15 @@ import { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { type Configuration, members } from '../../protocol/state.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
 import {
   applyChange,
   type Changed,
   type MembershipAccess,
   promoteOnceReady,
   withCoordinator,
-} from '../../swarm/cluster/change-members.ts';
-import type { MembershipRequest } from '../../swarm/cluster/membership.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+} from '../../swarm/members/change-members.ts';
+import type { MembershipRequest } from '../../swarm/members/membership.ts';
 import { type ReachOptions, withReach } from '../options.ts';
 import { packageVersion } from '../own-package.ts';
 import { OPERATOR, printResult, reachableFolder, tableLines } from '../reach.ts';

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { EXECUTOR_NAMES } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { fieldOf, keysOf } from '../../swarm/task-file/fields.ts';
+import { fieldOf, keysOf } from '../../task-file/fields.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { withKeyFlags } from '../key-flags.ts';
 import { parseExecutor, parseTime, withPlace } from '../options.ts';

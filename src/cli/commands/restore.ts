@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { moveRunsOut } from '../../runs/move-out.ts';
-import { restoreSwarm } from '../../swarm/cluster/restore.ts';
 import { type CompactOptions, chooseRetention } from '../../swarm/data-dir/etcd-retention.ts';
+import { restoreSwarm } from '../../swarm/recovery/restore.ts';
 import { compactOption } from '../compact-etcd.ts';
 import { warn } from '../exit.ts';
 import { collect, engineOption, type PlaceOptions, readGiven, withPlace } from '../options.ts';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { NodeJson } from '../../swarm/client/status.ts';
 import type { SnapshotTaken } from '../../swarm/client/wire.ts';
-import type { NodeJson } from '../../swarm/cluster/status.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { EXIT } from '../exit.ts';
 import { type ReachOptions, withReach } from '../options.ts';
 import { clusterStatusOf, printResult, reachableFolder, withClient } from '../reach.ts';

@@ -3,11 +3,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { hasCode, ifSwarmError } from '../../protocol/errors.ts';
 import { Project } from '../../runs/project.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { crdt } from '../../siblings/crdt-synchronizer/client.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { isUp as mayRespond } from '../../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import type { Overview } from '../../swarm/port.ts';
 import { hasEnded, publicRun, type RunJson } from '../../tasks/run/run.ts';
 import { noTasks } from '../../tasks/task/task.ts';
@@ -98,7 +98,7 @@ async function currentRuns(options: ReachOptions): Promise<readonly RunJson[] | 
 /** Replaces what the coordinator reported about the space of etcd with what etcd says now. */
 async function withEtcdChecked(status: ClusterStatus): Promise<ClusterStatus> {
   if (status.engine === null) return status;
-  const { checkEtcd } = await import('../../swarm/cluster/etcd-health.ts');
+  const { checkEtcd } = await import('../../swarm/health/etcd-health.ts');
   return { ...status, etcd: (await checkEtcd(status.engine, status.etcd)).health };
 }
 

@@ -3,22 +3,22 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, isSystemError, messageOf, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { sendToParent } from '../../shell/parent-channel.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
+import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
 import {
   isTemporary,
   keeperOf,
   keepingOf,
   markTemporary,
   unmarkTemporary,
-} from '../../swarm/cluster/background-swarm.ts';
-import type { StartupMessage } from '../../swarm/cluster/detach.ts';
-import { waitForLeader } from '../../swarm/cluster/first-leader.ts';
-import { Keeper, type KeeperOptions } from '../../swarm/cluster/keeper.ts';
-import { withStartLock } from '../../swarm/cluster/start-lock.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { withoutRepeatedWarnings } from '../../swarm/cluster/supervisor.ts';
-import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
-import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
+} from '../../swarm/hosting/background-swarm.ts';
+import type { StartupMessage } from '../../swarm/hosting/detach.ts';
+import { waitForLeader } from '../../swarm/hosting/first-leader.ts';
+import { Keeper, type KeeperOptions } from '../../swarm/hosting/keeper.ts';
+import { withStartLock } from '../../swarm/hosting/start-lock.ts';
+import { withoutRepeatedWarnings } from '../../swarm/hosting/supervisor.ts';
 import { IdleTimer } from '../../swarm/server/demand.ts';
 import { asDiskFull } from '../../swarm/server/exit-codes.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';

@@ -1,24 +1,24 @@
 import { type Command, Option } from 'commander';
 import { WORK_VARIABLE } from '../../executors/port.ts';
 import { ifCode, reworded, SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
+import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
+import { loadRoster } from '../../swarm/data-dir/roster.ts';
+import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
 import {
   alreadyRunning,
   isTemporary,
   keeperOf,
   keepingOf,
   unmarkTemporary,
-} from '../../swarm/cluster/background-swarm.ts';
-import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/cluster/bootstrap.ts';
-import { type GivenOptions, namesWorkers } from '../../swarm/cluster/change-roster.ts';
-import { detachSupervisor } from '../../swarm/cluster/detach.ts';
-import { RAFT_MANAGER } from '../../swarm/cluster/own-program.ts';
-import { prepareAndStart } from '../../swarm/cluster/prepare-start.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { takeOverProject } from '../../swarm/cluster/take-over.ts';
-import { standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
-import { loadRoster } from '../../swarm/data-dir/roster.ts';
-import type { ProjectFolder, Where } from '../../swarm/data-dir/state-folder.ts';
+} from '../../swarm/hosting/background-swarm.ts';
+import { BOOTSTRAP_DEFAULTS, type BootstrapOptions } from '../../swarm/hosting/bootstrap.ts';
+import { type GivenOptions, namesWorkers } from '../../swarm/hosting/change-roster.ts';
+import { detachSupervisor } from '../../swarm/hosting/detach.ts';
+import { RAFT_MANAGER } from '../../swarm/hosting/own-program.ts';
+import { prepareAndStart } from '../../swarm/hosting/prepare-start.ts';
+import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 import { bootstrapOptions } from '../bootstrap-options.ts';
 import { printable, warn } from '../exit.ts';
 import { parseTime, withPlace } from '../options.ts';

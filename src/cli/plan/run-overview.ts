@@ -1,10 +1,10 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 import { loadAgentFile } from '../../agents/load.ts';
 import { confinesUnderAuto } from '../../executors/port.ts';
+import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import type { PlannedRun } from '../../runs/plan.ts';
 import { sandboxProblem } from '../../sandbox/availability.ts';
 import { executorOf } from '../../swarm/data-dir/roster.ts';
-import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
 import { usdText } from '../../tasks/task/usage.ts';
 import type { BudgetOptions } from '../options.ts';
 import { type Setting, targetSetting } from '../view/plan.ts';

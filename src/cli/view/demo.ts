@@ -5,7 +5,7 @@ import type { DemoEvent, DemoResult } from '../../runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '../../runs/leadership.ts';
 import { plain, plainLines } from '../../shell/plain-text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import type { SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
+import type { SupervisorEvent } from '../../swarm/hosting/supervisor.ts';
 import type { Notice } from '../../swarm/port.ts';
 import { isSettled, type TaskJson } from '../../tasks/task/task.ts';
 import { isMerging } from '../../views/queue-text.ts';

@@ -1,7 +1,7 @@
 import { systemClock } from '../../node/clock.ts';
 import type { RunEvent } from '../../runs/events.ts';
 import { plain } from '../../shell/plain-text.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { warn } from '../exit.ts';
 import { LiveScreen } from './live-screen.ts';
 import { runFrame } from './run-frame.ts';

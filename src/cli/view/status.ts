@@ -4,7 +4,7 @@ import { type Configuration, isJoint } from '../../protocol/state.ts';
 import { plain } from '../../shell/plain-text.ts';
 import type { BlackboardJson } from '../../siblings/crdt-synchronizer/operation.ts';
 import { holdLines } from '../../swarm/client/account-holds.ts';
-import type { ClusterStatus, NodeJson } from '../../swarm/cluster/status.ts';
+import type { ClusterStatus, NodeJson } from '../../swarm/client/status.ts';
 import type { Overview } from '../../swarm/port.ts';
 import type { QueueJson } from '../../tasks/queue/queue-view.ts';
 import { hasEnded, type RunJson } from '../../tasks/run/run.ts';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { taskBranch } from '../../git/place.ts';
+import { tolerate } from '../../node/retry.ts';
 import { hasCode, type SwarmError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
-import { tolerate } from '../../swarm/client/retry.ts';
 import { execute, recordOf } from '../../swarm/client/task-requests.ts';
 import { ABANDONED } from '../../tasks/task/submission.ts';
 import { isFinished, type TaskDetail, type TaskJson } from '../../tasks/task/task.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_BEADS_LINE_CHARS, MAX_IMPORT_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { type Problem, quoted, whileFew } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted, whileFew } from '../../task-file/problems.ts';
 
 /** Other programs that write the format use null or the empty string for a missing value. */
 function textOr(fallback: string) {

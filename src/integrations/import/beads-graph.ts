@@ -1,6 +1,6 @@
 import { MAX_DEPENDENCIES, MAX_IMPORT_DEPTH, MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted } from '../../task-file/problems.ts';
 import { namesText } from '../../views/evidence-text.ts';
 import type { Dependency, Issue } from './beads-export.ts';
 import { componentsOf } from './components.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { SwarmError } from '../../protocol/errors.ts';
-import { quoted } from '../../swarm/task-file/problems.ts';
+import { quoted } from '../../task-file/problems.ts';
 import { repositoryRoot } from '../init/repository.ts';
 import { readSettings } from './tracker-settings.ts';
 

@@ -1,7 +1,7 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip, oneLine } from '../../protocol/text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted } from '../../task-file/problems.ts';
 import type { Priority } from '../../tasks/commands/command.ts';
 import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';

@@ -1,6 +1,6 @@
 import { basename, dirname, extname } from 'node:path';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
-import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted } from '../../task-file/problems.ts';
 import { LIST_INSTRUCTIONS } from '../../tasks/task/task-list.ts';
 import { namesText } from '../../views/evidence-text.ts';
 import { type Box, flatten, isClosed } from './checklist.ts';

@@ -1,6 +1,6 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted } from '../../task-file/problems.ts';
 import { type Box, type Checklist, isClosed, type ReadOptions, readChecklist } from './checklist.ts';
 import { withHeadingTasks } from './checklist-headings.ts';
 import { hashOf, slugOf } from './source.ts';

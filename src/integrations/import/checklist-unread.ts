@@ -1,6 +1,6 @@
 import { MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { quoted } from '../../swarm/task-file/problems.ts';
+import { quoted } from '../../task-file/problems.ts';
 import { type Box, type Checklist, flatten, isClosed } from './checklist.ts';
 import { idOf, plain, TASK_ID } from './checklist-text.ts';
 import type { SkippedItem } from './source.ts';

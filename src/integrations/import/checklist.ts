@@ -4,7 +4,7 @@ import {
   MAX_CHECKLIST_LINES,
   MAX_CHECKLIST_NESTING,
 } from '../../protocol/limits.ts';
-import { type Problem, quoted } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted } from '../../task-file/problems.ts';
 import {
   BOX,
   BULLET,

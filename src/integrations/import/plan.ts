@@ -9,7 +9,7 @@ import {
   SHARED_KEYS,
   type StepKey,
   type TaskKey,
-} from '../../swarm/task-file/fields.ts';
+} from '../../task-file/fields.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { waitsForSubmission } from '../../tasks/task/submission-gate.ts';
 import { isFinished, type TaskDetail } from '../../tasks/task/task.ts';

@@ -6,7 +6,7 @@ import { isId } from '../../protocol/ids.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '../../protocol/limits.ts';
 import { sha256Of } from '../../shell/digest.ts';
 import { plain } from '../../shell/plain-text.ts';
-import type { Problem } from '../../swarm/task-file/problems.ts';
+import type { Problem } from '../../task-file/problems.ts';
 import type { Priority } from '../../tasks/commands/command.ts';
 
 /** The items of a source, grouped by state. */

@@ -4,7 +4,7 @@ import { ifMissing, orElse, SwarmError } from '../../protocol/errors.ts';
 import { MAX_CHECKLIST_BYTES, MAX_IMPORT_BYTES, MAX_TASK_MASTER_BYTES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { RetryOptions } from '../../shell/retry.ts';
-import type { Problem } from '../../swarm/task-file/problems.ts';
+import type { Problem } from '../../task-file/problems.ts';
 import { repositoryRoot } from '../init/repository.ts';
 import { itemsOfBeads } from './beads.ts';
 import { customStatusesOf } from './beads-statuses.ts';

@@ -2,17 +2,11 @@ import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
 import { invariant } from '../../protocol/errors.ts';
 import { MAX_TASK_FILE_BYTES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
-import type { TaskFile } from '../../swarm/task-file/admit.ts';
-import { withCommentGaps } from '../../swarm/task-file/cut-text.ts';
-import {
-  FILE_KEYS,
-  flagNeedsWorktrees,
-  type KeyOptions,
-  WORKTREE_KEYS,
-  writeKeys,
-} from '../../swarm/task-file/fields.ts';
-import { quoted } from '../../swarm/task-file/problems.ts';
-import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import { withCommentGaps } from '../../task-file/cut-text.ts';
+import { FILE_KEYS, flagNeedsWorktrees, type KeyOptions, WORKTREE_KEYS, writeKeys } from '../../task-file/fields.ts';
+import { quoted } from '../../task-file/problems.ts';
+import { parseTaskFile } from '../../task-file/task-file.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';

@@ -1,6 +1,6 @@
 import { MAX_IMPORT_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { clip } from '../../protocol/text.ts';
-import { type Problem, quoted, suggestion, whileFew } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted, suggestion, whileFew } from '../../task-file/problems.ts';
 import { type JsonNode, memberOf, parseJsonTree } from './json-tree.ts';
 
 // The layout of Task Master's `tasks.json`. See `readJSON` in `scripts/modules/utils.js` of

@@ -3,7 +3,7 @@ import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '../../protocol/limits.ts';
 import { shortened } from '../../protocol/text.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { type Problem, quoted, whileFew } from '../../swarm/task-file/problems.ts';
+import { type Problem, quoted, whileFew } from '../../task-file/problems.ts';
 import type { Priority } from '../../tasks/commands/command.ts';
 import { LIST_INSTRUCTIONS } from '../../tasks/task/task-list.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';

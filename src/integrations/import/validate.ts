@@ -7,7 +7,7 @@ import {
   MAX_TASKS_PER_SUBMISSION,
   MAX_WORK_CHARS,
 } from '../../protocol/limits.ts';
-import { quoted } from '../../swarm/task-file/problems.ts';
+import { quoted } from '../../task-file/problems.ts';
 import { type Cycle, type Graph, reportedCycles } from '../../tasks/task/cycles.ts';
 import { excessMessage, type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
 

@@ -1,5 +1,7 @@
 import { basename, dirname, join, resolve } from 'node:path';
+import type { ReservationNotice } from '../../swarm/brief.ts';
 import { type ClientIdentity, expectRunning, withClient } from '../../swarm/client/client.ts';
+import { askForReservations, reservationsIn } from '../../swarm/client/reservations.ts';
 import { listSubagents, readHost, sessionFolder, sessionHolder } from '../../swarm/data-dir/claude-session.ts';
 import {
   findSwarmOrJoined,
@@ -9,8 +11,6 @@ import {
   surroundingsOf,
 } from '../../swarm/data-dir/discovery.ts';
 import type { ProjectFolder } from '../../swarm/data-dir/state-folder.ts';
-import type { ReservationNotice } from '../../swarm/worker/brief.ts';
-import { askForReservations, reservationsIn } from '../../swarm/worker/reservations.ts';
 import { mayMean } from '../../tasks/machine/glob.ts';
 import { repositoryRoot } from './repository.ts';
 

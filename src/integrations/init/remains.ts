@@ -6,10 +6,10 @@ import { ifSwarmError, orElse } from '../../protocol/errors.ts';
 import { counted } from '../../protocol/text.ts';
 import { gitFolderOf, sharedFolder } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
-import { keeperOf } from '../../swarm/cluster/background-swarm.ts';
 import { hasLiveProcess, runFolders, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { hostOf } from '../../swarm/data-dir/run-folder.ts';
 import { openProject, placeOf } from '../../swarm/data-dir/state-folder.ts';
+import { keeperOf } from '../../swarm/hosting/background-swarm.ts';
 
 export interface Remainder {
   readonly kind: 'runs' | 'swarm' | 'worktrees' | 'branches' | 'state' | 'trust';

@@ -4,7 +4,7 @@ import { MAX_LOCAL_INSTANCES } from '../../protocol/limits.ts';
 import { present } from '../../protocol/present.ts';
 import type { Project } from '../../runs/project.ts';
 import { lastPlainLine } from '../../shell/plain-text.ts';
-import { readOptions, shapeOf } from '../../swarm/task-file/surface-schemas.ts';
+import { readOptions, shapeOf } from '../../task-file/surface-schemas.ts';
 import type { Decision } from '../../tasks/task/decision.ts';
 import { microsOf } from '../../tasks/task/usage.ts';
 import { listAnswer, runAnswer, withWarnings } from '../run-view.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { present } from '../../protocol/present.ts';
-import { shapeOf } from '../../swarm/task-file/surface-schemas.ts';
+import { shapeOf } from '../../task-file/surface-schemas.ts';
 import { withWarnings } from '../run-view.ts';
 import { defineTool, type Tool } from '../tool.ts';
 

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { isNoTaskNow } from '../../node/retry.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import { asData } from '../../protocol/text.ts';
-import { isNoTaskNow } from '../../swarm/client/retry.ts';
 import type { TaskFence } from '../../tasks/commands/command.ts';
 import type { StateCounts } from '../../tasks/task/task.ts';
 import type { Session } from '../session.ts';

@@ -1,14 +1,14 @@
 /** Runs the plan of `examples/demo` with scripted agents, and checks the result. */
 import { join } from 'node:path';
 import { loadAgentFile } from '../../agents/load.ts';
+import { openTrustStore } from '../../executors/trust/hook-policy.ts';
 import { ifCode, orElse } from '../../protocol/errors.ts';
 import { mkdirSync, writeFileSync } from '../../shell/files.ts';
 import { runGit } from '../../shell/git.ts';
 import { shellWord } from '../../shell/processes.ts';
 import { runProgram } from '../../shell/program.ts';
-import { BOOTSTRAP_DEFAULTS } from '../../swarm/cluster/bootstrap.ts';
-import { takeOverProject } from '../../swarm/cluster/take-over.ts';
-import { openTrustStore } from '../../swarm/worker/hook-policy.ts';
+import { BOOTSTRAP_DEFAULTS } from '../../swarm/hosting/bootstrap.ts';
+import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { RunContext } from '../context.ts';
 import { UNATTENDED } from '../detach.ts';

@@ -1,5 +1,5 @@
 /** Makes the incidents of the demo happen in every run, by reacting to the log instead of to a clock. */
-import type { SupervisorEvent } from '../../swarm/cluster/supervisor.ts';
+import type { SupervisorEvent } from '../../swarm/hosting/supervisor.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import type { RunEvent } from '../events.ts';
 import { NO_LEADERSHIP, observeLeader } from '../leadership.ts';

@@ -4,8 +4,8 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { invariant } from '../../protocol/errors.ts';
 import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
 import { isTruncated } from '../../shell/output.ts';
-import { KEYS, type KeyOf, keysOf, type Written } from '../../swarm/task-file/fields.ts';
-import { quoted } from '../../swarm/task-file/problems.ts';
+import { KEYS, type KeyOf, keysOf, type Written } from '../../task-file/fields.ts';
+import { quoted } from '../../task-file/problems.ts';
 
 /** More than a user reads before approving them. */
 export const MAX_PLANNED_TASKS = 100;

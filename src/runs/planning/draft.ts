@@ -2,17 +2,17 @@
 
 import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { PLAN_AGENT } from '../../agents/places.ts';
+import { loadConsulted, readOnly } from '../../attempt/reviewer/agent.ts';
+import type { ConsultedAgent } from '../../attempt/reviewer/consultation.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkBranchName } from '../../git/branches.ts';
 import type { Worktree } from '../../git/place.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { present } from '../../protocol/present.ts';
 import { realPathOf } from '../../swarm/data-dir/discovery.ts';
-import { loadConsulted, readOnly } from '../../swarm/reviewer/agent.ts';
-import type { ConsultedAgent } from '../../swarm/reviewer/consultation.ts';
-import type { TaskFile } from '../../swarm/task-file/admit.ts';
-import { withoutFirstUse } from '../../swarm/task-file/problems.ts';
-import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
+import { withoutFirstUse } from '../../task-file/problems.ts';
+import { parseTaskFile } from '../../task-file/task-file.ts';
 import { TOP_DIRECTORY } from '../../tasks/task/directory.ts';
 import { checkRepository } from '../../worktree/open/check.ts';
 import { checkDirectory, enterDirectory } from '../../worktree/open/directory.ts';

@@ -1,8 +1,8 @@
 /** Chooses the executor of a plan when the user names none. */
 import { type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
 import { SwarmError } from '../../protocol/errors.ts';
-import { type BootstrapOptions, workforceFrom } from '../../swarm/cluster/bootstrap.ts';
-import type { TaskFile } from '../../swarm/task-file/admit.ts';
+import { type BootstrapOptions, workforceFrom } from '../../swarm/hosting/bootstrap.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
 import { isPrompt } from '../../tasks/task/task.ts';
 import type { RunContext } from '../context.ts';
 import type { Choice } from './detect/choice.ts';

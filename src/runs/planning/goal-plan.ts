@@ -2,7 +2,7 @@
 import type { Readable } from 'node:stream';
 import type { ExecutorName } from '../../agents/executor-name.ts';
 import type { Millis } from '../../protocol/ids.ts';
-import type { Fields, KeyOf } from '../../swarm/task-file/fields.ts';
+import type { Fields, KeyOf } from '../../task-file/fields.ts';
 import type { Usage } from '../../tasks/task/usage.ts';
 import type { Choice } from './detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';

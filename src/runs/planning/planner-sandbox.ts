@@ -1,8 +1,8 @@
 /** Confines the planner of a strict plan. */
 import type { AgentDefinition } from '../../agents/definition.ts';
-import type { TaskFile } from '../../swarm/task-file/admit.ts';
-import { sandboxModeOf } from '../../swarm/worker/sandbox-trust.ts';
-import { taskPolicy } from '../../swarm/worker/task-confinement.ts';
+import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
+import { taskPolicy } from '../../executors/trust/task-confinement.ts';
+import type { TaskFile } from '../../task-file/admit.ts';
 import { type Confinement, requireConfinement } from '../../worktree/steps/confinement.ts';
 import type { RunContext } from '../context.ts';
 

@@ -1,4 +1,5 @@
 /** The conversation with a planner, until it gives a valid plan. */
+import { type ConsultedAgent, consultationOf } from '../../attempt/reviewer/consultation.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { Environment } from '../../hooks/environment.ts';
@@ -9,12 +10,11 @@ import { withoutWorkerSteps } from '../../protocol/reasons.ts';
 import { withoutMiddle } from '../../protocol/text.ts';
 import { momentOf } from '../../shell/local-time.ts';
 import { plain } from '../../shell/plain-text.ts';
-import { type ConsultedAgent, consultationOf } from '../../swarm/reviewer/consultation.ts';
-import { taskEnvironment } from '../../swarm/worker/task-environment.ts';
 import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
 import { planningMark } from '../../worktree/open/planning-checkout.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import { type Confinement, guardSubmodules } from '../../worktree/steps/confinement.ts';
+import { taskEnvironment } from '../../worktree/steps/task-environment.ts';
 import { type AnsweredTask, PLAN_SCHEMA, readAnswer } from './answer.ts';
 import type { PlanningEvent } from './goal-plan.ts';
 import { PLANNING_RULES, rejectionMessage } from './messages.ts';

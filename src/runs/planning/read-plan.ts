@@ -1,6 +1,6 @@
 /** Validates the text of a plan, and describes it. */
 import { present } from '../../protocol/present.ts';
-import { parseTaskFile } from '../../swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../task-file/task-file.ts';
 import type { RunContext } from '../context.ts';
 import { stagesOf } from '../plan.ts';
 import type { Choice } from './detect/choice.ts';

@@ -1,7 +1,7 @@
+import { retry } from '../../node/retry.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
 import type { ClusterClient } from '../../swarm/client/client.ts';
-import { retry } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type {
   BlackboardJson,

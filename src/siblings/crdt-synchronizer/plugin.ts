@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { wallTimeOf } from '../../node/clock.ts';
+import { tolerate } from '../../node/retry.ts';
 import { asSwarmError, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { ClusterClient } from '../../swarm/client/client.ts';
-import { tolerate } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { InstancePlugin, PluginFactory, PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { checkDocuments } from '../../swarm/server/roles.ts';

@@ -1,9 +1,9 @@
 import { wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
+import { settled } from '../../node/retry.ts';
 import { ifCode, orElse, reworded, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, haveMajority, members } from '../../protocol/state.ts';
-import { settled } from '../../swarm/client/retry.ts';
 import type { MergeDone } from './anti-entropy.ts';
 import { noteOperations, type OwnStatus, Presence, progressOperations, readBlackboard } from './blackboard.ts';
 import { type CheckpointRecord, checkpointOf, DocumentStore, stateIn, Watchers } from './document-store.ts';

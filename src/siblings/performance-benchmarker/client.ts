@@ -1,6 +1,6 @@
+import { retry } from '../../node/retry.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { present } from '../../protocol/present.ts';
-import { retry } from '../../swarm/client/retry.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
 import type { Swarm } from '../../swarm/port.ts';
 import type { BenchOptions, BenchRun } from './bench.ts';

@@ -1,8 +1,8 @@
 import { wallTimeOf } from '../../node/clock.ts';
+import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { haveMajority, members } from '../../protocol/state.ts';
-import { tolerate } from '../../swarm/client/retry.ts';
 import { pack, REQUEST, unpack } from '../../swarm/client/wire.ts';
 import { askMember, type PluginFactory, type PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { unknownTask } from '../../tasks/machine/change.ts';

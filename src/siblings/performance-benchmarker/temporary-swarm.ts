@@ -7,16 +7,16 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { DEFAULT_LEASE_MS } from '../../protocol/limits.ts';
 import { rmSync } from '../../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { type ClientOptions, ClusterClient } from '../../swarm/client/client.ts';
-import { fetchClusterStatus } from '../../swarm/cluster/fetch-status.ts';
-import { launchSwarm } from '../../swarm/cluster/launch.ts';
-import { planSwarm } from '../../swarm/cluster/plan-swarm.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { takeOverProject } from '../../swarm/cluster/take-over.ts';
+import { fetchClusterStatus } from '../../swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
-import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
 import { createSwarmFolder } from '../../swarm/data-dir/roster.ts';
 import { prepareStateFolder } from '../../swarm/data-dir/state-folder.ts';
+import { launchSwarm } from '../../swarm/hosting/launch.ts';
+import { planSwarm } from '../../swarm/hosting/plan-swarm.ts';
+import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 
 export interface TemporarySwarmOptions {
   readonly dir: string | undefined;

@@ -1,10 +1,10 @@
 import { pause, wallTimeOf } from '../../node/clock.ts';
+import { isRefusedForNow } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { MAX_VOTERS } from '../../protocol/limits.ts';
 import { type Configuration, isJoint } from '../../protocol/state.ts';
-import { isRefusedForNow } from '../../swarm/client/retry.ts';
-import type { MembershipChange } from '../../swarm/cluster/membership.ts';
+import type { MembershipChange } from '../../swarm/members/membership.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
 import { isHealthy, isSameSet, type Observation } from './observer.ts';
 import { rollbackTo, whyUnsafe } from './plan.ts';

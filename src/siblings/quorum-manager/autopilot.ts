@@ -1,7 +1,7 @@
 import type { NodeStatus } from '../../node/port.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, isJoint } from '../../protocol/state.ts';
-import type { MembershipChange } from '../../swarm/cluster/membership.ts';
+import type { MembershipChange } from '../../swarm/members/membership.ts';
 import {
   isHealthy,
   isSameSet,

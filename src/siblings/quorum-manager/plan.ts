@@ -1,6 +1,6 @@
 import type { NodeId } from '../../protocol/ids.ts';
 import type { Configuration } from '../../protocol/state.ts';
-import type { MembershipChange } from '../../swarm/cluster/membership.ts';
+import type { MembershipChange } from '../../swarm/members/membership.ts';
 import { isHealthy, isPresumedDead, type Observation, votersIn } from './observer.ts';
 import { SUSPECT_PHI } from './phi-accrual.ts';
 import type { Policy } from './policy.ts';

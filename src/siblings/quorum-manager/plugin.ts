@@ -1,8 +1,8 @@
 import { bootTimeOf, wallTimeOf } from '../../node/clock.ts';
+import { tolerate } from '../../node/retry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { isJoint, members } from '../../protocol/state.ts';
-import { tolerate } from '../../swarm/client/retry.ts';
 import { REQUEST, unpack } from '../../swarm/client/wire.ts';
 import {
   askMember,

@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { MAX_VOTERS } from '../../protocol/limits.ts';
 import type { Configuration } from '../../protocol/state.ts';
-import { tolerate } from '../../swarm/client/retry.ts';
 import { soundJson } from '../../swarm/data-dir/checked-json.ts';
 import type { PluginHost } from '../../swarm/server/instance-plugin.ts';
 import type { RecordWrite } from '../../tasks/commands/command.ts';

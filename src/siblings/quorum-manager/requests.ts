@@ -4,7 +4,7 @@ import { checked } from '../../protocol/checked.ts';
 import { isId, type NodeId } from '../../protocol/ids.ts';
 import { MAX_INSTANCES } from '../../protocol/limits.ts';
 import { pack, unpack } from '../../swarm/client/wire.ts';
-import type { MembershipChange } from '../../swarm/cluster/membership.ts';
+import type { MembershipChange } from '../../swarm/members/membership.ts';
 import { type Adjustment, MAX_WEIGHT, MIN_WEIGHT, type Policy, STRATEGIES } from './policy.ts';
 
 /** Requests to the quorum manager, over the links of instances and clients. */

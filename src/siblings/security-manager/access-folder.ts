@@ -1,8 +1,8 @@
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { mkdirSync } from '../../shell/files.ts';
-import type { ClusterStatus } from '../../swarm/cluster/status.ts';
-import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import type { ClusterStatus } from '../../swarm/client/status.ts';
 import { loadRoster, updateRoster, updateToken } from '../../swarm/data-dir/roster.ts';
 import { isSecured, readBundle, writeBundle, writeKeyPair } from '../../swarm/data-dir/security-folder.ts';
 import { newSecret } from './authorization.ts';

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { SwarmError } from '../../protocol/errors.ts';
-import { isImplicit } from '../../swarm/cluster/reshape.ts';
-import { takeOverProject } from '../../swarm/cluster/take-over.ts';
 import { findSwarm, hasLiveNode, standingSwarm } from '../../swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, preparedSecurity } from '../../swarm/data-dir/security-folder.ts';
 import { prepareStateFolder, type Where } from '../../swarm/data-dir/state-folder.ts';
+import { isImplicit } from '../../swarm/hosting/reshape.ts';
+import { takeOverProject } from '../../swarm/hosting/take-over.ts';
 import { DAY_MS, fingerprintOf, installAuthority } from './authority.ts';
 
 export interface NewAuthority {

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { ClusterId, NodeId } from '../../protocol/ids.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { pack, REQUEST, unpack, unpackError } from '../../swarm/client/wire.ts';
-import { type JoinedFolderOptions, joinedFolder, prepareJoinedFolder } from '../../swarm/cluster/joined-folder.ts';
 import { adoptIdentity, isRemoved, memberIdOf, noteRemoval, standingOf } from '../../swarm/data-dir/identity.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { certificatesIn, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
 import { readKeyPair, writeBundle, writeKeyPair } from '../../swarm/data-dir/security-folder.ts';
+import { type JoinedFolderOptions, joinedFolder, prepareJoinedFolder } from '../../swarm/members/joined-folder.ts';
 import { STATUS_ERROR, STATUS_OK } from '../../transport/client-codec.ts';
 import { pinnedAuthority } from '../../transport/client-http.ts';
 import { openClientLink } from '../../transport/client-link.ts';

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isId, type Millis } from '../../protocol/ids.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { ClusterClient } from '../../swarm/client/client.ts';
 import { findSwarm } from '../../swarm/data-dir/discovery.ts';
-import type { SwarmFolder } from '../../swarm/data-dir/layout.ts';
 import { certificatesIn } from '../../swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import { isSecured, type KeyPair, readBundle } from '../../swarm/data-dir/security-folder.ts';

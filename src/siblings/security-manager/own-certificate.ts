@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { withClient } from '../../swarm/client/client.ts';
-import { type SwarmFolder, swarmFolder } from '../../swarm/data-dir/layout.ts';
 import { certificatesIn, type Trust, whyDistrusted } from '../../swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '../../swarm/data-dir/roster.ts';
 import {

@@ -1,22 +1,22 @@
 import { randomUUID } from 'node:crypto';
 import { pause, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
+import { isRefusedForNow, type RetryOptions, retry } from '../../node/retry.ts';
 import { type ErrorCode, hasCode, SwarmError } from '../../protocol/errors.ts';
 import type { ClusterId, Millis, NodeId } from '../../protocol/ids.ts';
 import type { Configuration } from '../../protocol/state.ts';
 import type { MembershipChange } from '../../raft/membership.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { BlobName, ResultValues, TaskCommand, TaskResult } from '../../tasks/commands/command.ts';
 import type { TaskJson } from '../../tasks/task/task.ts';
 import { STATUS_ERROR, STATUS_OK } from '../../transport/client-codec.ts';
 import { type ClientLink, type ClientLinkOptions, openClientLink } from '../../transport/client-link.ts';
 import { isUp } from '../data-dir/discovery.ts';
 import { joinedSwarmEndpoints, knownAddresses, localEndpoints } from '../data-dir/endpoints.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
 import { credentialsFor } from '../data-dir/link-credentials.ts';
 import { loadRoster, loadToken } from '../data-dir/roster.ts';
 import type { Answers, ExecuteOptions, Notice, Query, Swarm } from '../port.ts';
 import { isLarge, submitLarge } from './large-submission.ts';
-import { isRefusedForNow, type RetryOptions, retry } from './retry.ts';
 import { clientOfRun, noticeOfRun, type TaskClient } from './run-view.ts';
 import { CommandSession } from './session.ts';
 import {

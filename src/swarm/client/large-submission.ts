@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { MAX_COMMAND_BYTES } from '../../protocol/limits.ts';
 import { encodeEnvelope } from '../../tasks/commands/codec.ts';
@@ -6,7 +7,6 @@ import type { ResultValues, SubmitCommand, TaskCommand, TaskSpec } from '../../t
 import { ABANDONED, OUTLINE_TITLE } from '../../tasks/task/submission.ts';
 import { gateOfSubmission } from '../../tasks/task/submission-gate.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
-import { tolerate } from './retry.ts';
 
 /** Left for the numbers of the client's session. */
 const MAX_BYTES = MAX_COMMAND_BYTES - 1_024;

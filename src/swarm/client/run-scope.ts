@@ -1,9 +1,9 @@
 /** Chooses the run that a client works with. */
 import { dirname } from 'node:path';
 import { SwarmError } from '../../protocol/errors.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { RUN_LEVEL, type RunJson } from '../../tasks/run/run.ts';
 import { loneRunOf } from '../data-dir/discovery.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { Swarm } from '../port.ts';
 
 const MAX_LISTED = 10;

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
+import { isRefusedForNow, isRetriable, retry } from '../../node/retry.ts';
 import { hasCode, SwarmError } from '../../protocol/errors.ts';
 import { MAX_SESSION_RESULTS } from '../../protocol/limits.ts';
 import { encodeEnvelope } from '../../tasks/commands/codec.ts';
 import type { ResultValues, SessionOpenCommand, TaskCommand, TaskResult } from '../../tasks/commands/command.ts';
 import type { ExecuteOptions } from '../port.ts';
-import { isRefusedForNow, isRetriable, retry } from './retry.ts';
 
 /** Sends one encoded command to the log and returns the state machine's answer. Throws `SwarmError`. */
 export type Send = (command: Uint8Array) => Promise<TaskResult>;

@@ -3,9 +3,6 @@ import { basename, dirname, join, relative, sep } from 'node:path';
 import { ifCode, isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
-import { holderOf } from '../../storage/folder-lock.ts';
-import type { Endpoint } from './endpoints.ts';
-import { readIfThere } from './files.ts';
 import {
   foldersAround,
   type ProjectPlace,
@@ -14,7 +11,10 @@ import {
   swarmFolder,
   type WorkingTree,
   workingTreesAround,
-} from './layout.ts';
+} from '../../shell/state-layout.ts';
+import { holderOf } from '../../storage/folder-lock.ts';
+import type { Endpoint } from './endpoints.ts';
+import { readIfThere } from './files.ts';
 import type { Roster } from './roster.ts';
 import { openProject, type ProjectFolder } from './state-folder.ts';
 

@@ -3,12 +3,12 @@ import * as z from 'zod/mini';
 import { ifCode, orElse } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { soundJson } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
 import { memberIdOf, noteRemoval } from './identity.ts';
-import { type SwarmFolder, swarmFolder } from './layout.ts';
 import { loadRoster, type Roster } from './roster.ts';
 
 const endpointSchema = z.object({

@@ -2,8 +2,8 @@ import { parseDuration } from '../../protocol/duration.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { readIfThere, writeWhole } from './files.ts';
-import { type SwarmFolder, swarmFolder } from './layout.ts';
 import type { Roster } from './roster.ts';
 
 // The setting of `--compact-etcd` has a separate file, because earlier releases reject a roster with unknown keys.

@@ -3,9 +3,9 @@ import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
 import { isId, type NodeId } from '../../protocol/ids.ts';
 import { rmSync } from '../../shell/files.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { readJsonText } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
-import type { SwarmFolder } from './layout.ts';
 
 const identitySchema = z.object({
   /** Its id in Raft's log: the name of the instance, or an id that the log gave it after it had lost its data. */

@@ -4,8 +4,8 @@ import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { certifiedIdentity, type LinkCredentials } from '../../transport/port.ts';
-import type { SwarmFolder } from './layout.ts';
 import {
   checkSecurityFolder,
   isSecured,

@@ -10,10 +10,10 @@ import { isId, type NodeId } from '../../protocol/ids.ts';
 import { type Configuration, configuration } from '../../protocol/state.ts';
 import { checkFormat, parseJson } from '../../protocol/stored-format.ts';
 import { isWithin, renameSync, rmSync } from '../../shell/files.ts';
+import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { readJsonText } from './checked-json.ts';
 import { isMissing, readIfThere, writeWhole } from './files.ts';
 import { forgetRemoval, foundIdentity, memberIdOf } from './identity.ts';
-import { ROSTER_FORMAT, type SwarmFolder, swarmFolder } from './layout.ts';
 import { readPrivate } from './security-folder.ts';
 
 const id = z.string().check(z.refine(isId, 'expected 1 to 64 letters, digits, dots, underscores or dashes'));

@@ -4,10 +4,10 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { SwarmError } from '../../protocol/errors.ts';
 import { rmSync } from '../../shell/files.ts';
+import type { ProjectPlace, SwarmFolder } from '../../shell/state-layout.ts';
 import type { Spending } from '../../tasks/run/spending.ts';
 import { soundJson } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
-import type { ProjectPlace, SwarmFolder } from './layout.ts';
 
 export interface RunCosts {
   readonly run: string;

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { SwarmError } from '../../protocol/errors.ts';
 import { parseJson } from '../../protocol/stored-format.ts';
 import { mkdirSync, rmSync } from '../../shell/files.ts';
+import { type ProjectPlace, type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { holderOf, lockFolder } from '../../storage/folder-lock.ts';
 import type { TaskSpec } from '../../tasks/commands/command.ts';
 import type { QueueRecord } from '../../tasks/queue/queue-record.ts';
@@ -11,7 +12,6 @@ import type { RunJson } from '../../tasks/run/run.ts';
 import type { TaskDetail } from '../../tasks/task/task.ts';
 import type { WorktreeSpec } from '../../tasks/task/worktree.ts';
 import { readIfThere, writeWhole } from './files.ts';
-import { type ProjectPlace, type SwarmFolder, swarmFolder } from './layout.ts';
 
 interface TaskDefaults extends Pick<WorktreeSpec, 'setup' | 'verify'> {
   readonly retries?: number;

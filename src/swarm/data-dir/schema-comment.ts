@@ -3,10 +3,10 @@ import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isSystemError, orElse, SwarmError } from '../../protocol/errors.ts';
-import { SCHEMA_NAME, schemaText } from '../task-file/json-schema.ts';
+import { foldersAround } from '../../shell/state-layout.ts';
+import { SCHEMA_NAME, schemaText } from '../../task-file/json-schema.ts';
 import { realPathOf } from './discovery.ts';
 import { writeWhole } from './files.ts';
-import { foldersAround } from './layout.ts';
 import { type ProjectFolder, prepareStateFolder } from './state-folder.ts';
 
 /** Both forms that yaml-language-server reads. */

@@ -4,8 +4,8 @@ import { SwarmError } from '../../protocol/errors.ts';
 import type { NodeId } from '../../protocol/ids.ts';
 import { renameSync, rmSync } from '../../shell/files.ts';
 import { shellWord } from '../../shell/processes.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
 import { readIfThere, writeWhole } from './files.ts';
-import { type SwarmFolder, swarmFolder } from './layout.ts';
 
 // Hooks read this folder for every tool call of a person's session: no schema library here.
 

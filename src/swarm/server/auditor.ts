@@ -1,13 +1,13 @@
 import { every, systemClock } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
+import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import { type Configuration, haveMajority, majority, members } from '../../protocol/state.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import { type ClientSurroundings, withClient } from '../client/client.ts';
-import { tolerate } from '../client/retry.ts';
-import type { NodeJson } from '../cluster/status.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
+import type { NodeJson } from '../client/status.ts';
 
 /** A committed checkpoint. `full`: every member keeps its state there, to be verified. */
 export interface Checkpoint {

@@ -1,7 +1,7 @@
+import { tolerate } from '../../node/retry.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import { type Configuration, haveMajority, members } from '../../protocol/state.ts';
 import type { BlobName } from '../../tasks/commands/command.ts';
-import { tolerate } from '../client/retry.ts';
 import { type Blobs, nameOf } from '../data-dir/blob-store.ts';
 
 export interface BlobPeer {

@@ -5,12 +5,12 @@ import type { Millis, NodeId } from '../../protocol/ids.ts';
 import type { Ballot, Misconduct } from '../../protocol/message.ts';
 import type { Configuration } from '../../protocol/state.ts';
 import type { MembershipChange } from '../../raft/membership.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import type { ResultValues, TaskCommand } from '../../tasks/commands/command.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import type { TaskMachine } from '../../tasks/machine/machine.ts';
 import type { ClientConnection } from '../../transport/client-connection.ts';
 import { type Dialler, withClient } from '../client/client.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
 import type { ExecuteOptions } from '../port.ts';
 
 /** What an instance offers to its plugins. */

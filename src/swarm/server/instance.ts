@@ -1,10 +1,14 @@
+import type { InstanceServices } from '../../attempt/worker/attempt-options.ts';
+import type { Worker } from '../../attempt/worker/worker.ts';
 import { every, systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Applied, Clock, NodeListener, NodeStatus } from '../../node/port.ts';
 import type { AppendCondition, ReplicatedLog } from '../../node/replicated-log.ts';
+import { settled, tolerate } from '../../node/retry.ts';
 import { ifSwarmError, type Outcome, SwarmError } from '../../protocol/errors.ts';
 import type { Millis, NodeId } from '../../protocol/ids.ts';
 import type { Ballot, Misconduct } from '../../protocol/message.ts';
 import { type Configuration, members } from '../../protocol/state.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
 import { encodeEnvelope } from '../../tasks/commands/codec.ts';
 import type { TaskCommand, TaskResult } from '../../tasks/commands/command.ts';
 import { ANNOUNCE_LEVEL, LATEST_LEVEL } from '../../tasks/commands/level.ts';
@@ -13,19 +17,15 @@ import type { ApplyResult, TaskMachine } from '../../tasks/machine/machine.ts';
 import { admitDuringUpgrade } from '../../tasks/machine/upgrade.ts';
 import type { UsageLimits } from '../../tasks/task/usage.ts';
 import type { ClientSurroundings } from '../client/client.ts';
-import { settled, tolerate } from '../client/retry.ts';
 import { CommandSession } from '../client/session.ts';
 import type { Blobs } from '../data-dir/blob-store.ts';
 import type { AddressBook, InstanceRegistry } from '../data-dir/endpoints.ts';
-import type { SwarmFolder } from '../data-dir/layout.ts';
-import type { InstanceServices } from '../worker/attempt-options.ts';
-import { createSwarmTools } from '../worker/swarm-tools.ts';
-import type { Worker } from '../worker/worker.ts';
 import { Auditor, type AuditorOptions, collectHashes, orderQuarantine } from './auditor.ts';
 import { BlobExchange, type BlobPeer } from './blob-exchange.ts';
 import { Coordinator } from './coordinator.ts';
 import type { InstancePlugin, PluginFactory, PluginHost, RequestHandler } from './instance-plugin.ts';
 import { explained, Watchers } from './service.ts';
+import { createSwarmTools } from './swarm-tools.ts';
 
 export interface InstanceOptions extends ClientSurroundings {
   readonly id: NodeId;

@@ -4,6 +4,7 @@ import { sessionIn } from '../../executors/agent-cli/saved-session.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { Clock } from '../../node/port.ts';
 import type { ReplicatedLog } from '../../node/replicated-log.ts';
+import { settled } from '../../node/retry.ts';
 import { checked } from '../../protocol/checked.ts';
 import { SwarmError } from '../../protocol/errors.ts';
 import type { LogIndex } from '../../protocol/ids.ts';
@@ -19,10 +20,9 @@ import { announcedUpgrade, operationsInFlight } from '../../tasks/machine/upgrad
 import { type TaskRecord, toDetail, toJson } from '../../tasks/task/task.ts';
 import { ambiguousTask } from '../../tasks/task/task-lookup.ts';
 import { isBound, usdOf } from '../../tasks/task/usage.ts';
-import { settled } from '../client/retry.ts';
+import { briefOf } from '../brief.ts';
 import { type Inspection, pack, type TaskPage, unpack, type WireQuery } from '../client/wire.ts';
 import type { Answers, LogLine, Overview } from '../port.ts';
-import { briefOf } from '../worker/brief.ts';
 
 /** Names of one session and its subagents. */
 const MAX_HOLDERS = 256;

@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import type { AttemptTrace } from '../../attempt/port.ts';
+import type { Measure, PartEnd } from '../../merge-queue/measure.ts';
 import { systemClock, wallTimeOf } from '../../node/clock.ts';
 import type { TaskEvent } from '../../tasks/machine/change.ts';
 import {
@@ -10,9 +12,7 @@ import {
   toJson,
 } from '../../tasks/task/task.ts';
 import { tokensOf, type Usage, usdOf } from '../../tasks/task/usage.ts';
-import type { Measure, PartEnd } from '../merge-queue/measure.ts';
 import type { PluginFactory } from '../server/instance-plugin.ts';
-import type { AttemptTrace } from '../worker/port.ts';
 import { type Attributes, isSampled, otlpSettings, type Span } from './otlp.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
 

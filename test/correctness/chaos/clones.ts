@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { readlinkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
+import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { bare, describeTasks } from '../../support/merge-queue/invariants.ts';
 import { executorOf, installScripts, planWith } from '../../support/merge-queue/steps.ts';

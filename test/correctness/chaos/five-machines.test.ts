@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import { toJson } from '../../../src/tasks/task/task.ts';
 import { allGone, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';

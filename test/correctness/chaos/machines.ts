@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { NodeStatus } from '../../../src/node/port.ts';
 import { nodeId } from '../../../src/protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import { memberIdOf } from '../../../src/swarm/data-dir/identity.ts';
-import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import {
   type Command,
   type Ended,

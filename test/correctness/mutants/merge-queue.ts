@@ -116,7 +116,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'waiver-covers-batch',
     bug: 'the waiver of one task hides the tests that another task of its batch loses',
-    file: 'swarm/merge-queue/test-loss.ts',
+    file: 'merge-queue/test-loss.ts',
     find: 'waivers.every(',
     replace: 'waivers.some(',
     killedBy: SIMULATOR,
@@ -124,7 +124,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'loss-is-not-confirmed',
     bug: 'a test with a random name is blamed on a task',
-    file: 'swarm/merge-queue/test-check.ts',
+    file: 'merge-queue/test-check.ts',
     find: 'return runs.length < 2 ||',
     replace: 'return runs.length < 1 ||',
     killedBy: SIMULATOR,
@@ -134,7 +134,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'verify-is-skipped',
     bug: 'a candidate is merged without verify',
-    file: 'swarm/merge-queue/build.ts',
+    file: 'merge-queue/build.ts',
     find: 'this.#candidate\n      .verify({ signal: this.#signal, onOutput })',
     replace: "Promise.resolve({ kind: 'passed', output: '' })",
     killedBy: SIMULATOR,
@@ -142,7 +142,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outage-is-blamed',
     bug: 'an unreachable remote is blamed on a task',
-    file: 'swarm/merge-queue/build.ts',
+    file: 'merge-queue/build.ts',
     find: ' || this.#workspace.isTransient(error)',
     replace: '',
     killedBy: SIMULATOR,
@@ -150,7 +150,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'decision-before-pin',
     bug: 'a merge is decided although no ref keeps its candidate',
-    file: 'swarm/merge-queue/driver.ts',
+    file: 'merge-queue/driver.ts',
     find: 'await this.#options.workspace.pin(to, { fence: fence.fence, task: batch.task, signal });',
     replace: '',
     killedBy: SIMULATOR,
@@ -158,7 +158,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'outdated-build-is-kept',
     bug: 'a holder keeps a candidate whose work was cancelled',
-    file: 'swarm/merge-queue/driver.ts',
+    file: 'merge-queue/driver.ts',
     find: ' && stacked.every(({ index }) => mergeable.has(index))',
     replace: '',
     killedBy: SIMULATOR,

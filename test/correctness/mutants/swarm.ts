@@ -47,34 +47,34 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'lost-attempt-goes-on',
     bug: 'an attempt goes on although its task was given to another instance',
-    file: 'swarm/worker/worker.ts',
+    file: 'attempt/worker/worker.ts',
     find: 'attempt.fence !== lease?.fence',
     replace: 'attempt.fence < 0',
-    killedBy: 'unit/swarm/worker/worker.test.ts',
+    killedBy: 'unit/attempt/worker/worker.test.ts',
   },
   {
     id: 'one-task-a-fence',
     bug: 'of two tasks that one command assigns, the second never begins',
-    file: 'swarm/worker/worker.ts',
+    file: 'attempt/worker/worker.ts',
     find: 'attempt.taskId === taskId && attempt.fence === fence',
     replace: 'attempt.fence === fence',
-    killedBy: 'unit/swarm/worker/worker.test.ts',
+    killedBy: 'unit/attempt/worker/worker.test.ts',
   },
   {
     id: 'assignment-lost-in-snapshot',
     bug: 'a task never begins when a snapshot replaced the entry that assigned it',
-    file: 'swarm/worker/worker.ts',
+    file: 'attempt/worker/worker.ts',
     find: '[...touched, ...machine.heldBy(instanceId)]',
     replace: 'touched',
-    killedBy: 'unit/swarm/worker/worker.test.ts',
+    killedBy: 'unit/attempt/worker/worker.test.ts',
   },
   {
     id: 'lease-from-late-answer',
     bug: 'a worker believes in a lease that ended while the answer to its renewal was on the way',
-    file: 'swarm/worker/lease-renewer.ts',
+    file: 'attempt/lease-renewer.ts',
     find: 'renewedAt.set(keyOf(lease), requestedAt)',
     replace: 'renewedAt.set(keyOf(lease), bootTimeOf(clock))',
-    killedBy: 'unit/swarm/worker/lease-renewer.test.ts',
+    killedBy: 'unit/attempt/lease-renewer.test.ts',
   },
 
   // Clients
@@ -97,10 +97,10 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'unknown-outcome-repeated',
     bug: 'a request that must not be carried out twice is repeated although its outcome is unknown',
-    file: 'swarm/client/retry.ts',
+    file: 'node/retry.ts',
     find: "RETRY_SAFETY[error.code] === 'safe'",
     replace: "RETRY_SAFETY[error.code] !== 'never'",
-    killedBy: 'unit/swarm/client/retry.test.ts',
+    killedBy: 'unit/node/retry.test.ts',
   },
 
   // Members and their data
@@ -115,18 +115,18 @@ export const SWARM_MUTANTS: readonly Mutant[] = [
   {
     id: 'voter-without-log',
     bug: 'a new member votes before it has caught up',
-    file: 'swarm/cluster/membership.ts',
+    file: 'swarm/members/membership.ts',
     find: "if (peer?.mode !== 'replicate' || peer.lag >= MAX_VOTER_LAG) return { kind: 'wait' };",
     replace: '',
-    killedBy: 'unit/swarm/cluster/admission.test.ts',
+    killedBy: 'unit/swarm/members/admission.test.ts',
   },
   {
     id: 'quorum-given-away',
     bug: 'an operator may remove voters until those that are left cannot decide',
-    file: 'swarm/cluster/membership.ts',
+    file: 'swarm/members/membership.ts',
     find: 'next.voters.length - down.length >= needed',
     replace: 'next.voters.length >= needed',
-    killedBy: 'unit/swarm/cluster/member-change.test.ts',
+    killedBy: 'unit/swarm/members/member-change.test.ts',
   },
   {
     id: 'half-state-served',

@@ -6,7 +6,7 @@ import {
   type AutopilotAction,
   type AutopilotInputs,
 } from '../../../src/siblings/quorum-manager/autopilot.ts';
-import type { MembershipChange } from '../../../src/swarm/cluster/membership.ts';
+import type { MembershipChange } from '../../../src/swarm/members/membership.ts';
 import { SEED } from '../../support/seed.ts';
 import { expectProperties } from './expect-properties.ts';
 import type { Plan } from './plan.ts';

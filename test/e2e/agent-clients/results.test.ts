@@ -9,7 +9,7 @@ import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { agentWith, executionOf } from '../../support/executors/execution.ts';
 import { ownFolder, PATH } from '../../support/shell/playground.ts';
-import { WorktreeSwarm } from '../../unit/swarm/worker/worktree-swarm.ts';
+import { WorktreeSwarm } from '../../unit/attempt/worktree-swarm.ts';
 import { startModelApi } from './model-api.ts';
 import { CODEX } from './scripted-clients.ts';
 

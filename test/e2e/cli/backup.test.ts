@@ -2,8 +2,8 @@ import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } fro
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
 import type { SecurityState } from '../../../src/siblings/security-manager/status.ts';
-import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, json, openProject, type Project } from '../../support/process/harness.ts';
 import { keepBusy } from '../../support/process/steady-work.ts';

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DEFAULT_AGENT } from '../../../src/agents/places.ts';
 import { createSwarm } from '../../../src/api/create-swarm.ts';
-import { keeperOf } from '../../../src/swarm/cluster/background-swarm.ts';
-import { supervisorOf } from '../../../src/swarm/cluster/launch.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { isSecured } from '../../../src/swarm/data-dir/security-folder.ts';
+import { keeperOf } from '../../../src/swarm/hosting/background-swarm.ts';
+import { supervisorOf } from '../../../src/swarm/hosting/launch.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import {
   allGone,

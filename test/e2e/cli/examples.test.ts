@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { stagesOf } from '../../../src/runs/plan.ts';
-import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { ROOT } from '../../support/process/harness.ts';

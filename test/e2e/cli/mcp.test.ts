@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
+import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
 import type { TaskDetail } from '../../../src/tasks/task/task.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';

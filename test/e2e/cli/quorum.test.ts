@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import type { Plan, QuorumStatus } from '../../../src/siblings/quorum-manager/requests.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { type Command, eventually, kill, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';

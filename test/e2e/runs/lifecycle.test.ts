@@ -8,7 +8,7 @@ import type { PlannedRun } from '../../../src/runs/plan.ts';
 import { planRun } from '../../../src/runs/plan.ts';
 import { hasSucceeded } from '../../../src/runs/report.ts';
 import { planResume } from '../../../src/runs/resume.ts';
-import { takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
+import { takeOverProject } from '../../../src/swarm/hosting/take-over.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 
 const OPTIONS = { budget: {}, keep: false, withPatches: false, isAttended: false };

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import { withClient } from '../../../src/swarm/client/client.ts';
 import { execute } from '../../../src/swarm/client/task-requests.ts';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';
 import { connectMcp, type McpClient, type Taken } from '../../support/process/mcp-client.ts';

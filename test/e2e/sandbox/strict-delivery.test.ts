@@ -5,7 +5,7 @@ import { mayWrite } from '../../../src/sandbox/policy.ts';
 import { eventually } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';
 import { read, write } from '../../support/worktree/repository.ts';
-import { type Script, WorktreeSwarm } from '../../unit/swarm/worker/worktree-swarm.ts';
+import { type Script, WorktreeSwarm } from '../../unit/attempt/worktree-swarm.ts';
 
 const STRICT = { sandbox: 'strict', retries: 0 };
 

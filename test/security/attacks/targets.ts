@@ -13,7 +13,7 @@ import { decodeRecord, putEntry, RECORD_HEADER_BYTES, target } from '../../../sr
 import { pack, unpackError } from '../../../src/swarm/client/wire.ts';
 import { parseQuery } from '../../../src/swarm/server/queries.ts';
 import { refuseLevel } from '../../../src/swarm/server/service.ts';
-import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
 import { LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
 import { TaskMachine } from '../../../src/tasks/machine/machine.ts';

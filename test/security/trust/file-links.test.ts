@@ -17,10 +17,10 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import * as files from '../../../src/shell/files.ts';
 import { lockFolder } from '../../../src/storage/folder-lock.ts';
 import { openWalFile } from '../../../src/storage/wal-file.ts';
-import { openLog } from '../../../src/swarm/cluster/child.ts';
 import { BlobStore } from '../../../src/swarm/data-dir/blob-store.ts';
 import { writeWhole } from '../../../src/swarm/data-dir/files.ts';
 import { draftSwarm } from '../../../src/swarm/data-dir/roster.ts';
+import { openLog } from '../../../src/swarm/hosting/child.ts';
 
 let home: string;
 let repository: string;

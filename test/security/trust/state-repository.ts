@@ -16,9 +16,9 @@ import { loadAgentFile } from '../../../src/agents/load.ts';
 import { PACKAGE_AGENTS } from '../../../src/agents/places.ts';
 import { ABOUT, fingerprintOf } from '../../../src/integrations/init/manifest.ts';
 import { logIndex, type NodeId, type Term } from '../../../src/protocol/ids.ts';
-import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
-import { bootstrapFrom } from '../../../src/swarm/cluster/surviving-data.ts';
 import { publishEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
+import { bootstrapFrom } from '../../../src/swarm/data-dir/surviving-data.ts';
+import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
 import { encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
 import { TaskMachine } from '../../../src/tasks/machine/machine.ts';
 

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { createProgram } from '../../../src/cli/program.ts';
-import { readRefusedState, takeOverProject } from '../../../src/swarm/cluster/take-over.ts';
 import { standingSwarm } from '../../../src/swarm/data-dir/discovery.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
+import { readRefusedState, takeOverProject } from '../../../src/swarm/hosting/take-over.ts';
 import { clone, layOutSwarm, strangerIn } from './state-repository.ts';
 
 let folder: string;

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import { git } from '../../../src/shell/git.ts';
-import { locateProject } from '../../../src/swarm/data-dir/layout.ts';
+import { locateProject } from '../../../src/shell/state-layout.ts';
 
 /** A repository whose configuration names a command, and hooks that leave a trace as well. */
 let top: string;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { lackingVariable, takenVariables } from '../../../src/hooks/environment.ts';
-import { checkVariables, parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
+import { checkVariables, parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/tasks/commands/codec.ts';
 import { isKnownAt, LATEST_LEVEL } from '../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';

@@ -9,9 +9,9 @@ import { replyTo } from '../../../src/claude-code/main.ts';
 import { type RunningInstance, startInstance } from '../../../src/compose.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { planSwarm } from '../../../src/swarm/cluster/plan-swarm.ts';
 import { createSwarmFolder } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject, type ProjectFolder, prepareStateFolder } from '../../../src/swarm/data-dir/state-folder.ts';
+import { planSwarm } from '../../../src/swarm/hosting/plan-swarm.ts';
 
 const FIXTURE = new URL('../../fixtures/claude-code/hook-events.json', import.meta.url);
 /** The folder of the recorded session. */

@@ -1,4 +1,4 @@
-import { AttemptInbox } from '../../../src/swarm/worker/comments.ts';
+import { AttemptInbox } from '../../../src/attempt/comments.ts';
 import type { Note } from '../../../src/tasks/task/note.ts';
 
 export interface TestInbox {

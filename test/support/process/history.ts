@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import type { ClusterId, NodeId } from '../../../src/protocol/ids.ts';
 import { type Entry, majority } from '../../../src/protocol/state.ts';
+import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
 import { openWal } from '../../../src/storage/wal.ts';
-import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { decodeEnvelope } from '../../../src/tasks/commands/codec.ts';
 import type { TaskCommand } from '../../../src/tasks/commands/command.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
 import { findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, type Project } from './harness.ts';
 import { bringUp } from './submissions.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
+import { type SwarmFolder, swarmFolder } from '../../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { fetchClusterStatus } from '../../../src/swarm/cluster/fetch-status.ts';
-import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
+import { fetchClusterStatus } from '../../../src/swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
 import { findSwarmOrJoined } from '../../../src/swarm/data-dir/discovery.ts';
-import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import { type Cables, connectMachines } from './cables.ts';
 import { type Command, type Ended, eventually, type Project, ROOT } from './harness.ts';

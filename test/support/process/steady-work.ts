@@ -1,6 +1,6 @@
 import { SwarmError } from '../../../src/protocol/errors.ts';
+import type { SwarmFolder } from '../../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import type { SwarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';
 import { eventually } from './harness.ts';
 

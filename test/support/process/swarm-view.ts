@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../src/protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../../../src/shell/state-layout.ts';
 import { ClusterClient } from '../../../src/swarm/client/client.ts';
-import { fetchClusterStatus } from '../../../src/swarm/cluster/fetch-status.ts';
-import type { ClusterStatus } from '../../../src/swarm/cluster/status.ts';
+import { fetchClusterStatus } from '../../../src/swarm/client/fetch-status.ts';
+import type { ClusterStatus } from '../../../src/swarm/client/status.ts';
 import { type Endpoint, findEndpoint } from '../../../src/swarm/data-dir/endpoints.ts';
-import { type SwarmFolder, swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
 import type { Answers, Query } from '../../../src/swarm/port.ts';
 import type { TaskJson } from '../../../src/tasks/task/task.ts';
 import { waitFor } from '../waits.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { loadAgentFile } from '../../../src/agents/load.ts';
-import { openTrustStore, runHooks } from '../../../src/swarm/worker/hook-policy.ts';
+import { openTrustStore, runHooks } from '../../../src/executors/trust/hook-policy.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -3,8 +3,8 @@ import { checkOptions, planOptionsOf } from '../../../src/api/run-options.ts';
 import type { RunPlanOptions } from '../../../src/api/run-port.ts';
 import type { PlanOptions } from '../../../src/runs/plan.ts';
 import { checkNoWorktrees } from '../../../src/runs/worktree-plan.ts';
-import { taskDefaults } from '../../../src/swarm/task-file/fields.ts';
-import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
+import { taskDefaults } from '../../../src/task-file/fields.ts';
+import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 
 function read(options: RunPlanOptions): PlanOptions {
   checkOptions('runPlan', options);

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { startInstance } from '../../../src/compose.ts';
-import { SubagentHost } from '../../../src/swarm/cluster/subagent-host.ts';
 import { listSubagents, sessionFolder } from '../../../src/swarm/data-dir/claude-session.ts';
+import { SubagentHost } from '../../../src/swarm/hosting/subagent-host.ts';
 import {
   eventually,
   openPlayground,

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { printable } from '../../../src/cli/exit.ts';
 import { instanceOptions } from '../../../src/cli/own-package.ts';
 import { createProgram } from '../../../src/cli/program.ts';
-import { schemaText } from '../../../src/swarm/task-file/json-schema.ts';
+import { schemaText } from '../../../src/task-file/json-schema.ts';
 
 test('the help lists each command as its file declares it, without loading the file', async () => {
   const [listed, loaded] = await Promise.all([createProgram([]), createProgram()]);

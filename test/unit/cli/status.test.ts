@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { briefLine, changedLines, type Look, stateWords, statusLines } from '../../../src/cli/view/status.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
 import { configuration } from '../../../src/protocol/state.ts';
-import type { ClusterStatus, NodeJson } from '../../../src/swarm/cluster/status.ts';
+import type { ClusterStatus, NodeJson } from '../../../src/swarm/client/status.ts';
 import { noTasks } from '../../../src/tasks/task/task.ts';
 import { NO_USAGE } from '../../../src/tasks/task/usage.ts';
 

@@ -6,7 +6,7 @@ import { missingFrom } from '../../../src/worktree/commit/ignored-files.ts';
 import { openCheckout } from '../../../src/worktree/open/merge-checkout.ts';
 import { openWorktree } from '../../../src/worktree/worktree.ts';
 import { commitWork, read, startedRun, type TestRepository, write } from '../../support/worktree/repository.ts';
-import { WorktreeSwarm } from '../swarm/worker/worktree-swarm.ts';
+import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
 function writeHook(top: string, path: string, text: string): void {
   write(top, { [path]: `#!/bin/sh\n${text}\n` });

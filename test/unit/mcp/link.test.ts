@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { startInstance } from '../../../src/compose.ts';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../src/protocol/ids.ts';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import { loadRoster } from '../../../src/swarm/data-dir/roster.ts';
 import { eventually, openPlayground, type Playground, startSwarm } from '../../support/claude-code/playground.ts';
 import { connectClient, type Taken } from '../../support/mcp/client.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { checkLevelForChecks, checkNotLoosened, defaultsFor, withKnownHints } from '../../../src/runs/submit-checks.ts';
 import type { SubmitContext, Target } from '../../../src/runs/submit-target.ts';
-import type { TaskDefaults } from '../../../src/swarm/task-file/fields.ts';
+import type { TaskDefaults } from '../../../src/task-file/fields.ts';
 import type { TaskSpec } from '../../../src/tasks/commands/command.ts';
 
 const SCRIPT = { RAFT_MANAGER_DIR: '/project/state/swarm', FENCE: '7', TASK_ID: 'parent' };

@@ -5,12 +5,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SwarmError } from '../../../src/protocol/errors.ts';
 import type { Target } from '../../../src/runs/submit-target.ts';
 import { warningsAbout } from '../../../src/runs/submit-warnings.ts';
-import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../src/swarm/cluster/bootstrap.ts';
 import { createSwarmFolder } from '../../../src/swarm/data-dir/roster.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
+import { BOOTSTRAP_DEFAULTS, planFromOptions } from '../../../src/swarm/hosting/bootstrap.ts';
 import { overviewOf } from '../../../src/swarm/server/queries.ts';
 import { Log } from '../../support/tasks/log.ts';
-import { readInlineTasks } from '../swarm/task-file/task-files.ts';
+import { readInlineTasks } from '../task-file/task-files.ts';
 
 const OWN = 'raft-manager-1';
 

@@ -4,7 +4,7 @@ import type { RunSettings } from '../../../src/runs/settings.ts';
 import { joinRun } from '../../../src/runs/submit-base.ts';
 import type { Target } from '../../../src/runs/submit-target.ts';
 import { planBranches } from '../../../src/runs/submit-worktrees.ts';
-import { swarmFolder } from '../../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../../src/shell/state-layout.ts';
 import { openProject } from '../../../src/swarm/data-dir/state-folder.ts';
 import type { RunJson } from '../../../src/tasks/run/run.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { watchCheckout } from '../../../src/git/changes.ts';
 import { planWorktrees } from '../../../src/runs/worktree-plan.ts';
-import { parseTaskFile } from '../../../src/swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../../src/task-file/task-file.ts';
 import { levelOf } from '../../../src/tasks/commands/level.ts';
 import { parseCommand } from '../../../src/tasks/commands/schema.ts';
 import { TestRepository, write } from '../../support/worktree/repository.ts';

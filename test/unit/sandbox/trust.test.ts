@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { lintAgent, loadAgentFile } from '../../../src/agents/load.ts';
 import { RELEASED_AGENTS, WORKTREE_AGENT } from '../../../src/agents/places.ts';
+import { openTrustStore } from '../../../src/executors/trust/hook-policy.ts';
+import { decideUnasked, sandboxModeOf, taskHosts } from '../../../src/executors/trust/sandbox-trust.ts';
 import { readRegistryFile } from '../../../src/sandbox/repository-registries.ts';
-import { openTrustStore } from '../../../src/swarm/worker/hook-policy.ts';
-import { decideUnasked, sandboxModeOf, taskHosts } from '../../../src/swarm/worker/sandbox-trust.ts';
 import { makeMachine } from '../../e2e/sandbox/machine.ts';
 import { agentWith } from '../../support/executors/execution.ts';
 

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { gitAt } from '../../../src/git/place.ts';
 import { listRemote, pushRefs } from '../../../src/git/remote-refs.ts';
-import { taskEnvironment } from '../../../src/swarm/worker/task-environment.ts';
 import { readResultTip } from '../../../src/worktree/result/result-branch.ts';
+import { taskEnvironment } from '../../../src/worktree/steps/task-environment.ts';
 import { openWorktree } from '../../../src/worktree/worktree.ts';
 import { committed, read, startedRun, type TestRepository, write } from '../../support/worktree/repository.ts';
 

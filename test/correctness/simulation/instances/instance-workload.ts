@@ -1,4 +1,5 @@
 import type { Clock } from '../../../../src/node/port.ts';
+import { tolerate } from '../../../../src/node/retry.ts';
 import { ifCode, orElse, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import type { Message } from '../../../../src/protocol/message.ts';
@@ -6,7 +7,6 @@ import { configuration, type Entry, members } from '../../../../src/protocol/sta
 import type { ReadingJson } from '../../../../src/siblings/crdt-synchronizer/operation.ts';
 import { AUDIT_NAMESPACE, verifyChain } from '../../../../src/siblings/security-manager/audit-log.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { tolerate } from '../../../../src/swarm/client/retry.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';

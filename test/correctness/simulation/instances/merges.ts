@@ -1,11 +1,11 @@
 /** Tasks in worktrees for whole instances, on the model of git of the merge queue's simulation. */
+import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
+import type { MergeSettings } from '../../../../src/merge-queue/keeper.ts';
 import { pause } from '../../../../src/node/clock.ts';
 import type { Clock } from '../../../../src/node/port.ts';
+import { tolerate } from '../../../../src/node/retry.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { ClusterClient } from '../../../../src/swarm/client/client.ts';
-import { tolerate } from '../../../../src/swarm/client/retry.ts';
-import type { MergeSettings } from '../../../../src/swarm/merge-queue/keeper.ts';
-import type { AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
 import type { TaskCommand, TaskSpec } from '../../../../src/tasks/commands/command.ts';
 import type { TaskEvent } from '../../../../src/tasks/machine/change.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';

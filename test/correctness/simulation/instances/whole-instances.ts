@@ -1,3 +1,7 @@
+import type { AttemptOptions, InstanceServices } from '../../../../src/attempt/worker/attempt-options.ts';
+import { Worker, type WorkerOptions } from '../../../../src/attempt/worker/worker.ts';
+import { createAttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
+import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
 import { createNode, type Node } from '../../../../src/node/node.ts';
 import type { Clock, NodeListener } from '../../../../src/node/port.ts';
 import { type ErrorCode, SwarmError } from '../../../../src/protocol/errors.ts';
@@ -5,6 +9,7 @@ import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.t
 import type { Message } from '../../../../src/protocol/message.ts';
 import { members } from '../../../../src/protocol/state.ts';
 import { type MembershipChange, MembershipError, nextConfiguration } from '../../../../src/raft/membership.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
 import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import { Synchronizer, type SynchronizerOptions } from '../../../../src/siblings/crdt-synchronizer/synchronizer.ts';
 import { createQuorumManager, OBSERVER_OPTIONS } from '../../../../src/siblings/quorum-manager/plugin.ts';
@@ -12,15 +17,10 @@ import { defaultPolicy, type Policy, readPolicy } from '../../../../src/siblings
 import { monitorPeers } from '../../../../src/siblings/security-manager/peer-monitor.ts';
 import { type ClientOptions, ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { type Blobs, nameOf } from '../../../../src/swarm/data-dir/blob-store.ts';
-import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { completeState } from '../../../../src/swarm/data-dir/stored-state.ts';
-import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
 import { Instance } from '../../../../src/swarm/server/instance.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
 import { Service } from '../../../../src/swarm/server/service.ts';
-import { createAttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
-import type { AttemptOptions, InstanceServices } from '../../../../src/swarm/worker/attempt-options.ts';
-import { Worker, type WorkerOptions } from '../../../../src/swarm/worker/worker.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import { type ApplyResult, TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 import { announcedUpgrade } from '../../../../src/tasks/machine/upgrade.ts';

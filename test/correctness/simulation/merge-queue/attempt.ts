@@ -1,11 +1,11 @@
 /** An attempt whose agent is a model: it commits, waits for the verdict of the queue, and revises rejected work. */
+import type { AttemptOutcome } from '../../../../src/attempt/outcome.ts';
+import type { AttemptRunner } from '../../../../src/attempt/worker/worker-attempt.ts';
+import type { QueueLog } from '../../../../src/merge-queue/port.ts';
 import { pause } from '../../../../src/node/clock.ts';
+import { isRetriable } from '../../../../src/node/retry.ts';
 import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
-import { isRetriable } from '../../../../src/swarm/client/retry.ts';
-import type { QueueLog } from '../../../../src/swarm/merge-queue/port.ts';
-import type { AttemptRunner } from '../../../../src/swarm/worker/attempt.ts';
-import type { AttemptOutcome } from '../../../../src/swarm/worker/outcome.ts';
 import type { TaskFence } from '../../../../src/tasks/commands/command.ts';
 import type { Rejection, RequestedWork } from '../../../../src/tasks/commands/queue-command.ts';
 import type { TaskMachine } from '../../../../src/tasks/machine/machine.ts';

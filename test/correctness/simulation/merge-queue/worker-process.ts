@@ -1,11 +1,11 @@
 /** One process of a worker: the real `Worker` and `CommandSession`, on a replica that lags behind the shared log. */
+import { Worker } from '../../../../src/attempt/worker/worker.ts';
+import { QueueKeeper } from '../../../../src/merge-queue/keeper.ts';
 import { pause } from '../../../../src/node/clock.ts';
 import type { Clock } from '../../../../src/node/port.ts';
 import { ifSwarmError, SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, type NodeId, nodeId } from '../../../../src/protocol/ids.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
-import { QueueKeeper } from '../../../../src/swarm/merge-queue/keeper.ts';
-import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import type { TaskResult } from '../../../../src/tasks/commands/command.ts';
 import { parseCommand } from '../../../../src/tasks/commands/schema.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';

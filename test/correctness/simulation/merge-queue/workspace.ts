@@ -1,7 +1,7 @@
 /** The `MergeWorkspace` of one process on the model of git. */
+import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/merge-queue/port.ts';
 import { hasCode, SwarmError } from '../../../../src/protocol/errors.ts';
 import { present } from '../../../../src/protocol/present.ts';
-import type { Candidate, CheckOutcome, MergeWorkspace } from '../../../../src/swarm/merge-queue/port.ts';
 import type { Batch } from '../../../../src/tasks/queue/merge-policy.ts';
 import type { CheckedTask, QueueView } from '../../../../src/tasks/queue/queue-view.ts';
 import type { Applied } from './repository.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { AnsweredTask } from '../../../../src/runs/planning/answer.ts';
 import { emptyPlan, type PlanSettings, plannedTasks, withTasks } from '../../../../src/runs/planning/plan-file.ts';
-import { parseTaskFile } from '../../../../src/swarm/task-file/task-file.ts';
+import { parseTaskFile } from '../../../../src/task-file/task-file.ts';
 
 const SETTINGS: PlanSettings = {
   name: 'plan.yaml',

@@ -2,11 +2,11 @@ import { existsSync, rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
 import { type CrdtClient, crdt } from '../../../../src/siblings/crdt-synchronizer/client.ts';
 import { CrdtPlugin } from '../../../../src/siblings/crdt-synchronizer/plugin.ts';
 import { ClusterClient } from '../../../../src/swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '../../../../src/swarm/client/wire.ts';
-import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import type { PluginHost } from '../../../../src/swarm/server/instance-plugin.ts';
 import { idle, type Standing, stand, until } from '../../../support/swarm/instances.ts';
 

@@ -6,12 +6,12 @@ import { type JoinedInstance, joinSwarm } from '../../../../src/api/join-swarm.t
 import type { Executor } from '../../../../src/executors/port.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { type Millis, nodeId } from '../../../../src/protocol/ids.ts';
+import type { SwarmFolder } from '../../../../src/shell/state-layout.ts';
 import { installAuthority } from '../../../../src/siblings/security-manager/authority.ts';
 import { createJoinToken, type Operator } from '../../../../src/siblings/security-manager/manager.ts';
 import { type SecurityState, securityState } from '../../../../src/siblings/security-manager/status.ts';
-import { joinedFolder } from '../../../../src/swarm/cluster/joined-folder.ts';
-import type { SwarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { joinedFolder } from '../../../../src/swarm/members/joined-folder.ts';
 import { HOUR_MS } from '../../../support/siblings/security-manager/pki.ts';
 import { type Standing, stand, until } from '../../../support/swarm/instances.ts';
 

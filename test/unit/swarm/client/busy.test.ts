@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { requestedPauseMs } from '../../../../src/node/retry.ts';
 import { SwarmError } from '../../../../src/protocol/errors.ts';
 import { logIndex, term } from '../../../../src/protocol/ids.ts';
-import { requestedPauseMs } from '../../../../src/swarm/client/retry.ts';
 import { CommandSession } from '../../../../src/swarm/client/session.ts';
 import { packError, unpackError } from '../../../../src/swarm/client/wire.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';

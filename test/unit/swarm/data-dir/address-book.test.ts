@@ -5,10 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { loadAgentFile } from '../../../../src/agents/load.ts';
 import { PACKAGE_AGENTS } from '../../../../src/agents/places.ts';
 import { nodeId } from '../../../../src/protocol/ids.ts';
-import { planSwarm } from '../../../../src/swarm/cluster/plan-swarm.ts';
 import { AddressBook, knownAddresses, publishEndpoint } from '../../../../src/swarm/data-dir/endpoints.ts';
 import { adoptIdentity } from '../../../../src/swarm/data-dir/identity.ts';
 import { createSwarmFolder } from '../../../../src/swarm/data-dir/roster.ts';
+import { planSwarm } from '../../../../src/swarm/hosting/plan-swarm.ts';
 import { TaskMachine } from '../../../../src/tasks/machine/machine.ts';
 
 const [one, two] = ['raft-manager-1', 'raft-manager-2'].map(nodeId) as [never, never];

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '../../../../src/protocol/ids.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
 import { lockFolder } from '../../../../src/storage/folder-lock.ts';
-import { takeOverProject } from '../../../../src/swarm/cluster/take-over.ts';
 import { findSwarm, findSwarmOrJoined } from '../../../../src/swarm/data-dir/discovery.ts';
-import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 import { openProject } from '../../../../src/swarm/data-dir/state-folder.ts';
+import { takeOverProject } from '../../../../src/swarm/hosting/take-over.ts';
 
 /** A state folder with a standing swarm, a run and a joined instance, none of them up. */
 function stateFolder(): string {

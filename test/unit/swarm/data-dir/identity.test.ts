@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { nodeId } from '../../../../src/protocol/ids.ts';
+import { type SwarmFolder, swarmFolder } from '../../../../src/shell/state-layout.ts';
 import { adoptIdentity, confirmIdentity, foundIdentity, standingOf } from '../../../../src/swarm/data-dir/identity.ts';
-import { type SwarmFolder, swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
 
 const name = nodeId('n1');
 const second = nodeId('n1.7');

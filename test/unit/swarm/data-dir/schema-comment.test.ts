@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { importToFile } from '../../../../src/integrations/import/import-work.ts';
 import { markdownSource } from '../../../../src/integrations/import/sources.ts';
 import { refreshSchemaCopy, withSchemaComment } from '../../../../src/swarm/data-dir/schema-comment.ts';
-import { schemaText } from '../../../../src/swarm/task-file/json-schema.ts';
+import { schemaText } from '../../../../src/task-file/json-schema.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 
 const PLAN = 'tasks: [{ id: a, run: b }]\n';

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { Worker } from '../../../../src/attempt/worker/worker.ts';
 import type { Node } from '../../../../src/node/node.ts';
 import { logIndex, nodeId } from '../../../../src/protocol/ids.ts';
 import { configuration } from '../../../../src/protocol/state.ts';
-import { swarmFolder } from '../../../../src/swarm/data-dir/layout.ts';
+import { swarmFolder } from '../../../../src/shell/state-layout.ts';
 import { Instance, type InstanceOptions } from '../../../../src/swarm/server/instance.ts';
-import { Worker } from '../../../../src/swarm/worker/worker.ts';
 import { LATEST_LEVEL } from '../../../../src/tasks/commands/level.ts';
 import type { ApplyResult } from '../../../../src/tasks/machine/machine.ts';
 import { Log } from '../../../support/tasks/log.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { taskEnvironment } from '../../../../src/swarm/worker/task-environment.ts';
 import { commitTask } from '../../../../src/worktree/commit/commit.ts';
 import { makeClean } from '../../../../src/worktree/open/clean-checkout.ts';
+import { taskEnvironment } from '../../../../src/worktree/steps/task-environment.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
 

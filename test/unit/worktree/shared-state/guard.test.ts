@@ -10,7 +10,7 @@ import {
   watchClaim,
 } from '../../../../src/worktree/shared-state/guard.ts';
 import { commitWork, read, write } from '../../../support/worktree/repository.ts';
-import { WorktreeSwarm } from '../../swarm/worker/worktree-swarm.ts';
+import { WorktreeSwarm } from '../../attempt/worktree-swarm.ts';
 import { guarded, guardedRun, shell } from './guarded-run.ts';
 
 const COMMON = 'cd "$(git rev-parse --git-common-dir)"';

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { taskEnvironment } from '../../../../src/swarm/worker/task-environment.ts';
 import { guardSharedState, reportSharedState } from '../../../../src/worktree/shared-state/guard.ts';
+import { taskEnvironment } from '../../../../src/worktree/steps/task-environment.ts';
 import { openWorktree, type TaskWorktree } from '../../../../src/worktree/worktree.ts';
 import { locked, preparedOnce } from '../../../support/worktree/prepared.ts';
 import { startedRun } from '../../../support/worktree/repository.ts';

@@ -1,0 +1,425 @@
+import { isStop } from '../../agents/final-message.ts';
+import type { ExecutionResult } from '../../executors/port.ts';
+import { isMergedInto } from '../../git/place.ts';
+import { checkSetup } from '../../merge-queue/check.ts';
+import type { Merger, MergeVerdict } from '../../merge-queue/merger.ts';
+import { firstLine, outputTail } from '../../merge-queue/output.ts';
+import { ifCode } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { MAX_NOTE_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { clip } from '../../protocol/text.ts';
+import { isGitRefusal } from '../../shell/git-errors.ts';
+import type { Rejection } from '../../tasks/commands/queue-command.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import type { AgentResult } from '../../tasks/task/evidence.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import type { WorktreeResult } from '../../tasks/task/worktree.ts';
+import { changedPaths, commitTask } from '../../worktree/commit/commit.ts';
+import { uncommittedWork } from '../../worktree/commit/provenance.ts';
+import { setCheckpoint } from '../../worktree/commit/reflog.ts';
+import { beginAgain, type Conflict, catchUpWithHead, openConflicts } from '../../worktree/conflicts/catch-up.ts';
+import { regenerateLockFiles } from '../../worktree/conflicts/lock-files.ts';
+import { applyDecisions } from '../../worktree/conflicts/resolution.ts';
+import { readDiffstat } from '../../worktree/diff/diffstat.ts';
+import { whyNoDirectory } from '../../worktree/open/directory.ts';
+import { readRecord } from '../../worktree/record.ts';
+import { pushTask } from '../../worktree/result/remote.ts';
+import { guardCommit, takeSharedStateNotes } from '../../worktree/shared-state/guard.ts';
+import { endDaemons } from '../../worktree/steps/daemons.ts';
+import { STEP_TIMEOUT_MS } from '../../worktree/steps/step.ts';
+import { ownStart } from '../../worktree/task-start.ts';
+import { followUpOf } from '../comments.ts';
+import type { Attempt } from '../open-attempt.ts';
+import { type CheckFailure, type Failed, parked, reportOfRound } from '../outcome.ts';
+import { type Retry, subjectOfRejection, type Verdict } from '../policy.ts';
+import { type Pass, passGate } from './gate.ts';
+import { holdBack } from './hold-back.ts';
+import { HookFailures } from './hook-failures.ts';
+import { markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
+import { noteStop, stopOf } from './stops.ts';
+import { withArchive } from './worktree-archive.ts';
+import {
+  emptyRequest,
+  noChangeIn,
+  recordResult,
+  resultIn,
+  resultOfCommit,
+  UNDECLARED_CHANGES,
+  unverifiedNoChange,
+} from './worktree-ending.ts';
+import {
+  conflictText,
+  ignoredNote,
+  joinedMessage,
+  lostTestsText,
+  noChanges,
+  rejectionReason,
+  rejectionText,
+  setupText,
+} from './worktree-feedback.ts';
+
+type RoundResult = Partial<ExecutionResult> & Pick<ExecutionResult, 'output'>;
+
+/** Conflicts in a row that are resolved without the agent, such as those in lock files. */
+const MAX_AUTOMATIC_MERGES = 20;
+
+/** Takes the work in a task's worktree through the merge queue. Instances and claimants both use it. */
+export class Delivery {
+  readonly #attempt: Attempt;
+  readonly #reservedTimeoutMs: Millis;
+  /** What was corrected after the agent's git commands, until the agent is told. */
+  #correction: string | undefined;
+  readonly #hookFailures = new HookFailures();
+  /** The last note about ignored files. */
+  #noted = '';
+  /** The latest decision of the gate that let work pass. */
+  #passed: Pass | undefined;
+  #result: AgentResult | undefined;
+  /** The result of the latest round that had a commit. */
+  #submitted: AgentResult | undefined;
+
+  /** `reservedTimeoutMs`: how long to wait for files that another agent has reserved. */
+  constructor(attempt: Attempt, reservedTimeoutMs: Millis) {
+    this.#attempt = attempt;
+    this.#reservedTimeoutMs = reservedTimeoutMs;
+  }
+
+  /** What the agent has reported about the work of the latest `deliver`. */
+  get result(): AgentResult | undefined {
+    return this.#result;
+  }
+
+  /** Gets the worktree ready for the first round. `message`: the conflicts that the agent must resolve first. */
+  async start(): Promise<(Failed & CheckFailure) | { readonly kind: 'ready'; readonly message?: string }> {
+    const { spec, worktree } = this.#attempt;
+    const conflicts = await this.#open();
+    const missing = await whyNoDirectory(worktree, spec.directory);
+    if (missing !== undefined) return { kind: 'failed', next: 'final', code: 'BAD_INPUT', reason: missing };
+    const failure = await this.prepare();
+    // Conflict markers in a manifest make `setup` fail.
+    if (conflicts.length > 0) return { kind: 'ready', message: conflictText(conflicts) };
+    if (failure === undefined) return { kind: 'ready' };
+    return { kind: 'failed', next: 'retry', code: failure.code, reason: failure.reason, output: failure.output };
+  }
+
+  /** Brings a new worktree to the task's base. Returns the conflicts that its agent must resolve first. */
+  async #open(): Promise<readonly Conflict[]> {
+    const { confinement, environment, signal, spec, task, worktree } = this.#attempt;
+    const { head } = worktree.place;
+    await applyDecisions(worktree, followUpOf(task).followUp ?? '');
+    // An earlier attempt may have stopped while its agent was resolving conflicts.
+    if (!worktree.isNew || head === undefined) return openConflicts(worktree, { signal });
+    const update = { head, base: spec.base, confinement, environment, signal };
+    const { conflicts } = await catchUpWithHead(worktree, update);
+    // A revert is made by git, like the work of a command.
+    if (conflicts.length === 0 || (task.prompt !== undefined && spec.reverts === undefined)) return conflicts;
+    await this.#attempt.lease.note(
+      `${spec.base.slice(0, 12)} conflicts with the result, so the task starts without that commit.`,
+    );
+    await beginAgain(worktree, { head, base: spec.base, signal });
+    return [];
+  }
+
+  /** Runs `setup` if the worktree needs it, and returns its failure. */
+  async prepare(): Promise<Failure | undefined> {
+    const failure = await this.#runSetup();
+    await this.#attempt.merger.report('working');
+    return failure;
+  }
+
+  /** Ends what `setup` has left running in the worktree. `prepare` and `feedback` start it again. */
+  async endDaemons(): Promise<void> {
+    const { spec, worktree } = this.#attempt;
+    if (spec.setup !== undefined) await endDaemons(worktree);
+  }
+
+  /** Runs `setup` again if its daemons have ended, for an agent that continues without `feedback`. */
+  async restoreDaemons(): Promise<void> {
+    const { needsDaemons, prepared } = (await readRecord(this.#attempt.worktree.record)) ?? {};
+    if (needsDaemons && prepared !== undefined) await this.#runSetup();
+  }
+
+  /** What became of work that an earlier attempt or process has submitted; undefined if nothing has yet. */
+  async earlierVerdict(): Promise<Verdict | undefined> {
+    const { merger, worktree } = this.#attempt;
+    const verdict = await merger.earlierVerdict(worktree.place);
+    return verdict && this.#judge(verdict);
+  }
+
+  /** Commits what is in the worktree, and waits until the merge queue has merged or rejected it. Partial work stays. */
+  async deliver(round: RoundResult): Promise<Verdict> {
+    const { lease, task, worktree } = this.#attempt;
+    this.#result = task.prompt === undefined ? undefined : resultIn(round);
+    const reported = { ...round, ...present({ result: this.#result }) };
+    const isDeclared = await recordResult(worktree, reported.result);
+    const stop = stopOf(reported, task.id);
+    if (stop === undefined || !isStop(reported.result)) return this.#deliverWork(reported, isDeclared);
+    await noteStop(reported, lease);
+    return parked(stop);
+  }
+
+  /** `isDeclared`: the agent stands behind its changes, if there are any. */
+  async #deliverWork(round: RoundResult, isDeclared: boolean): Promise<Verdict> {
+    const { task } = this.#attempt;
+    let passed: Pass | undefined;
+    for (let merges = 0; ; merges += 1) {
+      const commit = await this.#commit(round);
+      await this.noteSharedState();
+      if (typeof commit === 'object') return commit;
+      // They would answer the tests of the clean checkout.
+      await this.endDaemons();
+      if (commit === undefined || !isDeclared) return this.#withoutChange(round, commit);
+      const verdict = await this.#submitRound(commit, round, passed);
+      const isConflict = verdict.kind === 'retry' && verdict.about === 'conflict' && task.prompt !== undefined;
+      if (!isConflict || merges === MAX_AUTOMATIC_MERGES || (await this.#catchUp())?.length !== 0) return verdict;
+      // An automatic merge adds nothing that was not checked or approved before.
+      passed = this.#passed;
+    }
+  }
+
+  async #submitRound(commit: string, round: RoundResult, passed: Pass | undefined): Promise<Verdict> {
+    this.#result = this.#submitted = resultOfCommit(round.result, this.#submitted);
+    const result = { ...round, ...present({ result: this.#result }) };
+    const verdict = await this.#submit(commit, result, passed);
+    return (await this.#isExplainedLoss(verdict, result)) ? this.#submit(commit, result) : verdict;
+  }
+
+  /** True if tests were lost and there is nothing to ask the agent, so that the gate must decide. */
+  async #isExplainedLoss(verdict: Verdict, { result }: RoundResult): Promise<boolean> {
+    const { task, worktree } = this.#attempt;
+    if (verdict.kind !== 'retry' || verdict.code !== 'TESTS_LOST') return false;
+    return task.prompt === undefined || result?.testChanges !== undefined || wasAskedAboutLoss(worktree);
+  }
+
+  /** Submits a commit that the result already contains, because an attempt of an earlier release has merged it. */
+  async recover(commit: string, result: RoundResult): Promise<Verdict> {
+    return this.#merge({ commit, start: commit }, { ...result, work: await this.#describe(commit, commit) });
+  }
+
+  /** Waits for a free agent, brings the worktree up to date, and returns the message for the agent. */
+  async feedback({
+    rejection,
+    message,
+  }: Pick<Retry, 'rejection'> & { readonly message: string | undefined }): Promise<string | undefined> {
+    const { merger, worktree } = this.#attempt;
+    if (rejection) await merger.untilResumed(worktree.place);
+    const conflicts = (rejection && (await this.#catchUp())) || [];
+    const failure = await this.#runSetup();
+    const texts = conflicts.length > 0 ? [conflictText(conflicts)] : [message, failure && setupText(failure)];
+    const correction = this.#correction;
+    this.#correction = undefined;
+    return joinedMessage(correction, ...texts);
+  }
+
+  /** For a command: waits for free capacity, and discards its work so that it can run on the merged files. */
+  async beginAgain(): Promise<void> {
+    const { merger, signal, spec, worktree } = this.#attempt;
+    await merger.untilResumed(worktree.place);
+    const head = await this.#refresh();
+    await this.endDaemons();
+    await beginAgain(worktree, { head, base: spec.base, signal });
+    await this.#runSetup();
+  }
+
+  /** Adds a note about changes to the git state that all worktrees share, unless another task of the run has one. */
+  async noteSharedState(): Promise<void> {
+    const { lease, signal, worktree } = this.#attempt;
+    const texts = signal.aborted ? [] : await takeSharedStateNotes(worktree.place);
+    // The run's report has them too, so a task whose lease has ended loses nothing.
+    if (texts.length > 0) await lease.note(clip(texts.join('\n'), MAX_NOTE_CHARS)).catch(ifCode('STALE_FENCE'));
+  }
+
+  /** The commit, or why it was refused. Undefined if nothing has changed. */
+  async #commit({ commitMessage, output }: RoundResult): Promise<string | Verdict | undefined> {
+    const { confinement, environment, report: onOutput, signal, task, worktree } = this.#attempt;
+    await this.#refresh();
+    const refuse = (reason: string, said: string): Retry => {
+      const message = `Your changes could not be committed:\n${outputTail(said)}`;
+      return { kind: 'retry', about: 'check', code: 'COMMIT_REFUSED', reason: firstLine(reason), message };
+    };
+    let lock: Awaited<ReturnType<typeof regenerateLockFiles>>;
+    const beforeStaging = async (): Promise<string | undefined> => {
+      const step = { confinement, environment, onOutput, signal, timeoutMs: STEP_TIMEOUT_MS };
+      lock = await regenerateLockFiles(worktree, step);
+      return lock?.reason;
+    };
+    const onCorrected = (text: string): Promise<void> => {
+      this.#correction = text;
+      return this.#attempt.lease.note(clip(text, MAX_NOTE_CHARS));
+    };
+    const subject = { ...task, id: bareId(task.id) };
+    const order = { task: subject, output, commitMessage, environment, signal, beforeStaging, onCorrected };
+    const committed = await guardCommit(worktree, () => commitTask(worktree, { ...order, confinement }));
+    if (lock !== undefined) return refuse(lock.reason, `${lock.output}\n${lock.reason}`);
+    if ('refused' in committed) {
+      const reason = committed.isFinal
+        ? firstLine(committed.refused)
+        : this.#hookFailures.reasonForReview(committed.refused, this.#attempt.spec);
+      if (reason !== undefined) return parked({ code: 'COMMIT_REFUSED', reason });
+      return { ...refuse(committed.refused, committed.refused), ...present({ onTold: committed.onTold }) };
+    }
+    return committed.commit;
+  }
+
+  /** `known`: the decision of the gate, if it still applies. */
+  async #submit(tip: string, result: RoundResult, known?: Pass): Promise<Verdict> {
+    const { lease, merger, signal, spec, task, worktree } = this.#attempt;
+    const { base, remote } = spec;
+    const start = await ownStart(worktree, tip);
+    const { commit, reason: held, warning } = await holdBack(this.#attempt, { commit: tip, start });
+    if (commit !== tip) await setCheckpoint(worktree);
+    if (warning !== undefined) return { kind: 'retry', about: 'held', code: 'COMMIT_REFUSED', ...warning };
+    const described = await this.#describe(start, commit);
+    if (remote !== undefined && held === undefined) {
+      await merger.patiently(() => pushTask(worktree, remote, { commit, signal }));
+    }
+    const approved = task.approvedCommit === tip ? tip : undefined;
+    const order = { start, commit, approved, held, output: result.output, result: result.result, usage: result.usage };
+    const gate = (held === undefined && known) || (await passGate(this.#attempt, { ...order, work: described }));
+    if (gate.kind !== 'pass') return gate;
+    this.#passed = gate;
+    const work = { ...described, checks: gate.checks };
+    const files = () => changedPaths(worktree, commit);
+    const reserved = await lease.mergeLock.waitForFiles(files, { signal, timeoutMs: this.#reservedTimeoutMs });
+    if (reserved !== undefined) {
+      const reason = `the task changes files reserved by ${reserved.holder}: ${reserved.paths.join(', ')}`;
+      return parked({ code: 'RESERVED', reason, work });
+    }
+    const message = await lease.takeComments();
+    if (message !== undefined) return { kind: 'commented', message };
+    const { place } = worktree;
+    const bringsBase =
+      !(await isMergedInto(place, base, place.head ?? base)) && (await isMergedInto(place, base, commit));
+    return this.#merge({ commit, start, ...(bringsBase && { onto: base }), ...gate.request }, { ...result, work });
+  }
+
+  async #describe(start: string, commit: string): Promise<WorktreeResult> {
+    const { branch, place } = this.#attempt.worktree;
+    const diffstat = await readDiffstat(place, { start, commit });
+    return { branch, commit, merged: false, verified: false, ...present({ diffstat }) };
+  }
+
+  async #merge(
+    requested: Parameters<Merger['merge']>[1]['requested'],
+    round: RoundResult & { readonly work: WorktreeResult },
+  ): Promise<Verdict> {
+    const { host, lease, measure, merger, spec, worktree } = this.#attempt;
+    const request = { ...requested, ...(spec.testChanges === 'allow' && { tests: 'may-lose' as const }) };
+    const result = { ...reportOfRound(round), hooks: [...host.hooks], work: round.work, requested: request };
+    const merge = () => merger.merge(worktree.place, { ...result, commentsUpTo: lease.commentsUpTo });
+    const errorOf = (verdict: MergeVerdict) => ({
+      error: verdict.kind === 'merged' ? undefined : verdict.rejection.reason,
+    });
+    return this.#judge(await measure('merge', merge, errorOf));
+  }
+
+  async #judge(verdict: MergeVerdict): Promise<Verdict> {
+    const { host, lease, merger, spec, worktree } = this.#attempt;
+    const { work } = verdict;
+    const { code, output } = verdict.kind === 'merged' ? { ...verdict, code: undefined } : verdict.rejection;
+    const hasRun = code === undefined || code === 'VERIFY_FAILED' || code === 'BASE_FAILING';
+    if (hasRun && spec.verify !== undefined) {
+      // Watchers have received this output from the merge queue.
+      host.transcript?.record({ type: 'check', text: `verify: ${spec.verify}\n${output}` });
+    }
+    await this.noteSharedState();
+    if (verdict.kind === 'merged') return { kind: 'completed', work: await withArchive(work, this.#attempt) };
+    const { rejection } = verdict;
+    if (rejection.code === 'MERGE_FAILED') return parked({ ...rejection, work });
+    if (rejection.code === 'TESTS_LOST') return this.#askAboutLoss(rejection, work);
+    if (rejection.code !== 'NEW_COMMENTS') {
+      const isEmpty = work.commit === undefined && rejection.code !== 'MERGE_CONFLICT';
+      return {
+        ...(await this.#explain(rejection, work)),
+        ...(isEmpty && unverifiedNoChange(rejection, this.#result)),
+        work,
+      };
+    }
+    await merger.untilResumed(worktree.place);
+    return { kind: 'commented', message: await lease.takeComments() };
+  }
+
+  async #askAboutLoss(rejection: Rejection, work: WorktreeResult): Promise<Verdict> {
+    const { worktree } = this.#attempt;
+    const { code, reason } = rejection;
+    if (work.commit === undefined) return parked({ code, reason, work });
+    await recordLostTests(worktree, work.commit, rejection);
+    const onTold = () => markAskedAboutLoss(worktree);
+    return { kind: 'retry', about: 'check', code, reason, message: lostTestsText(rejection), rejection, work, onTold };
+  }
+
+  async #explain(rejection: Rejection, { commit = rejection.head }: WorktreeResult): Promise<Retry> {
+    const { code, head, ignored = [] } = rejection;
+    await this.#refresh();
+    // These files cannot be the cause if the base fails alike.
+    if (code !== 'BASE_FAILING') await this.#noteIgnored(ignored);
+    const hasOtherWork = !(await isMergedInto(this.#attempt.worktree.place, head, commit));
+    const described = { ...rejection, hasOtherWork, ignored };
+    return {
+      kind: 'retry',
+      about: subjectOfRejection(described),
+      code,
+      reason: rejectionReason(described),
+      message: rejectionText(described),
+      rejection,
+    };
+  }
+
+  /** A command may make no changes. A model must give a reason, and `verify` must pass. `leftover`: its commit. */
+  async #withoutChange(given: RoundResult, leftover: string | undefined): Promise<Verdict> {
+    const { isRequested, spec, task, worktree } = this.#attempt;
+    if (task.prompt !== undefined) this.#result = given.result ?? noChangeIn(given.output);
+    const round = { ...given, ...present({ result: this.#result }) };
+    const denial = stopOf(round, task.id);
+    if (denial !== undefined) return parked(denial);
+    if (leftover !== undefined) return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...UNDECLARED_CHANGES };
+    const work = { branch: worktree.branch, merged: false, verified: false };
+    if (task.prompt === undefined || round.result?.status === 'no-change') {
+      const isChecked = task.prompt !== undefined && spec.verify !== undefined && !(await isRequested?.('HEAD'));
+      if (isChecked) return this.#merge(await emptyRequest(worktree, spec), { ...round, work });
+      return { kind: 'completed', work: await withArchive(work, this.#attempt) };
+    }
+    const ignored = await uncommittedWork(worktree);
+    await this.#noteIgnored(ignored);
+    return { kind: 'retry', about: 'check', code: 'NO_CHANGES', ...noChanges(ignored) };
+  }
+
+  /** Names these ignored paths in a note. */
+  async #noteIgnored(ignored: readonly string[]): Promise<void> {
+    const { lease, worktree } = this.#attempt;
+    const text = clip(ignoredNote(ignored, worktree.path), MAX_NOTE_CHARS);
+    if (ignored.length === 0 || text === this.#noted) return;
+    this.#noted = text;
+    await lease.note(text);
+  }
+
+  /** Merges the head into the worktree. Undefined if uncommitted changes of an interrupted round are in the way. */
+  async #catchUp(): Promise<readonly Conflict[] | undefined> {
+    const { confinement, environment, merger, report, signal, spec, worktree } = this.#attempt;
+    const head = await this.#refresh();
+    await this.endDaemons();
+    try {
+      const update = { head, base: spec.base, confinement, environment, signal };
+      return (await merger.patiently(() => catchUpWithHead(worktree, update))).conflicts;
+    } catch (error) {
+      if (!isGitRefusal(error)) throw error;
+      report(`${error.message}\n`);
+      return undefined;
+    }
+  }
+
+  #refresh(): Promise<string> {
+    const { merger, worktree } = this.#attempt;
+    return merger.patiently(() => merger.refresh(worktree.place));
+  }
+
+  async #runSetup(): Promise<Failure | undefined> {
+    const { confinement, environment, measure, report: onOutput, signal, spec, worktree } = this.#attempt;
+    const { directory, setup } = spec;
+    if (setup === undefined) return undefined;
+    const step = { confinement, environment, onOutput, signal, ...present({ directory }) };
+    const run = () => checkSetup(worktree, setup, step);
+    return measure('setup', run, (failure) => ({ error: failure?.reason }));
+  }
+}

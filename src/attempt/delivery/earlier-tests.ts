@@ -1,0 +1,160 @@
+/** Runs the earlier versions of the tests that a task has changed or removed against its source. */
+
+import { createHash } from 'node:crypto';
+import {
+  commitTree,
+  findTestEdits,
+  type TestEdits,
+  writeEarlierTree,
+} from '../../checks/earlier-tests/earlier-tree.ts';
+import { type Judgement, judgeEarlierTests, type Trial } from '../../checks/earlier-tests/judge.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
+import { withGitWrapper, withoutGitWrapper } from '../../git/wrapper-path.ts';
+import { checkClean } from '../../merge-queue/clean-check.ts';
+import { outputTail } from '../../merge-queue/output.ts';
+import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { clip, listText } from '../../protocol/text.ts';
+import type { Failure } from '../../tasks/queue/merge-policy.ts';
+import type { EarlierTests } from '../../tasks/task/evidence.ts';
+import { ANNOUNCEMENTS } from '../../views/failed-verification.ts';
+import { makeClean } from '../../worktree/open/clean-checkout.ts';
+import { openCheckout } from '../../worktree/open/merge-checkout.ts';
+import { changeRecord, readRecord, type WorktreeRecord } from '../../worktree/record.ts';
+import type { Attempt } from '../open-attempt.ts';
+
+export type EarlierTestsCheck =
+  /** `finding`: one line, if the work must be held. `output`: the end of the output of the failing run. */
+  | { readonly evidence: EarlierTests; readonly finding?: string; readonly output?: string }
+  /** The task's own commit fails. It must not be submitted: it might pass in a batch, with its tests never judged. */
+  | { readonly failure: Failure };
+
+type Options = Pick<Attempt, 'confinement' | 'environment' | 'report' | 'signal' | 'spec' | 'worktree'> & {
+  readonly host: Pick<Attempt['host'], 'verifyJobs'>;
+  readonly merger: Pick<Attempt['merger'], 'patiently'>;
+};
+
+type Stored = NonNullable<WorktreeRecord['earlierTests']>;
+
+/** Names in a finding; the others are counted. */
+const MAX_NAMED = 3;
+const MAX_NAME_CHARS = 70;
+
+/**
+ * Runs `setup` and `verify` in a clean checkout of `work.commit` with the test files of `work.start`. The result is stored
+ * in the worktree's record, so the same files do not run again.
+ *
+ * @returns undefined if no existing test was changed, or there is no `verify`.
+ * @throws the reason of the signal; SwarmError as `openCheckout` does.
+ */
+export async function checkEarlierTests(
+  options: Options,
+  work: Record<'commit' | 'start', string>,
+): Promise<EarlierTestsCheck | undefined> {
+  const { merger, spec, worktree } = options;
+  const { setup = '', verify } = spec;
+  if (verify === undefined) return undefined;
+  const edits = await merger.patiently(() => findTestEdits(worktree, work));
+  if (edits === undefined) return undefined;
+  const files = bounded(edits.files);
+  if (spec.testChanges === 'allow') return { evidence: { outcome: 'waived', files, failing: [] } };
+  const tree = await merger.patiently(() => writeEarlierTree(worktree, edits, `${setup}\n${verify}`));
+  const keys = await keysOf(options, { ...edits, tree });
+  let stored = (await readRecord(worktree.record))?.earlierTests;
+  if (stored === undefined || !Object.values(keys).includes(stored.key)) {
+    const { judgement, runs } = await runTrials(options, { ...edits, tree, verify });
+    if (judgement.kind === 'own-failure') return { failure: judgement.failure };
+    stored = { key: runs === 1 ? keys.earlier : keys.all, ...describe(judgement, edits.files) };
+    await changeRecord(worktree.record, { earlierTests: stored });
+  }
+  const { failing = [], finding, outcome, output } = stored;
+  return outcome && { evidence: { outcome, files, failing }, ...present({ finding, output }) };
+}
+
+/** An immediate pass depends on the earlier tree alone. Any other result also depends on the task's commit and the base. */
+async function keysOf(
+  { spec, worktree }: Options,
+  { baseline, commit, tree }: TestEdits & { readonly tree: string },
+): Promise<Record<'all' | 'earlier', string>> {
+  const trees = (await gitIn(worktree, ['rev-parse', `${commit}^{tree}`, `${baseline}^{tree}`])).stdout;
+  const parts = [tree, spec.setup, spec.verify, spec.directory, spec.testReport];
+  const hash = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+  return { earlier: hash(parts), all: hash([...parts, trees]) };
+}
+
+async function runTrials(
+  options: Options,
+  { baseline, commit, tree, verify }: TestEdits & Record<'tree' | 'verify', string>,
+): Promise<{ readonly judgement: Judgement<Failure>; readonly runs: number }> {
+  const { merger, report, signal, worktree } = options;
+  const checkout = await merger.patiently(() => openCheckout(worktree.place, { signal }));
+  try {
+    let runs = 0;
+    const judgement = await judgeEarlierTests(async (subject) => {
+      runs += 1;
+      report(ANNOUNCEMENTS[subject]);
+      const checkedOut = await merger.patiently(async () => {
+        const files = subject === 'earlier' ? tree : baseline;
+        const trial = subject === 'own' ? commit : await commitTree(checkout, files, commit);
+        await makeClean(checkout, trial, { signal });
+        return trial;
+      });
+      return runChecks(options, checkout, { commit: checkedOut, verify });
+    });
+    return { judgement, runs };
+  } finally {
+    checkout.release();
+  }
+}
+
+async function runChecks(
+  options: Options,
+  checkout: Worktree,
+  check: Record<'commit' | 'verify', string>,
+): Promise<Trial<Failure>> {
+  const { confinement, host, report: onOutput, signal, spec } = options;
+  const { directory, setup, testReport: report } = spec;
+  // The wrapper of the task's worktree would apply what its agent has configured.
+  const environment = withGitWrapper(withoutGitWrapper(options.environment), checkout);
+  const step = { confinement, environment, onOutput, signal, ...present({ directory, report }) };
+  const outcome = await checkClean(checkout, { ...step, ...check, jobs: host.verifyJobs, setup });
+  return { failure: outcome.kind === 'failed' ? outcome.failure : undefined, tests: outcome.tests };
+}
+
+function describe(
+  judgement: Exclude<Judgement<Failure>, { readonly kind: 'own-failure' }>,
+  files: readonly string[],
+): Omit<Stored, 'key'> {
+  if (judgement.kind === 'no-tests') return {};
+  if (judgement.kind === 'passed') return { outcome: 'passed' };
+  const [versions, fail] = files.length === 1 ? ['version', 'fails'] : ['versions', 'fail'];
+  const held = (text: string): Omit<Stored, 'key'> => ({
+    outcome: 'failed',
+    finding: evidenceLine(`the earlier ${versions} of ${quotedNames(files, '')} ${text}`),
+  });
+  if (judgement.kind === 'not-run') return held('could not be checked: verify ran no test');
+  const { reason } = judgement.failure;
+  const output = outputTail(judgement.failure.output);
+  if (judgement.kind === 'unknown') {
+    return { ...held(`could not be checked: ${reason}, as it does without this task`), output };
+  }
+  const { failing } = judgement;
+  return {
+    ...held(`${fail} with the task's source: ${quotedNames(failing, '"') || reason}`),
+    failing: bounded(failing),
+    output,
+  };
+}
+
+function quotedNames(names: readonly string[], quote: string): string {
+  const quoted = names.map((name) => `${quote}${clip(name, MAX_NAME_CHARS)}${quote}`);
+  return listText(quoted, MAX_NAMED);
+}
+
+function bounded(names: readonly string[]): readonly string[] {
+  return names.slice(0, MAX_EVIDENCE_ITEMS).map(evidenceLine);
+}
+
+function evidenceLine(text: string): string {
+  return clip(text.replace(/\p{Cc}/gu, '?'), MAX_LINE_CHARS);
+}

@@ -1,0 +1,200 @@
+/** Assembles an attempt in a worktree from its lease and its host. */
+import { randomUUID } from 'node:crypto';
+import type { RunPlace } from '../git/place.ts';
+import { mergeDirectly } from '../merge-queue/direct-merge.ts';
+import { GitWorkspace } from '../merge-queue/git-workspace.ts';
+import { type Measure, unmeasured } from '../merge-queue/measure.ts';
+import { Merger } from '../merge-queue/merger.ts';
+import { present } from '../protocol/present.ts';
+import type { TaskSpec } from '../tasks/commands/command.ts';
+import { sandboxSpecOf } from '../tasks/task/sandbox.ts';
+import type { TaskDetail } from '../tasks/task/task.ts';
+import { bareId } from '../tasks/task/task-id.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
+import { withOwnMoves } from '../worktree/commit/reflog.ts';
+import { checkWorktrees, findRepository } from '../worktree/open/check.ts';
+import { catchUp, fetchRun } from '../worktree/result/remote.ts';
+import { fetchCommits } from '../worktree/result/result-branch.ts';
+import { endDaemons } from '../worktree/steps/daemons.ts';
+import { detachSubmodules } from '../worktree/steps/planted-submodules.ts';
+import { taskEnvironment } from '../worktree/steps/task-environment.ts';
+import { openWorktree, type TaskWorktree } from '../worktree/worktree.ts';
+import { missingIncludeText } from './delivery/worktree-feedback.ts';
+import type { AttemptHost, TaskLease } from './port.ts';
+import { chooseReviewer } from './reviewer/choice.ts';
+import type { Reviewer } from './reviewer/port.ts';
+import { TaskReviewer } from './reviewer/task-reviewer.ts';
+
+/** A task in a worktree, as the log had it when the attempt began. */
+export type WorktreeTask = TaskDetail & Pick<TaskSpec, 'env' | 'envFrom'> & { readonly worktree: WorktreeSpec };
+
+/** An attempt whose worktree is open and locked. */
+export interface OpenedAttempt {
+  readonly lease: TaskLease;
+  readonly host: AttemptHost;
+  readonly task: WorktreeTask;
+  readonly worktree: TaskWorktree;
+  readonly merger: Merger;
+  readonly measure: Measure;
+}
+
+/** An attempt whose work has begun. */
+export interface Attempt
+  extends Omit<OpenedAttempt, 'task'>,
+    Pick<AttemptHost, 'confinement'>,
+    Pick<TaskLease, 'signal'> {
+  readonly task: Omit<TaskDetail, 'prompt' | 'source'> & {
+    /** Undefined for a command. */
+    readonly prompt: string | undefined;
+    /** Where the task was imported from, as `ORIGIN#KEY`. */
+    readonly source: string | undefined;
+  };
+  readonly spec: WorktreeSpec;
+  /** Present if `spec.review` is. */
+  readonly reviewer: Reviewer | undefined;
+  /** Environment of `setup` and of git hooks. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** Whether the user asked for exactly this change, so that the tests it removes need no approval. */
+  isRequested?(commit: string): Promise<boolean>;
+  /** Writes to the progress output and the transcript. */
+  report(text: string): void;
+}
+
+/**
+ * Opens the worktree of a task on this machine. The caller must `release` it.
+ *
+ * @throws SwarmError STALE_FENCE; BAD_INPUT if this machine lacks the repository; the reason of the lease's signal.
+ */
+export async function openAttempt(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Promise<OpenedAttempt> {
+  const { claimant } = host;
+  const measure = host.trace?.measure ?? unmeasured;
+  const merger = mergerOf(lease, host, task);
+  const open = () => openTaskWorktree(lease, host, task, merger);
+  // During an outage a worker waits, and a claimant is told.
+  const worktree = await measure('worktree', claimant === undefined ? () => merger.patiently(open) : open, () => ({}));
+  try {
+    for (const pattern of worktree.missing) lease.showProgress(missingIncludeText(pattern));
+    return { host, lease, measure, merger, task, worktree };
+  } catch (error) {
+    worktree.release();
+    throw error;
+  }
+}
+
+/** Reads the host's variables and budget, which may have changed during a pre hook, and adds the reviewer. */
+export function beginAttempt(opened: OpenedAttempt): Attempt {
+  const { host, lease, task, worktree } = opened;
+  const { confinement, transcript } = host;
+  const attempt = {
+    ...opened,
+    confinement,
+    signal: lease.signal,
+    spec: task.worktree,
+    task: {
+      ...task,
+      prompt: task.isPrompt === true ? (task.prompt ?? '') : undefined,
+      source: task.source ?? undefined,
+    },
+    environment: attemptEnvironment(lease, host, task, worktree),
+    report(text: string): void {
+      transcript?.record({ type: 'check', text });
+      lease.showProgress(text);
+    },
+  };
+  return { ...attempt, reviewer: task.worktree.review && reviewerOf(attempt, task) };
+}
+
+/** The environment of a task's commands in this attempt. */
+export function attemptEnvironment(
+  { claim }: TaskLease,
+  host: AttemptHost,
+  task: Pick<WorktreeTask, 'attempts' | 'env' | 'envFrom'>,
+  worktree: TaskWorktree | undefined,
+): Record<string, string> {
+  return {
+    ...taskEnvironment(task, host.environment, worktree),
+    TASK_ID: bareId(claim.taskId),
+    TASK_ATTEMPT: String(task.attempts),
+    FENCE: String(claim.fence),
+    ...host.variables(),
+    ...present({ TRACEPARENT: host.trace?.traceparent }),
+  };
+}
+
+function mergerOf(lease: TaskLease, host: AttemptHost, task: WorktreeTask): Merger {
+  const { claim, holder, mergeLock, signal } = lease;
+  const { attempts, env, envFrom, id: taskId, worktree: spec } = task;
+  const checked = { taskId, attempts, env, worktree: spec, ...present({ envFrom }), ...sandboxSpecOf(task) };
+  const openWorkspace = (place: RunPlace) => new GitWorkspace({ ...host, place: async () => place });
+  return new Merger({
+    claim,
+    signal,
+    spec,
+    log: lease.queueLog(spec.run),
+    level: () => lease.level(),
+    measure: host.trace?.measure ?? unmeasured,
+    mergeDirectly: (place, submission) =>
+      mergeDirectly(place, {
+        mergeLock,
+        signal,
+        submission,
+        hasComments: () => lease.hasComments(),
+        onOutput: (text) => lease.showProgress(text),
+        task: { ...checked, lease: { holder, fence: claim.fence } },
+        workspace: openWorkspace(place),
+      }),
+    // One claimant may complete several tasks concurrently.
+    ...(host.claimant && { own: { ...host.claimant, holder: `${holder}.${randomUUID().slice(0, 8)}`, openWorkspace } }),
+  });
+}
+
+function reviewerOf(attempt: Omit<Attempt, 'reviewer'>, task: WorktreeTask): Reviewer {
+  const { environment, host, lease, spec, worktree } = attempt;
+  return new TaskReviewer({
+    ...attempt,
+    claim: lease.claim,
+    place: worktree.place,
+    log: lease.queueLog(spec.run),
+    history: host.transcript,
+    swarmBudget: host.swarmBudget(),
+    onHold: host.claimant === undefined ? 'release' : 'escalate',
+    agent: () => chooseReviewer(spec, { ...host, repository: worktree.place.repository }),
+    task: () => lease.task(),
+    commentsUpTo: () => lease.commentsUpTo,
+    environmentIn: (checkout) => ({ ...environment, ...taskEnvironment(task, host.environment, checkout) }),
+    onOutput: (text) => lease.showProgress(text),
+  });
+}
+
+async function openTaskWorktree(
+  lease: TaskLease,
+  host: AttemptHost,
+  task: WorktreeTask,
+  merger: Merger,
+): Promise<TaskWorktree> {
+  const { claimant, confinement, workspace: cwd, worktrees } = host;
+  const { base, remote, run } = task.worktree;
+  const { signal } = lease;
+  if (remote !== undefined) {
+    // This machine may not have the base commit yet.
+    const clone = { repository: await findRepository(cwd), root: cwd, run };
+    await fetchRun(clone, remote, { signal });
+    await fetchCommits(clone, [base], { remote, signal });
+  }
+  const { repository, root } = await checkWorktrees(cwd, { base, worktrees });
+  // Another process of the claim may have had the lock, completed the task, and removed its worktree.
+  const onLocked = claimant && (() => lease.task());
+  const worktree = await openWorktree(await merger.open({ repository, root }), bareId(task.id), { onLocked, signal });
+  try {
+    // An earlier attempt may have been killed while its agent worked.
+    if (confinement !== undefined && !worktree.isNew) await detachSubmodules(worktree);
+    if (remote !== undefined && !worktree.isNew) {
+      await endDaemons(worktree);
+      await withOwnMoves(worktree, () => catchUp(worktree, remote, { signal }));
+    }
+    return worktree;
+  } catch (error) {
+    worktree.release();
+    throw error;
+  }
+}

@@ -1,0 +1,129 @@
+import { lastParagraph, unclosedStop } from '../../agents/final-message.ts';
+import type { Checkpoint, Execution, ExecutionResult, Executor } from '../../executors/port.ts';
+import { MAX_OUTPUT_CHARS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import { asData, withoutMiddle } from '../../protocol/text.ts';
+import { addUsage, NO_USAGE, type Usage } from '../../tasks/task/usage.ts';
+import { joinedMessage } from '../delivery/worktree-feedback.ts';
+import type { LocalLease } from './local-lease.ts';
+
+/** Room for the line that reports omitted output. */
+const MAX_NOTICE_CHARS = 64;
+
+interface RoundInputs {
+  readonly lease: Pick<LocalLease, 'inbox' | 'takeComments'>;
+  /** Whether the executor may take messages from the inbox during a call. */
+  isSteerable(): boolean;
+}
+
+/**
+ * Calls an executor several times in one attempt, for example when its work did not pass a check. Each call continues the
+ * session of the one before; turns, usage and denied tools add up.
+ */
+export class AgentRounds {
+  readonly #executor: Pick<Executor, 'execute'>;
+  readonly #execution: Execution;
+  readonly #inputs: RoundInputs;
+  #usage: Usage | undefined;
+  readonly #deniedTools = new Set<string>();
+  #hasRun = false;
+  /** The highest turn number saved so far. */
+  #turn = 0;
+
+  constructor(executor: Pick<Executor, 'execute'>, execution: Execution, inputs: RoundInputs) {
+    this.#executor = executor;
+    this.#execution = execution;
+    this.#inputs = inputs;
+  }
+
+  /**
+   * Sends `message` to the agent's session, and calls the executor again while new user comments arrive. The result has
+   * the total usage of all calls.
+   */
+  async run(message?: string): Promise<ExecutionResult> {
+    let result = await this.#round(message);
+    while (result.outcome === 'completed') {
+      const comments = await this.#inputs.lease.takeComments();
+      if (comments === undefined) break;
+      result = await this.#round(comments);
+    }
+    return result;
+  }
+
+  /** An agent that reports no result and may be waiting for a user is asked for its result, once. */
+  async #round(message: string | undefined): Promise<ExecutionResult> {
+    const first = await this.#call(message);
+    if (first.outcome !== 'completed' || first.doubt === undefined) return first;
+    // A comment may be the answer.
+    const comments = await this.#inputs.lease.takeComments();
+    if (comments !== undefined) return this.#round(comments);
+    const second = await this.#call(resultRequest(first.output));
+    return second.outcome === 'completed' ? combined(first, second) : second;
+  }
+
+  async #call(message: string | undefined): Promise<ExecutionResult> {
+    const { budget, followUp: answer } = this.#execution;
+    const isFirst = !this.#hasRun;
+    this.#hasRun = true;
+    const { inbox } = this.#inputs.lease;
+    const waiting = inbox.take();
+    const parts = isFirst ? [answer, waiting, message] : [message ?? answer, waiting];
+    const before = this.#usage;
+    const end = await this.#executor.execute({
+      ...this.#execution,
+      ...present({ followUp: joinedMessage(...parts) }),
+      ...(this.#inputs.isSteerable() && { inbox }),
+      notes: inbox.notes(),
+      budget: { ...budget, spent: addUsage(budget.spent, before ?? NO_USAGE) },
+      checkpoint: this.#checkpoint(before ?? NO_USAGE),
+    });
+    if (end.outcome === 'completed') inbox.confirm();
+    for (const tool of end.deniedTools ?? []) this.#deniedTools.add(tool);
+    const result = this.#deniedTools.size === 0 ? end : { ...end, deniedTools: [...this.#deniedTools] };
+    if (before === undefined && result.usage === undefined) return result;
+    this.#usage = addUsage(before ?? NO_USAGE, result.usage ?? NO_USAGE);
+    return { ...result, usage: this.#usage };
+  }
+
+  /** For one call: the log expects turns that increase during the attempt, and its total usage. */
+  #checkpoint(before: Usage): Checkpoint {
+    const { checkpoint } = this.#execution;
+    let offset: number | undefined;
+    return {
+      load: async () => {
+        const saved = await checkpoint.load();
+        return saved && { ...saved, usage: addUsage(saved.usage, before) };
+      },
+      save: async (saved) => {
+        // A session that could not be continued counts from 1 again.
+        offset ??= saved.turn > this.#turn ? 0 : this.#turn;
+        this.#turn = saved.turn + offset;
+        await checkpoint.save({ ...saved, turn: this.#turn, usage: addUsage(saved.usage, before) });
+        this.#inputs.lease.inbox.confirm();
+      },
+    };
+  }
+}
+
+function resultRequest(output: string): string {
+  return [
+    `Your last message reported no result, and nobody has read it. It ended with: ${asData(lastParagraph(output))}`,
+    'If you need an answer from the user, end with the line "QUESTION: " followed by the question. If you cannot complete the task, end with "BLOCKED: " followed by the reason.',
+    'Otherwise finish what is left, and report your result as instructed, or with the line "DONE".',
+  ].join('\n');
+}
+
+/** One result for an answer and the reply to `resultRequest`. A question or block that still has no result counts. */
+function combined(first: ExecutionResult, second: ExecutionResult): ExecutionResult {
+  const { result } = second;
+  const addsNothing = second.output === first.output || /^\W*DONE\W*$/.test(second.output);
+  const both = withoutMiddle(`${first.output}\n\n${second.output}`, MAX_OUTPUT_CHARS - MAX_NOTICE_CHARS);
+  const output = addsNothing ? first.output : both;
+  if (result !== undefined) {
+    return { ...second, output, result: { ...result, summary: result.summary || lastParagraph(first.output) } };
+  }
+  const asked = [second, first].find(({ doubt }) => doubt === 'question');
+  const question = asked && ({ status: 'question', summary: lastParagraph(asked.output) } as const);
+  const stop = question ?? unclosedStop(second.output) ?? unclosedStop(first.output);
+  return { ...second, output, ...(stop && { result: stop }) };
+}

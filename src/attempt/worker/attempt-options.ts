@@ -1,0 +1,46 @@
+/** The settings that all attempts of an instance share. */
+import type { AgentDefinition } from '../../agents/definition.ts';
+import type { Executor, SwarmTools } from '../../executors/port.ts';
+import type { HookPolicy } from '../../executors/trust/hook-policy.ts';
+import type { Clock, NodeStatus } from '../../node/port.ts';
+import type { TaskFence } from '../../tasks/commands/command.ts';
+import type { TaskMachine } from '../../tasks/machine/machine.ts';
+import type { TaskRecord } from '../../tasks/task/task.ts';
+import type { AttemptHost, AttemptTrace, Transcript } from '../port.ts';
+import type { TaskCheckpointOptions } from './task-checkpoint.ts';
+
+export interface AttemptOptions
+  extends Pick<AttemptHost, 'environment' | 'model' | 'swarmRoot' | 'verifyJobs' | 'workspace' | 'worktrees'> {
+  readonly instanceId: string;
+  readonly swarmName: string;
+  readonly life: string;
+  readonly definition: AgentDefinition;
+  readonly executor: Executor;
+  readonly maxTurns?: number | undefined;
+  readonly hooks: HookPolicy;
+  /** Replaces the agent for tasks in worktrees. */
+  readonly worktreeAgent?: Pick<AttemptOptions, 'definition' | 'hooks'>;
+  status(): NodeStatus;
+  /** Absent: no transcripts are written. */
+  openTranscript?(attempt: RecordedAttempt): Transcript;
+  /** Absent: no traces are sent. */
+  readonly tracer?: { attemptOf(record: TaskRecord, fence: number): AttemptTrace } | undefined;
+  readonly machine: TaskMachine;
+}
+
+/** What an instance provides to its worker. */
+export interface InstanceServices extends Omit<TaskCheckpointOptions, 'machine'> {
+  /** Default: that of the process. */
+  readonly clock?: Clock | undefined;
+  /** The swarm operations that the executor of a task may use. */
+  toolsFor(task: TaskFence): SwarmTools;
+}
+
+export interface RecordedAttempt {
+  readonly record: TaskRecord;
+  readonly fence: number;
+  /** The value of `SWARM_ID`, which for a task of a run is the run's key. */
+  readonly key: string;
+  readonly agent: string;
+  readonly executor: string;
+}

@@ -1,0 +1,319 @@
+import type { Execution, Executor } from '../../executors/port.ts';
+import { withGitWrapper } from '../../git/wrapper-path.ts';
+import { type HookContext, hookEnvironment, inheritedEnvironment, lackingVariable } from '../../hooks/environment.ts';
+import { type HookPhase, type HookReport, type HookRun, runHook } from '../../hooks/runner.ts';
+import { type Measure, unmeasured } from '../../merge-queue/measure.ts';
+import { hasCode, messageOf } from '../../protocol/errors.ts';
+import { DEFAULT_TASK_TIMEOUT_MS } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import type { HookRecord } from '../../tasks/commands/command.ts';
+import { planContextOf } from '../../tasks/machine/plan-context.ts';
+import { budgetOver, budgetOwner } from '../../tasks/run/run.ts';
+import { STEERING_LEVEL } from '../../tasks/task/messages.ts';
+import { spentByAgent } from '../../tasks/task/review.ts';
+import { isPrompt, type TaskRecord, toDetail } from '../../tasks/task/task.ts';
+import { bareId } from '../../tasks/task/task-id.ts';
+import { limitsOf, type Usage } from '../../tasks/task/usage.ts';
+import { closeWorktree } from '../../worktree/cleanup/clean-up.ts';
+import { recentSubjects } from '../../worktree/commit/commit.ts';
+import { executorEnvironment } from '../../worktree/isolation/environment.ts';
+import { enterDirectory } from '../../worktree/open/directory.ts';
+import { guardSharedState } from '../../worktree/shared-state/guard.ts';
+import type { TaskWorktree } from '../../worktree/worktree.ts';
+import { untrackedFollowUpOf } from '../comments.ts';
+import { parkIfStopped } from '../delivery/stops.ts';
+import { AttemptDriver } from '../driver.ts';
+import { attemptEnvironment, beginAttempt, type OpenedAttempt, openAttempt } from '../open-attempt.ts';
+import type { AttemptOutcome, Failed } from '../outcome.ts';
+import type { AttemptHost } from '../port.ts';
+import { ReviewerOnHold } from '../reviewer/task-reviewer.ts';
+import { AgentRounds } from './agent-rounds.ts';
+import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
+import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { type AssignedTask, LocalLease } from './local-lease.ts';
+import { instanceVariables } from './queue-workspace.ts';
+import { confinementOfAttempt, hookLauncher, whyNotConfined } from './strict-attempt.ts';
+import { TaskCheckpoint } from './task-checkpoint.ts';
+
+/** Runs one attempt from pre hook to post hook. Never throws. */
+export type AttemptRunner = (assigned: AssignedTask) => Promise<AttemptOutcome & Cleanup>;
+
+export interface Cleanup {
+  /** To be called when the completion is in the log, or cannot be recorded any more. */
+  afterReport?(report: 'recorded' | 'lost'): Promise<void>;
+}
+
+export function createAttemptRunner(options: AttemptOptions & InstanceServices): AttemptRunner {
+  return (assigned) => {
+    const agent = assigned.record.spec.worktree === undefined ? undefined : options.worktreeAgent;
+    return new WorkerAttempt({ ...options, ...agent }, assigned).run();
+  };
+}
+
+/** What a worker adds to an attempt: pre hook, executor, post hook, in this order and each at most once. */
+class WorkerAttempt {
+  readonly #options: AttemptOptions & InstanceServices;
+  readonly #record: TaskRecord;
+  readonly #lease: LocalLease;
+  readonly #host: AttemptHost;
+  readonly #hooks: HookRecord[] = [];
+  readonly #measure: Measure;
+  /** Undefined for a task without a worktree. */
+  #attempt: OpenedAttempt | undefined;
+  #sandbox: AttemptSandbox | undefined;
+
+  constructor(options: AttemptOptions & InstanceServices, assigned: AssignedTask) {
+    const { executor, instanceId: agent, machine } = options;
+    const { fence, record } = assigned;
+    const variables = () => instanceVariables(options, record.runId);
+    const transcript = options.openTranscript?.({
+      record,
+      fence,
+      key: variables().SWARM_ID,
+      agent,
+      executor: executor.name,
+    });
+    this.#options = options;
+    this.#record = record;
+    this.#lease = new LocalLease(options, assigned, transcript);
+    this.#host = {
+      ...options,
+      transcript,
+      variables,
+      confinement: confinementOfAttempt(record.spec, options),
+      hooks: this.#hooks,
+      trace: options.tracer?.attemptOf(record, fence),
+      swarmBudget() {
+        const run = record.runId === undefined ? undefined : machine.runs.get(record.runId);
+        return { ...limitsOf(budgetOver(run, machine.settings)), ...budgetOwner(run) };
+      },
+    };
+    this.#measure = this.#host.trace?.measure ?? unmeasured;
+  }
+
+  async run(): Promise<AttemptOutcome & Cleanup> {
+    // Whatever went wrong on this machine is a failed attempt, not a task that hangs until its lease ends.
+    const outcome = await this.#runAndRelease().catch((error: unknown) => failed(messageOf(error)));
+    await this.#host.transcript?.close('reason' in outcome ? outcome.reason : undefined);
+    return outcome;
+  }
+
+  /** A worktree whose work is merged stays locked, and is removed when that is recorded. */
+  async #runAndRelease(): Promise<AttemptOutcome & Cleanup> {
+    let isMerged = false;
+    try {
+      const outcome = { ...(await this.#runWithHooks()), hooks: this.#hooks, ...this.#lease.denials.report };
+      const worktree = this.#worktree;
+      isMerged = outcome.kind === 'completed' && outcome.work?.merged === true;
+      if (!isMerged || worktree === undefined) return outcome;
+      return {
+        ...outcome,
+        async afterReport(report) {
+          if (report === 'recorded') await closeWorktree(worktree);
+          else worktree.release();
+        },
+      };
+    } catch (error) {
+      // Work in a worktree was interrupted, for example while it waited for others.
+      if (this.#lease.signal.aborted) return this.#aborted();
+      throw error;
+    } finally {
+      if (!isMerged) this.#worktree?.release();
+      await this.#sandbox?.release();
+    }
+  }
+
+  async #runWithHooks(): Promise<AttemptOutcome> {
+    const { hooks } = this.#options;
+    const refused = await this.#refusal();
+    if (refused !== undefined) return refused;
+    const { env, envFrom, worktree } = this.#record.spec;
+    const task = worktree && { ...toDetail(this.#record), env, worktree, ...present({ envFrom }) };
+    this.#attempt = task && (await openAttempt(this.#lease, this.#host, task));
+    this.#sandbox = await openSandbox(this.#options, this.#record.spec, this.#worktree?.path);
+    const { pre: before, post: after } = this.#options.definition.hooks;
+    if (hooks.kind === 'denied' && before.length + after.length > 0) {
+      this.#hooks.push({ hook: 'pre', outcome: 'denied', durationMs: 0, stdout: '', stderr: hooks.reason });
+      if (hooks.required) return failed(hooks.reason, { next: 'final' });
+    }
+    const pre = await this.#runPhase('pre');
+    if (pre !== undefined && pre.outcome !== 'succeeded') {
+      await this.#runPhase('post', 'false');
+      if (this.#lease.signal.aborted) return this.#aborted();
+      return failed(`pre hook: ${pre.reason ?? pre.outcome}`, present({ exitCode: pre.exitCode }));
+    }
+    return this.#workAndRunPostHook();
+  }
+
+  async #workAndRunPostHook(): Promise<AttemptOutcome> {
+    const outcome = await this.#work().catch(outcomeOfError);
+    await this.#lease.close(outcome.output ?? '');
+    await this.#runPhase('post', outcome.kind === 'completed' ? 'true' : 'false');
+    // An executor that was told to stop may end in any way.
+    if (outcome.kind !== 'completed') return this.#lease.signal.aborted ? this.#aborted(outcome.usage) : outcome;
+    return isPrompt(this.#record.spec) ? { ...outcome, commentsUpTo: this.#lease.commentsUpTo } : outcome;
+  }
+
+  /** The end of an attempt that this worker cannot start. */
+  async #refusal(): Promise<AttemptOutcome | undefined> {
+    const { environment, executor } = this.#options;
+    const { id, spec } = this.#record;
+    const impossible = executor.refuse({ id: bareId(id), run: spec.run, prompt: spec.prompt });
+    if (impossible !== undefined) return failed(impossible, { next: 'final' });
+    const lacking = lackingVariable(environment, spec.envFrom ?? []);
+    // Another machine may have it.
+    if (lacking !== undefined) return failed(lacking, { code: 'MISSING_VARIABLE' });
+    const unconfined = await whyNotConfined(spec, this.#options);
+    return unconfined === undefined ? undefined : failed(unconfined, { code: 'SANDBOX_UNAVAILABLE' });
+  }
+
+  /** Where the task and its hooks work. */
+  get #cwd(): string {
+    if (this.#worktree === undefined) return this.#options.workspace;
+    return enterDirectory(this.#worktree, this.#record.spec.worktree?.directory);
+  }
+
+  get #worktree(): TaskWorktree | undefined {
+    return this.#attempt?.worktree;
+  }
+
+  async #runPhase(phase: HookPhase, success?: 'true' | 'false'): Promise<HookReport | undefined> {
+    const { definition, environment, hooks } = this.#options;
+    const scripts = definition.hooks[phase];
+    if (hooks.kind === 'denied' || scripts.length === 0) return undefined;
+    const context = success === undefined ? this.#context() : { ...this.#context(), SUCCESS: success };
+    const worktree = this.#worktree;
+    const inherited = inheritedEnvironment(environment);
+    const hook: HookRun = {
+      phase,
+      scripts,
+      environment: hookEnvironment(context, worktree === undefined ? inherited : withGitWrapper(inherited, worktree)),
+      cwd: this.#cwd,
+      launch: hookLauncher(this.#host.confinement, { workspace: this.#options.workspace, worktree }),
+      // A post hook cleans up, so it runs whatever happened, also when the task was cancelled or its lease was lost.
+      signal: phase === 'pre' ? this.#lease.signal : new AbortController().signal,
+    };
+    const report = await this.#measure(
+      phase,
+      () => (worktree === undefined ? runHook(hook) : guardSharedState(worktree, 'command', () => runHook(hook))),
+      ({ reason }) => ({ error: reason }),
+    );
+    this.#hooks.push(recordOf(report));
+    return report;
+  }
+
+  async #work(): Promise<AttemptOutcome> {
+    const { last, merge, spec } = this.#record;
+    const subjects = spec.prompt !== undefined && this.#worktree ? await recentSubjects(this.#worktree) : [];
+    const rounds = new AgentRounds(this.#executor, this.#execution(subjects), {
+      lease: this.#lease,
+      isSteerable: () => this.#options.machine.level >= STEERING_LEVEL,
+    });
+    if (this.#attempt === undefined) return parkIfStopped(await rounds.run(), this.#lease);
+    return new AttemptDriver(beginAttempt(this.#attempt), {
+      last: merge?.result ?? last,
+      run: (message) => rounds.run(message),
+    }).run();
+  }
+
+  get #executor(): Pick<Executor, 'execute'> {
+    const { executor } = this.#options;
+    const { confinement, transcript } = this.#host;
+    return {
+      execute: async (round) => {
+        // An earlier round may have deleted the directory.
+        const command = { ...round, cwd: this.#cwd };
+        const environment = this.#worktree && (await executorEnvironment(this.#worktree, confinement, command));
+        const execution = { ...command, ...present({ environment }) };
+        return this.#measure(
+          'work',
+          () =>
+            this.#lease.denials.execute(
+              execution,
+              (one) => transcript?.execute(executor, one) ?? executor.execute(one),
+            ),
+          ({ reason: error, usage }) => ({ error, usage }),
+        );
+      },
+    };
+  }
+
+  #execution(subjects: readonly string[]): Execution {
+    const { definition, instanceId, maxTurns, machine, model, status } = this.#options;
+    const [lease, record] = [this.#lease, this.#record];
+    const { attempts, spec } = record;
+    const root = spec.worktree?.directory === undefined ? undefined : this.#worktree?.path;
+    return {
+      taskId: bareId(record.id),
+      title: spec.title,
+      run: spec.run,
+      prompt: spec.prompt,
+      ...planContextOf(record, machine.tasks),
+      agent: definition,
+      instanceId,
+      fence: lease.claim.fence,
+      attempt: attempts,
+      notes: record.notes,
+      coordinator: status().leaderId,
+      model: spec.model ?? model,
+      maxTurns: spec.maxTurns ?? maxTurns,
+      budget: {
+        maxTokens: spec.maxTokens ?? null,
+        maxCostMicros: spec.maxCostMicros ?? null,
+        spent: spentByAgent(record),
+      },
+      swarmBudget: this.#host.swarmBudget(),
+      checkpoint: new TaskCheckpoint(this.#options, lease.claim),
+      swarm: lease.tools,
+      environment: attemptEnvironment(lease, this.#host, { ...spec, attempts }, this.#worktree),
+      cwd: this.#cwd,
+      ...(spec.worktree === undefined
+        ? {}
+        : { worktree: { verify: spec.worktree.verify, recentSubjects: subjects, ...present({ root }) } }),
+      ...present({ sandbox: this.#sandbox?.policy }),
+      ...untrackedFollowUpOf(record),
+      timeoutMs: spec.timeoutMs ?? DEFAULT_TASK_TIMEOUT_MS,
+      signal: lease.signal,
+      onOutput: (text) => lease.showProgress(text),
+    };
+  }
+
+  #context(): HookContext {
+    const record = this.#record;
+    return {
+      TASK: record.spec.prompt ?? record.spec.title,
+      TASK_ID: bareId(record.id),
+      FENCE: String(this.#lease.claim.fence),
+      ...instanceVariables(this.#options, record.runId),
+      ...present({ TRACEPARENT: this.#host.trace?.traceparent }),
+    };
+  }
+
+  /** A stopping instance hands the task back. A lost lease is not reported. */
+  #aborted(usage?: Usage): AttemptOutcome {
+    if (this.#lease.signal.reason !== 'stopping') return { kind: 'lost' };
+    return { kind: 'handed-back', reason: 'the instance is stopping', ...present({ usage }) };
+  }
+}
+
+function failed(reason: string, details: Partial<Failed> = {}): Failed {
+  return { kind: 'failed', reason, next: 'retry', ...details };
+}
+
+function outcomeOfError(error: unknown): AttemptOutcome {
+  // The log has ended the lease, and the executor noticed it first.
+  if (hasCode(error, 'STALE_FENCE', 'BUDGET_EXHAUSTED')) return { kind: 'lost' };
+  if (error instanceof ReviewerOnHold) return { kind: 'handed-back', reason: error.hold.reason, hold: error.hold };
+  return failed(messageOf(error));
+}
+
+function recordOf({ phase, outcome, exitCode, durationMs, stdout, stderr }: HookReport): HookRecord {
+  return {
+    hook: phase,
+    outcome: outcome === 'cancelled' ? 'failed' : outcome,
+    durationMs,
+    stdout,
+    stderr,
+    ...(exitCode === undefined ? {} : { exitCode }),
+  };
+}

@@ -1,0 +1,81 @@
+/** Runs the `setup` and `verify` of a task, and describes their failures. */
+
+import { runVerify } from '../checks/verify.ts';
+import type { Worktree } from '../git/place.ts';
+import { present } from '../protocol/present.ts';
+import { stepReason } from '../protocol/reasons.ts';
+import type { Failure } from '../tasks/queue/merge-policy.ts';
+import { hasDirectory } from '../worktree/open/directory.ts';
+import { guardSharedState } from '../worktree/shared-state/guard.ts';
+import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktree/steps/step.ts';
+import { firstLine, MAX_FEEDBACK_CHARS, outputTail } from './output.ts';
+import type { CheckOutcome } from './port.ts';
+
+export interface CheckOptions extends Pick<Step, 'confinement'> {
+  /** Relative to the top of the worktree. Default: the top. */
+  readonly directory?: string;
+  /** `testReport`: a path or glob from `directory`. */
+  readonly report?: string;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+  onOutput(text: string): void;
+}
+
+/** Runs `setup` if the worktree needs it, and returns its failure. @throws the reason of `signal`. */
+export async function checkSetup(
+  worktree: Worktree,
+  command: string,
+  options: CheckOptions,
+): Promise<Failure | undefined> {
+  const missing = missingDirectory(worktree, { ...options, code: 'SETUP_FAILED', command });
+  if (missing !== undefined) return missing;
+  const result = await guardSharedState(worktree, 'command', () =>
+    runSetup(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS }),
+  );
+  options.signal.throwIfAborted();
+  return failureOf(result, { code: 'SETUP_FAILED', command });
+}
+
+/** `jobs`: maximum concurrent runs on this machine. @throws the reason of `signal`. */
+export async function checkVerify(
+  worktree: Worktree,
+  command: string,
+  { jobs, ...options }: CheckOptions & { readonly jobs: number | undefined },
+): Promise<CheckOutcome> {
+  options.onOutput(`verify: ${command}\n`);
+  const missing = missingDirectory(worktree, { ...options, code: 'VERIFY_FAILED', command });
+  if (missing !== undefined) return { kind: 'failed', failure: missing };
+  const result = await guardSharedState(worktree, 'command', () =>
+    runVerify(worktree, { ...options, command, timeoutMs: STEP_TIMEOUT_MS, ...present({ jobs }) }),
+  );
+  options.signal.throwIfAborted();
+  const failure = failureOf(result, { code: 'VERIFY_FAILED', command });
+  const tests = present({ tests: result.tests });
+  if (failure !== undefined) return { kind: 'failed', failure, ...tests };
+  return { kind: 'passed', output: outputTail(result.output), ...tests };
+}
+
+function missingDirectory(
+  worktree: Worktree,
+  { code, command, directory }: Pick<CheckOptions, 'directory'> & Pick<Failure, 'code'> & { readonly command: string },
+): Failure | undefined {
+  if (directory === undefined || hasDirectory(worktree, directory)) return undefined;
+  const reason = `"${firstLine(command)}" failed: its directory ${firstLine(directory)} does not exist`;
+  return {
+    code,
+    reason,
+    output: `The command runs in ${directory}, which must remain a directory with committed files.`,
+  };
+}
+
+function failureOf(
+  { kind, output, reason = kind }: StepResult,
+  { code, command }: Pick<Failure, 'code'> & { readonly command: string },
+): Failure | undefined {
+  if (kind === 'passed') return undefined;
+  return {
+    code,
+    reason: stepReason({ command: firstLine(command), cause: firstLine(reason) }),
+    output: output.slice(-MAX_FEEDBACK_CHARS),
+  };
+}

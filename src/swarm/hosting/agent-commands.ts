@@ -1,0 +1,58 @@
+import type { AgentDefinition } from '../../agents/definition.ts';
+import { EXECUTOR_NAMES, type ExecutorName, isExecutorName } from '../../agents/executor-name.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { shellWord } from '../../shell/processes.ts';
+import type { TaskDefaults } from '../../task-file/fields.ts';
+
+export async function executorsIn(
+  definitions: readonly AgentDefinition[],
+): Promise<Map<AgentDefinition, ExecutorName>> {
+  const entries = await Promise.all(definitions.map(async (one) => [one, await executorIn(one)] as const));
+  return new Map(entries.flatMap(([one, name]) => (name === undefined ? [] : [[one, name]])));
+}
+
+/**
+ * The executor that an agent file specifies, if any. A custom executor is a command written by the file's author, so
+ * it requires the same permission as the file's hooks.
+ *
+ * @throws SwarmError BAD_INPUT for an unknown executor; HOOK_DENIED for a command that was not allowed on this machine.
+ */
+export async function executorIn({ extra, name, source }: AgentDefinition): Promise<ExecutorName | undefined> {
+  const { executor } = extra;
+  if (executor === undefined || executor === null) return undefined;
+  if (typeof executor !== 'string' || !isExecutorName(executor)) {
+    const known = EXECUTOR_NAMES.join(', ');
+    const message = `${source.path}: unknown executor ${JSON.stringify(executor)}; expected ${known}, or "exec: COMMAND"`;
+    throw new SwarmError('BAD_INPUT', message);
+  }
+  if (!executor.startsWith('exec:')) return executor;
+  await requirePermission(source, `agent ${name} specifies a custom executor, "${executor}"`);
+  return executor;
+}
+
+/**
+ * The `setup` and `verify` commands of agent files, as defaults for tasks in worktrees. The first file that specifies
+ * a command takes precedence. `sandbox: strict` becomes a default too, because the merge queue knows no agent file.
+ *
+ * @throws SwarmError HOOK_DENIED for commands that were not allowed on this machine.
+ */
+export async function stepsIn(files: readonly string[]): Promise<Pick<TaskDefaults, 'sandbox' | 'setup' | 'verify'>> {
+  const { loadAgentFile } = await import('../../agents/load.ts');
+  const definitions = await Promise.all(files.map((path) => loadAgentFile(path)));
+  const steps: { setup?: string; verify?: string } = {};
+  for (const { extra, name, source } of definitions) {
+    for (const step of ['setup', 'verify'] as const) {
+      const command = extra[step];
+      if (typeof command !== 'string' || command.trim() === '' || steps[step] !== undefined) continue;
+      await requirePermission(source, `agent ${name} specifies a ${step} command, "${command}"`);
+      steps[step] = command;
+    }
+  }
+  return definitions.some(({ sandbox }) => sandbox === 'strict') ? { ...steps, sandbox: 'strict' } : steps;
+}
+
+async function requirePermission(source: AgentDefinition['source'], what: string): Promise<void> {
+  const { openTrustStore } = await import('../../executors/trust/hook-policy.ts');
+  if (openTrustStore().check(source) === 'allowed') return;
+  throw new SwarmError('HOOK_DENIED', `${what}; to allow it, run: raft-manager hooks allow ${shellWord(source.path)}`);
+}

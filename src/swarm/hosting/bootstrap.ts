@@ -1,0 +1,130 @@
+/** Plans a new swarm from the user's options and agent files. */
+import { resolve } from 'node:path';
+import type { AgentDefinition } from '../../agents/definition.ts';
+import type { ExecutorName } from '../../agents/executor-name.ts';
+import { DEFAULT_AGENT } from '../../agents/places.ts';
+import { engineIn } from '../../etcd/engine.ts';
+import { checkExecutor, createWorkforce, type Workforce } from '../../executors/registry.ts';
+import { decideHooks } from '../../executors/trust/hook-policy.ts';
+import { SwarmError } from '../../protocol/errors.ts';
+import { DEFAULT_INSTANCES } from '../../protocol/limits.ts';
+import { present } from '../../protocol/present.ts';
+import type { CompactOptions } from '../data-dir/etcd-retention.ts';
+import { checkExposure } from '../data-dir/link-credentials.ts';
+import { executorOf, type Roster } from '../data-dir/roster.ts';
+import type { ProjectFolder } from '../data-dir/state-folder.ts';
+import { executorIn, executorsIn } from './agent-commands.ts';
+import { planSwarm } from './plan-swarm.ts';
+
+/** Each option has the name of its command-line flag. Times are in ms. */
+export interface BootstrapOptions extends CompactOptions {
+  readonly agents?: number;
+  readonly agentFile?: readonly string[];
+  readonly executor?: ExecutorName;
+  /** The executor of each instance. */
+  readonly worker?: readonly ExecutorName[];
+  readonly model?: string;
+  readonly maxTurns?: number;
+  readonly budgetTokens?: number;
+  /** Millionths of a dollar. */
+  readonly budgetUsd?: number;
+  readonly engine?: string;
+  readonly host?: string;
+  readonly advertise?: string;
+  readonly port: number;
+  readonly lease: number;
+  /** 0: never. */
+  readonly verifyEvery?: number;
+  readonly requireHooks?: true;
+}
+
+export const BOOTSTRAP_DEFAULTS = { port: 0, lease: 300_000 } as const satisfies BootstrapOptions;
+
+interface NewSwarm {
+  readonly project: ProjectFolder;
+  readonly name: string;
+  /** The instances will use TLS. */
+  readonly secured: boolean;
+  /** The variables that the instances will inherit. */
+  readonly environment: NodeJS.ProcessEnv;
+  warn(text: string): void;
+}
+
+/** Reads the agent files and plans the instances of the swarm. Warns about hooks that will not run. */
+export async function planFromOptions(
+  options: BootstrapOptions,
+  { environment, name, project, secured, warn }: NewSwarm,
+): Promise<Roster> {
+  const { executor, host, model, maxTurns, worker: workers } = options;
+  if (host !== undefined) {
+    checkExposure(host, secured, `"raft-manager security init", and then "raft-manager up --host ${host}"`);
+  }
+  checkWorkers(options);
+  const definitions = await loadDefinitions(options.agentFile ?? [], warn);
+  const executors = workers === undefined && executor === undefined ? await executorsIn(definitions) : new Map();
+  const engine = options.engine ?? engineIn(environment);
+  const roster = planSwarm({
+    name,
+    definitions,
+    isAgentChosen: (options.agentFile ?? []).length > 0,
+    instances: workers?.length ?? options.agents ?? Math.max(DEFAULT_INSTANCES, definitions.length),
+    port: options.port,
+    workspace: project.project,
+    requireHooks: options.requireHooks === true,
+    leaseMs: options.lease,
+    work: {
+      executor: executor ?? workers?.[0] ?? 'command',
+      ...present({ model, maxTurns, maxTokens: options.budgetTokens, maxCostMicros: options.budgetUsd }),
+    },
+    ...present({ engine, host, advertised: options.advertise, verifyEveryMs: options.verifyEvery, workers }),
+    executors,
+  });
+  await checkExecutor(await createWorkforce(roster.nodes.map((node) => executorOf(roster, node))), environment);
+  await checkHooks(definitions, options, warn);
+  return roster;
+}
+
+/**
+ * The combined abilities of the executors that these options select.
+ *
+ * @throws SwarmError BAD_INPUT or HOOK_DENIED, as `planFromOptions`.
+ */
+export async function workforceFrom(options: BootstrapOptions): Promise<Workforce> {
+  const { agentFile = [], executor, worker } = options;
+  checkWorkers(options);
+  if (worker !== undefined || executor !== undefined) return createWorkforce(worker ?? [executor ?? 'command']);
+  const { loadAgentFile } = await import('../../agents/load.ts');
+  const definitions = await Promise.all(agentFile.map((path) => loadAgentFile(path)));
+  const wanted = await Promise.all(definitions.map(executorIn));
+  return createWorkforce(wanted.length === 0 ? ['command'] : wanted.map((name) => name ?? 'command'));
+}
+
+/** @throws SwarmError BAD_INPUT for options that contradict each other. */
+function checkWorkers({ agents, executor, worker }: BootstrapOptions): void {
+  if (worker === undefined) return;
+  if (executor !== undefined) throw new SwarmError('BAD_INPUT', '--worker and --executor cannot be used together');
+  if (agents === undefined || agents === worker.length) return;
+  throw new SwarmError('BAD_INPUT', `--worker specifies ${worker.length} instances, but --agents specifies ${agents}`);
+}
+
+async function loadDefinitions(files: readonly string[], warn: NewSwarm['warn']): Promise<readonly AgentDefinition[]> {
+  const { loadWithWarnings } = await import('../../agents/load.ts');
+  const paths = (files.length > 0 ? files : [DEFAULT_AGENT]).map((path) => resolve(path));
+  const agents = await Promise.all(paths.map(loadWithWarnings));
+  for (const warning of agents.flatMap(({ warnings }) => warnings)) warn(warning);
+  return agents.map(({ definition }) => definition);
+}
+
+async function checkHooks(
+  definitions: readonly AgentDefinition[],
+  options: BootstrapOptions,
+  warn: NewSwarm['warn'],
+): Promise<void> {
+  for (const definition of definitions) {
+    if (definition.hooks.pre.length + definition.hooks.post.length === 0) continue;
+    const policy = await decideHooks(definition, options.requireHooks === true);
+    if (policy.kind === 'allowed') continue;
+    if (policy.required) throw new SwarmError('HOOK_DENIED', policy.reason);
+    warn(`running tasks without hooks: ${policy.reason}`);
+  }
+}

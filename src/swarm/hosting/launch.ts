@@ -1,0 +1,122 @@
+import { existsSync } from 'node:fs';
+import { hasCode, SwarmError } from '../../protocol/errors.ts';
+import type { NodeId } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
+import { mkdirSync, rmSync } from '../../shell/files.ts';
+import type { SwarmFolder } from '../../shell/state-layout.ts';
+import { type Hold, holderOf, holdOf, lockFolder } from '../../storage/folder-lock.ts';
+import { loadRoster } from '../data-dir/roster.ts';
+import { type Assignment, saveAssignment } from './assignment.ts';
+import { Supervisor, type SupervisorEvent, type SupervisorOptions } from './supervisor.ts';
+
+export interface LaunchOptions extends Pick<SupervisorOptions, 'environment' | 'onNeeded'> {
+  readonly folder: SwarmFolder;
+  /** Default: the instances work as their roster says, on the tasks without a run. */
+  readonly assignment?: Assignment;
+  /** Program and arguments that precede `--swarm FOLDER --id ID`. */
+  readonly nodeCommand: readonly string[];
+  onEvent(event: SupervisorEvent): void;
+}
+
+/** The instances of one data directory, wherever they run. */
+export type Instances = Pick<Supervisor, 'drain' | 'halt' | 'start' | 'stop' | 'withdraw'>;
+
+/** What a program needs to run the instances of a host in its own process. */
+export type EmbeddedLaunch = Required<Pick<LaunchOptions, 'assignment' | 'folder' | 'onEvent'>>;
+
+export interface LaunchedSwarm<T extends Instances = Supervisor> {
+  readonly supervisor: T;
+  /** Stops all instances gracefully and releases the supervisor lock. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts the processes of the swarm in `folder` and supervises them.
+ *
+ * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor, or the startup error of an instance.
+ */
+export async function launchSwarm(options: LaunchOptions): Promise<LaunchedSwarm> {
+  const { assignment, environment, folder, nodeCommand, onEvent, onNeeded } = options;
+  const supervise = (): Supervisor =>
+    new Supervisor({
+      folder,
+      ids: loadRoster(folder).nodes.map(({ id }) => id as NodeId),
+      command: (id) => [
+        ...nodeCommand,
+        '--swarm',
+        folder.root,
+        '--id',
+        id,
+        ...(assignment === undefined ? [] : ['--assigned']),
+      ],
+      onEvent,
+      ...present({ environment, onNeeded }),
+    });
+  return launchInstances(folder, assignment, supervise);
+}
+
+/** Like `launchSwarm`, for the instances that `create` returns. */
+export async function launchInstances<T extends Instances>(
+  folder: SwarmFolder,
+  assignment: Assignment | undefined,
+  create: () => T,
+): Promise<LaunchedSwarm<T>> {
+  const release = takeSupervision(folder);
+  const unlock = (): void => {
+    rmSync(folder.hostRun, { force: true });
+    release();
+  };
+  const supervisor = create();
+  try {
+    if (assignment !== undefined) saveAssignment(folder, assignment);
+    await supervisor.start();
+  } catch (error) {
+    unlock();
+    throw error;
+  }
+  return {
+    supervisor,
+    async stop() {
+      await supervisor.stop();
+      unlock();
+    },
+  };
+}
+
+/** Whether a process supervises the swarm in `folder`, and otherwise how the last supervisor exited. */
+export function supervisionOf(folder: SwarmFolder): Hold {
+  return holdOf(folder.supervisor);
+}
+
+/** The pid of the supervisor or, if there is none, the pids of orphaned instances that still hold their locks. */
+export function holdersOf(folder: SwarmFolder): readonly number[] {
+  const supervisor = supervisorOf(folder);
+  if (supervisor !== undefined) return [supervisor];
+  if (!existsSync(folder.roster)) return [];
+  return loadRoster(folder).nodes.flatMap(({ id }) => holderOf(folder.wal(id as NodeId)) ?? []);
+}
+
+/** Pid of the process that supervises the swarm in `folder`. */
+export function supervisorOf(folder: SwarmFolder): number | undefined {
+  return holderOf(folder.supervisor);
+}
+
+/**
+ * Acquires the supervisor lock of the swarm in `folder`, and returns the function that releases it.
+ *
+ * @throws SwarmError ALREADY_RUNNING with the pid of the current supervisor.
+ */
+export function takeSupervision(folder: SwarmFolder): () => void {
+  mkdirSync(folder.supervisor, { recursive: true, mode: 0o700 });
+  try {
+    const unlock = lockFolder(folder.supervisor);
+    // Left by a host that was killed.
+    rmSync(folder.hostRun, { force: true });
+    return unlock;
+  } catch (error) {
+    if (!hasCode(error, 'DATA_LOCKED')) throw error;
+    const pid = supervisorOf(folder);
+    const message = `the swarm in ${folder.root} is already running (pid ${pid}); stop it with "raft-manager down"`;
+    throw new SwarmError('ALREADY_RUNNING', message, { pid });
+  }
+}

@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+import { retry } from '../../node/retry.ts';
+import { hasCode } from '../../protocol/errors.ts';
+import type { Millis } from '../../protocol/ids.ts';
+import { mkdirSync } from '../../shell/files.ts';
+import { lockFolder } from '../../storage/folder-lock.ts';
+import { type ProjectFolder, prepareStateFolder } from '../data-dir/state-folder.ts';
+
+/** The holder waits up to a minute for a coordinator. */
+const TIMEOUT_MS: Millis = 120_000;
+
+/**
+ * Runs `work` while no other process creates, reshapes or joins the project's swarm. Not reentrant.
+ *
+ * @throws SwarmError DATA_LOCKED with the pid of the holder, after two minutes.
+ */
+export async function withStartLock<T>({ state }: ProjectFolder, work: () => Promise<T>): Promise<T> {
+  prepareStateFolder(state);
+  const folder = join(state, 'starting');
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const when = (error: unknown): boolean => hasCode(error, 'DATA_LOCKED');
+  const unlock = await retry(async () => lockFolder(folder), { when, timeoutMs: TIMEOUT_MS, maxPauseMs: 50 });
+  try {
+    return await work();
+  } finally {
+    unlock();
+  }
+}

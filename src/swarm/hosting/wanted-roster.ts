@@ -1,0 +1,77 @@
+/**
+ * The roster that the user has asked for. Members can be replaced only while nothing depends on them. Until then the swarm
+ * keeps its members, and the keeper provides the wanted workers with them and with learners.
+ */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ifMissing, ifSwarmError, orElse } from '../../protocol/errors.ts';
+import type { NodeId } from '../../protocol/ids.ts';
+import { present } from '../../protocol/present.ts';
+import { members } from '../../protocol/state.ts';
+import { rmSync } from '../../shell/files.ts';
+import { type SwarmFolder, swarmFolder } from '../../shell/state-layout.ts';
+import { sessionsOf } from '../data-dir/claude-session.ts';
+import { standingSwarm } from '../data-dir/discovery.ts';
+import { memberIdOf } from '../data-dir/identity.ts';
+import { loadRoster, newClusterId, type Roster, updateRoster } from '../data-dir/roster.ts';
+import { isSecured } from '../data-dir/security-folder.ts';
+import type { ProjectFolder } from '../data-dir/state-folder.ts';
+import { withWorker } from './change-roster.ts';
+import { crewsOf } from './crew.ts';
+import { isInUse, reshapeSwarm } from './reshape.ts';
+
+/** Undefined if the swarm has the wanted members. */
+export function pendingRoster(folder: SwarmFolder): Roster | undefined {
+  return existsSync(folder.wanted) ? loadRoster({ ...folder, roster: folder.wanted }) : undefined;
+}
+
+/** Applies the settings and workers of `wanted` to the present members, and stores it if its members are others. */
+export function saveWantedRoster(folder: SwarmFolder, wanted: Roster): void {
+  const current = loadRoster(folder);
+  const shapeOf = (roster: Roster): unknown => [roster.clusterId, roster.nodes.map(({ id }) => id)];
+  if (isDeepStrictEqual(shapeOf(current), shapeOf(wanted))) {
+    updateRoster(folder, wanted);
+    rmSync(folder.wanted, { force: true });
+    return;
+  }
+  updateRoster({ ...folder, roster: folder.wanted }, wanted);
+  const { engine: _engine, host: _host, level: _level, ...settings } = wanted;
+  const { clusterId, createdAt, engine, host, level } = current;
+  const nodes = current.nodes.map((node, at) => {
+    const worker = wanted.nodes[at % wanted.nodes.length] ?? node;
+    return withWorker(node, worker, worker.executor);
+  });
+  updateRoster(folder, { ...settings, clusterId, createdAt, nodes, ...present({ engine, host, level }) });
+}
+
+/** Gives the swarm the members of its pending roster, if that is safe. The caller must hold the start lock. */
+export async function applyPendingRoster(project: ProjectFolder): Promise<void> {
+  const folder = standingSwarm(project);
+  const wanted = pendingRoster(folder);
+  if (wanted === undefined || !(await mayReplaceMembers(project))) return;
+  await reshapeSwarm(project, { ...wanted, clusterId: newClusterId(), createdAt: new Date().toISOString() });
+}
+
+/** A reshaped swarm rejects all former members and certificates. Sessions join again by themselves. */
+async function mayReplaceMembers(project: ProjectFolder): Promise<boolean> {
+  const folder = standingSwarm(project);
+  if (isInUse(folder) || isSecured(folder) || loadRoster(folder).engine !== undefined) return false;
+  const { findSurvivingData, hasMajority } = await import('../data-dir/surviving-data.ts');
+  const data = await findSurvivingData({ ...project, joined: '' }).catch(ifSwarmError);
+  if (data === undefined || !hasMajority(data)) return false;
+  const local = [folder, ...crewsOf(folder), ...sessionFolders(project)].flatMap((one) =>
+    loadRoster(one).nodes.map(({ id }) => memberIdOf(one, id as NodeId)),
+  );
+  return members(data.configuration).every((id) => local.includes(id));
+}
+
+function sessionFolders({ state }: ProjectFolder): readonly SwarmFolder[] {
+  const inside = (path: string): readonly string[] =>
+    (orElse(() => readdirSync(path), ifMissing) ?? []).map((name) => join(path, name));
+  return inside(sessionsOf(state))
+    .filter((session) => existsSync(join(session, 'nodes')))
+    .flatMap((session) => inside(join(session, 'nodes')))
+    .map(swarmFolder)
+    .filter(({ roster }) => existsSync(roster));
+}

@@ -1,0 +1,51 @@
+/** The keys that choose how work is judged besides `verify`: waivers, the test report, and the reviewer. */
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
+import { CHECK_KEYS, type CheckKey, type Fields, KEYS, pickFields, STEP_KEYS, type StepKey } from './fields.ts';
+import { WAIVER } from './value-types.ts';
+
+/** As a plan, a task or the options state them. `hold` and `false` restore the default. */
+type CheckKeys = Fields<CheckKey>;
+
+/** As the log stores them: defaults are absent. */
+export type CheckSpec = Pick<WorktreeSpec, CheckKey>;
+
+/** The part of its worktree that a task chooses. `directory` may also be `TOP_DIRECTORY`. */
+export type WorktreeSteps = Pick<WorktreeSpec, keyof Fields<StepKey> | CheckKey>;
+
+export const WAIVER_KEYS = CHECK_KEYS.filter((name) => KEYS[name].type === WAIVER);
+
+/** The values that restore the defaults. */
+export const DEFAULT_CHECKS: CheckKeys = Object.fromEntries(
+  CHECK_KEYS.map((name) => [name, WAIVER_KEYS.includes(name) ? 'hold' : false]),
+);
+
+export function checkSpecOf(keys: CheckKeys): CheckSpec {
+  const changed = CHECK_KEYS.filter((name) => keys[name] !== DEFAULT_CHECKS[name]);
+  return { ...pickFields(changed, keys), ...(keys.review === true && { review: {} }) } as CheckSpec;
+}
+
+export function worktreeStepsOf(keys: Fields<StepKey | CheckKey>): WorktreeSteps {
+  return { ...pickFields(STEP_KEYS, keys), ...checkSpecOf(keys) };
+}
+
+/** The keys of `upper` replace those of `lower`, except that `review: true` keeps the reviewer that `lower` names. */
+export function overlay<Keys extends CheckKeys>(lower: Keys, upper: Keys): Keys {
+  const keepsReviewer = upper.review === true && typeof lower.review === 'object';
+  return { ...lower, ...upper, ...(keepsReviewer && { review: lower.review }) };
+}
+
+/** `worktree` with `keys` in place of its own. */
+export function withChecks(worktree: WorktreeSpec, keys: CheckKeys): WorktreeSpec {
+  const unchecked = { ...worktree };
+  for (const name of CHECK_KEYS) delete unchecked[name];
+  return { ...unchecked, ...checkSpecOf(overlay<CheckKeys>(worktree, pickFields(CHECK_KEYS, keys))) };
+}
+
+/**
+ * For new work that copies the commands of another task. A waiver for that task does not extend to it, so it has only
+ * those of its run's `defaults`. It has the run's reviewer, or else that of the other task.
+ */
+export function withRunChecks(worktree: WorktreeSpec, defaults: CheckKeys): WorktreeSpec {
+  const waivers = pickFields(WAIVER_KEYS, { ...DEFAULT_CHECKS, ...defaults });
+  return withChecks(worktree, defaults.review ? { ...waivers, review: defaults.review } : waivers);
+}

@@ -1,0 +1,410 @@
+/**
+ * Declares every key of the task file. The reader, the JSON Schema, the reference, the flags, the schemas of the other
+ * surfaces and the stored defaults of a run are derived from these rows.
+ */
+import * as limits from '../protocol/limits.ts';
+import { PRIORITIES, type TaskSpec } from '../tasks/commands/command.ts';
+import { SANDBOX_MODES } from '../tasks/task/sandbox.ts';
+import type { WorktreeSpec } from '../tasks/task/worktree.ts';
+import * as types from './value-types.ts';
+
+export type Surface =
+  // The options of a run: in `runPlan`, on the board, and in `run_start`.
+  | ('api' | 'board' | 'mcpRun')
+  // The options that planning writes to the file: in `plan` and `planGoal`, and on the board.
+  | ('plan' | 'boardPlan')
+  // A task from a model: in MCP, and in a planner's answer.
+  | ('mcpTask' | 'planner');
+
+export interface Key {
+  readonly type: types.ValueType;
+  /** Markdown without links, like `default`, because editors show them too. */
+  readonly description: string;
+  readonly default?: string;
+  readonly required?: true;
+  /** A page of the manual with details, relative to `docs/`. */
+  readonly page?: string;
+  /** The name of the value once it is read, if that has another unit. */
+  readonly field?: keyof TaskSpec | keyof WorktreeSpec;
+  /**
+   * The key requires `workspace: worktree`, and a task stores it in its `WorktreeSpec`. A `check` chooses how work is
+   * judged: the log omits `false` and `hold`, and a task cannot loosen it for the tasks that it submits.
+   */
+  readonly worktree?: 'check' | 'setting';
+  /** Its names in other tools, for which a message suggests it. Other spellings, such as `max_turns`, need none. */
+  readonly aliases?: readonly string[];
+  /** The value may contain ` #`, at which YAML cuts unquoted text. */
+  readonly isFreeText?: true;
+  /** Of `task add`; for a key of the top level, also of `run`, `plan` and `task import`. */
+  readonly flag?: readonly [syntax: string, help: string];
+  readonly negatedFlag?: readonly [syntax: string, help: string];
+  /** The others reject it. Tasks from the API and the board may have any key. */
+  readonly surfaces?: readonly Surface[];
+  /** Where the form differs from that of the type. */
+  readonly forms?: { readonly [Name in Surface | 'flag']?: types.Form };
+  /** The description in MCP. Every session has it in its context, so it is a few words at most. */
+  readonly hint?: string;
+  /** The description in the schema of a planner's answer. The planner is not asked for a key without one. */
+  readonly plannerHint?: string;
+}
+
+export type Keys = Readonly<Record<string, Key>>;
+
+/** The keys of `review` if it is a map. */
+export const REVIEWER = {
+  agent: {
+    type: types.REVIEWER_AGENT,
+    isFreeText: true,
+    default: "the project's agent named `reviewer`, otherwise the packaged one",
+    description: "The name of an agent in the project's or your own `.claude/agents`.",
+  },
+  executor: {
+    type: types.REVIEWER_EXECUTOR,
+    default: "that of the task's worker",
+    description: 'The executor that runs the reviewer.',
+  },
+  model: {
+    type: types.REVIEWER_MODEL,
+    default: "that of the agent file, otherwise the worker's if the executor is the same",
+    description: 'The model of the reviewer.',
+  },
+} satisfies Keys;
+
+/** Keys that only the top level has. */
+export const FILE_ONLY = {
+  tasks: {
+    type: types.TASKS,
+    required: true,
+    description: 'The tasks of the run. They run concurrently, unless `dependsOn` orders them.',
+  },
+  executor: {
+    type: types.EXECUTOR,
+    default: 'the installed client if the file has a `goal` and a prompt, otherwise `command`',
+    description: 'The agent that works on prompts. `--executor` and the executor of an agent file take precedence.',
+    page: 'guides/executors.md',
+  },
+  into: {
+    type: types.LINE,
+    default: 'the work stays on the result branch',
+    description: 'The branch that the result is merged into when all tasks are completed.',
+    page: 'guides/landing.md',
+    worktree: 'setting',
+    aliases: ['branch'],
+    flag: ['--into <branch>', 'merge the result into this branch (default: leave it on the result branch)'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'plan'],
+    forms: { api: { kind: 'text' }, plan: { kind: 'text' } },
+    hint: 'branch to land on when all tasks complete',
+  },
+  history: {
+    type: types.choice(['linear', 'merge']),
+    default: '`linear`',
+    description: "`linear` makes one commit per task. `merge` keeps each task's commits and adds a merge commit.",
+    page: 'reference/commits.md',
+    worktree: 'setting',
+    flag: ['--history <style>', 'one commit per task (linear, the default), or merge commits'],
+    surfaces: ['api', 'mcpRun'],
+  },
+  batch: {
+    type: types.integer(1, limits.MAX_MERGE_BATCH),
+    default: String(limits.MAX_MERGE_BATCH),
+    description: 'The most tasks that the merge queue verifies together. With 1, each task is verified by itself.',
+    page: 'internals/merge-queue.md',
+    worktree: 'setting',
+    flag: ['--batch <n>', 'maximum number of tasks to verify together; 1 verifies every commit'],
+    surfaces: ['api', 'mcpRun'],
+  },
+  $schema: {
+    type: types.WORK,
+    description: 'The location of the JSON Schema, for editors. raft-manager does not read it.',
+  },
+} satisfies Keys;
+
+/** Keys of a task that the top level can set for all tasks. */
+export const SHARED = {
+  goal: {
+    type: types.text(limits.MAX_GOAL_CHARS),
+    description: 'What the tasks achieve together. Every agent receives it with its prompt.',
+    isFreeText: true,
+    surfaces: ['api', 'mcpRun'],
+    hint: 'given to every agent',
+  },
+  retries: {
+    type: types.integer(0, limits.MAX_ATTEMPTS - 1),
+    default: String(limits.DEFAULT_ATTEMPTS - 1),
+    description: 'Additional attempts after a failure. Use 0 for work that must not be repeated, such as a deployment.',
+    aliases: ['attempts'],
+    flag: [
+      '--retries <n>',
+      `number of retries after a failure, unless the task sets its own; use 0 for tasks that must not run twice (default: ${limits.DEFAULT_ATTEMPTS - 1})`,
+    ],
+    surfaces: ['api', 'board', 'mcpTask'],
+    forms: { board: { kind: 'integer', min: 0 }, mcpTask: { kind: 'integer', min: 0 } },
+  },
+  workspace: {
+    type: types.choice(['shared', 'worktree']),
+    default: '`shared`',
+    description:
+      '`shared` works in the directory where the run starts. `worktree` works in a separate git worktree, whose changes are committed, verified and merged.',
+    page: 'guides/worktrees.md',
+    aliases: ['worktree'],
+    flag: ['--workspace <kind>', 'run tasks in the shared project directory (the default), or each in a git worktree'],
+    surfaces: ['api', 'board', 'mcpRun', 'mcpTask'],
+  },
+  directory: {
+    type: types.DIRECTORY,
+    default: 'where the run starts',
+    description: 'Where the task, `setup` and `verify` run, from the top of the repository. `/` is the top.',
+    page: 'guides/repositories.md',
+    worktree: 'setting',
+    aliases: ['cwd', 'dir', 'working-directory'],
+    isFreeText: true,
+    surfaces: ['api', 'mcpTask'],
+    hint: 'from repository top',
+  },
+  setup: {
+    type: types.WORK,
+    description: 'A shell command that prepares each new worktree, such as `npm ci`.',
+    worktree: 'setting',
+    aliases: ['prepare', 'install'],
+    isFreeText: true,
+    flag: ['--setup <command>', 'command that prepares each new worktree, e.g. "npm ci"'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'command that prepares a worktree',
+  },
+  verify: {
+    type: types.WORK,
+    description: 'A shell command that must pass in a clean checkout before the work is merged, such as `npm test`.',
+    page: 'reference/proof.md',
+    worktree: 'setting',
+    aliases: ['test', 'tests', 'check'],
+    isFreeText: true,
+    flag: ['--verify <command>', 'command that must pass for each task and for its merge, e.g. "npm test"'],
+    surfaces: ['api', 'board', 'boardPlan', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'command that must pass to merge',
+  },
+  testReport: {
+    type: types.REPORT_PATH,
+    default: '`false`',
+    description:
+      "The JUnit XML or TAP files that `verify` writes, from the task's directory. With `false`, tests are counted from its output.",
+    page: 'reference/test-counts.md',
+    worktree: 'check',
+    aliases: ['junit', 'report'],
+    isFreeText: true,
+    flag: ['--test-report <glob>', 'JUnit XML or TAP files that --verify writes, to count tests from'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  testChanges: {
+    type: types.WAIVER,
+    default: '`hold`',
+    description:
+      '`allow` merges work without approval that skips or removes tests, or fails the earlier versions of tests that it edited.',
+    page: 'reference/earlier-tests.md',
+    worktree: 'check',
+    flag: ['--test-changes <policy>', 'allow or hold (the default) work that weakens or removes tests'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  checkChanges: {
+    type: types.WAIVER,
+    default: '`hold`',
+    description:
+      '`allow` merges work without approval that loosens the settings or scripts that `verify` uses, or suppresses checks.',
+    page: 'reference/weakened-checks.md',
+    worktree: 'check',
+    flag: ['--check-changes <policy>', 'allow or hold (the default) work that loosens other checks'],
+    surfaces: ['api', 'mcpTask'],
+  },
+  review: {
+    type: types.review(REVIEWER),
+    default: '`false`',
+    description: 'Whether a reviewer agent must approve the work before it is merged. A map also chooses the reviewer.',
+    page: 'guides/reviewer.md',
+    worktree: 'check',
+    aliases: ['reviewer'],
+    flag: ['--review', 'have a reviewer agent approve the work of each task before it is merged'],
+    negatedFlag: ['--no-review', 'use no reviewer agent, even if the task file asks for one'],
+    surfaces: ['api', 'board', 'mcpRun', 'mcpTask', 'plan'],
+    hint: 'reviewer agent',
+  },
+  maxFileSize: {
+    type: types.FILE_SIZE,
+    default: `\`${limits.DEFAULT_MAX_FILE_BYTES / 2 ** 20}MiB\``,
+    description: 'A larger file that the task adds needs approval.',
+    page: 'reference/held-back.md',
+    field: 'maxFileBytes',
+    worktree: 'setting',
+    surfaces: ['api'],
+  },
+  sandbox: {
+    type: types.choice(SANDBOX_MODES),
+    default: 'that of the agent file, otherwise `off`',
+    description:
+      "`auto` confines the agent's commands that no rule allows. `strict` confines everything that the task executes.",
+    page: 'guides/sandbox.md',
+    flag: ['--sandbox <mode>', 'how the commands of every task are confined; overrides the task file'],
+    surfaces: ['api', 'boardPlan', 'mcpRun', 'plan'],
+    forms: { mcpRun: { kind: 'choice', choices: ['strict'] } },
+    hint: 'confine everything',
+  },
+  sandboxHosts: {
+    type: types.HOSTS,
+    description:
+      'Hosts that confined commands may connect to besides the package registries, such as `api.example.com`, `*.example.com` or `127.0.0.1:5000`.',
+    aliases: ['hosts', 'allowedDomains'],
+    flag: ['--sandbox-host <host>', 'host that confined commands may connect to (repeatable)'],
+    surfaces: ['api', 'plan'],
+  },
+} satisfies Keys;
+
+/** Keys that only a task has. */
+export const TASK_ONLY = {
+  id: {
+    type: types.ID,
+    required: true,
+    description: 'The name of the task in commands and in `dependsOn`. It must be unique in its run.',
+    aliases: ['name'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Unique and short, such as "parse-dates": 1 to 64 of A-Z a-z 0-9 . _ -',
+  },
+  title: {
+    type: types.LINE,
+    default: 'the id',
+    description: 'A short description for lists and the board.',
+    isFreeText: true,
+    flag: ['--title <text>', 'task title'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'One line in the imperative.',
+  },
+  prompt: {
+    type: types.WORK,
+    description: 'Instructions for an agent. A task needs `prompt` or `run`.',
+    isFreeText: true,
+    flag: ['--prompt <text>', 'prompt for a model; "-" reads standard input'],
+    surfaces: ['mcpTask', 'planner'],
+    plannerHint: 'Self-contained instructions for the coding agent.',
+  },
+  run: {
+    type: types.WORK,
+    description: 'A bash script, run with `-eu -o pipefail`. It takes precedence over `prompt`.',
+    page: 'reference/environment.md',
+    aliases: ['command', 'cmd', 'script'],
+    isFreeText: true,
+    flag: ['--run <command>', 'shell command to run; "-" reads standard input'],
+    surfaces: ['mcpTask'],
+    hint: 'shell command',
+  },
+  acceptance: {
+    type: types.SENTENCES,
+    description: 'Criteria that the work must meet. They are appended to `prompt`, and count towards its limit.',
+    aliases: ['acceptanceCriteria', 'acceptance_criteria', 'criteria'],
+    isFreeText: true,
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'criteria',
+    plannerHint: 'Criteria that a reviewer can check, one sentence each.',
+  },
+  dependsOn: {
+    type: types.list('task ids', limits.MAX_DEPENDENCIES),
+    description: 'Tasks that must be completed first. In a worktree, the task starts from their merged work.',
+    aliases: ['needs', 'after'],
+    flag: ['--depends-on <id>', 'run only after this task has completed; repeatable'],
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'task ids',
+    plannerHint: 'The ids of the tasks that must be merged first.',
+  },
+  files: {
+    type: types.PATTERNS,
+    description:
+      'What the task expects to change, from the top of the repository. It only affects the order of assignment; the agent may change other files.',
+    aliases: ['paths'],
+    isFreeText: true,
+    surfaces: ['mcpTask', 'planner'],
+    hint: 'paths or globs it will change',
+    plannerHint: 'Paths or globs from the top of the repository that the task is expected to change.',
+  },
+  priority: {
+    type: types.choice(PRIORITIES),
+    default: '`normal`',
+    description: 'Ready tasks with a higher priority are assigned first. `medium` equals `normal`.',
+    flag: ['--priority <priority>', 'critical, high, medium, normal or low (default: normal)'],
+    surfaces: ['mcpTask', 'planner'],
+    forms: { flag: { kind: 'text' }, mcpTask: { kind: 'choice', choices: ['critical', 'high', 'normal', 'low'] } },
+  },
+  requires: {
+    type: types.list('capabilities', limits.MAX_CAPABILITIES),
+    description: 'Only a worker with all of these capabilities gets the task.',
+    page: 'reference/agent-files.md',
+    aliases: ['capabilities'],
+    flag: ['--requires <capability>', 'run only on instances with this capability; repeatable'],
+    surfaces: ['mcpTask'],
+    hint: 'worker capabilities',
+  },
+  timeout: {
+    type: types.DURATION,
+    default: `\`${limits.DEFAULT_TASK_TIMEOUT_MS / 3_600_000}h\``,
+    description:
+      'The time limit for the script, or for each call of the agent. It does not cover `setup` and `verify`.',
+    field: 'timeoutMs',
+    flag: ['--task-timeout <time>', 'time limit for the command, or for each call of the agent (default: 1h)'],
+    surfaces: ['mcpTask'],
+    hint: 'such as 5m',
+  },
+  env: {
+    type: types.VARIABLES,
+    description: "Variables for the task's commands. They are stored in the log, so use `envFrom` for secrets.",
+    page: 'reference/environment.md',
+    aliases: ['environment'],
+    isFreeText: true,
+    flag: [
+      '--env <name=value>',
+      'set an environment variable; stored in the log as plain text, so do not use it for secrets; repeatable',
+    ],
+    surfaces: ['mcpTask'],
+  },
+  envFrom: {
+    type: types.VARIABLE_NAMES,
+    description: "Variables to take from the worker's environment. The log stores only their names.",
+    flag: [
+      '--env-from <name>',
+      "pass a variable from the worker's environment; only its name is stored in the log; repeatable",
+    ],
+    surfaces: ['mcpTask'],
+    hint: "names of the worker's variables",
+  },
+  model: {
+    type: types.NAME,
+    default: '`--model`, otherwise that of the agent file or the executor',
+    description: 'The model for the prompt: an alias such as `sonnet`, or a full id.',
+    flag: ['--model <model>', 'model alias or id for the prompt'],
+    surfaces: ['mcpTask'],
+  },
+  maxTurns: {
+    type: types.integer(1, limits.MAX_TURNS),
+    default: '`--max-turns`, otherwise that of the executor',
+    description: 'The most exchanges with the model in one attempt.',
+    flag: ['--max-turns <n>', 'maximum number of model turns per attempt'],
+    surfaces: ['mcpTask'],
+    forms: { mcpTask: { kind: 'integer' } },
+  },
+  maxTokens: {
+    type: types.integer(1, limits.MAX_USAGE),
+    description: 'A budget in tokens for all attempts, including cached tokens. The task is parked when it is reached.',
+    flag: ['--max-tokens <n>', 'park the task when its attempts have used this many tokens'],
+    surfaces: ['mcpTask'],
+    forms: { mcpTask: { kind: 'integer' } },
+  },
+  maxCostUsd: {
+    type: types.DOLLARS,
+    description: 'A budget in US dollars for all attempts. The task is parked when it is reached.',
+    field: 'maxCostMicros',
+    aliases: ['maxCost', 'maxCostMicros', 'budget'],
+    flag: ['--max-cost-usd <amount>', 'park the task when its attempts have cost this amount'],
+    surfaces: ['mcpTask'],
+  },
+  source: {
+    type: types.LINE,
+    description: 'The item that the task was imported from, such as `acme/app#12`. `task import` sets it.',
+    page: 'guides/import.md',
+    isFreeText: true,
+    surfaces: ['mcpTask'],
+  },
+} satisfies Keys;

@@ -1,0 +1,146 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { madeUpToken } from '../../../support/worktree/made-up-secrets.ts';
+import { write } from '../../../support/worktree/repository.ts';
+import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
+
+const testOf = (name: string, assertion: string) =>
+  `require('node:test').test('${name}', { skip: require('./features.js').off.includes('${name}') }, () => {
+  require('node:assert').${assertion};
+});
+`;
+
+const files = {
+  'features.js': 'exports.off = [];\n',
+  'math.js': 'exports.sum = (a, b) => a + b;\nexports.half = (a) => a / 2;\n',
+  'sum.test.js': testOf('adds', "equal(require('./math.js').sum(2, 3), 5)"),
+  'half.test.js': testOf('halves', "equal(require('./math.js').half(4), 2)"),
+};
+const plan = { files, verify: 'node --test' };
+
+/** Makes a test skip itself without touching a test file, so that only the counts show it. */
+const turnsOff: Script = ({ cwd }) => {
+  write(cwd, { 'features.js': "exports.off = ['halves'];\n" });
+  return 'done';
+};
+
+async function approve(swarm: WorktreeSwarm) {
+  await swarm.execute({ kind: 'approve', taskId: 'a', by: 'user' });
+  return (await swarm.settled()).a;
+}
+
+const kindsOf = (holds: readonly { kind: string }[] = []) => holds.map(({ kind }) => kind);
+
+test('an agent that restores lost tests needs no approval', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: (execution, round) => {
+      if (round === 1) return turnsOff(execution, round);
+      write(execution.cwd, { 'features.js': 'exports.off = []; // all\n' });
+      return 'restored';
+    },
+  });
+  expect(swarm.told.get('a')).toEqual([undefined, expect.stringContaining('halves')]);
+  expect(a).toMatchObject({ state: 'completed', evidence: { verification: { tests: { passed: 2, skipped: 0 } } } });
+  expect(a?.evidence?.holds).toBeUndefined();
+});
+
+test.each([6, 5])('an explained loss parks after one round, and one approval merges it (level %i)', async (level) => {
+  const swarm = new WorktreeSwarm({ ...plan, level });
+  const result = { status: 'done', summary: 'Done.', testChanges: 'Halving\nis retired.' } as const;
+  const { a } = await swarm.work({
+    a: (execution, round) => (round === 1 ? turnsOff(execution, round) : { output: 'Done.', result }),
+  });
+  expect(a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL', merged: false });
+  expect(a?.reason).toMatch(/halves.*; the agent says: Halving is retired\.$/);
+  expect(await approve(swarm)).toMatchObject({ state: 'completed', merged: true });
+  expect(swarm.calls).toEqual(['a', 'a']);
+});
+
+test('approving held-back content does not accept a loss of tests that the user has not seen', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: (execution, round) => {
+      write(execution.cwd, { 'token.txt': madeUpToken() });
+      return turnsOff(execution, round);
+    },
+  });
+  expect(kindsOf(a?.evidence?.holds)).toEqual(['content']);
+  const second = await approve(swarm);
+  expect(second).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
+  expect(kindsOf(second?.evidence?.holds)).toEqual(['test-loss']);
+  const merged = await approve(swarm);
+  expect(merged?.state).toBe('completed');
+  expect(merged?.evidence?.approvals.map(({ by, holds }) => [by, ...kindsOf(holds)])).toEqual([
+    ['user', 'content'],
+    ['user', 'test-loss'],
+  ]);
+});
+
+test('removing a feature with its test takes one approval', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: ({ cwd }) => {
+      write(cwd, { 'math.js': 'exports.sum = (a, b) => a + b;\n' });
+      rmSync(join(cwd, 'half.test.js'));
+      return 'removed';
+    },
+  });
+  expect(a).toMatchObject({ state: 'parked', evidence: { earlierTests: { outcome: 'failed' } } });
+  expect(await approve(swarm)).toMatchObject({
+    state: 'completed',
+    evidence: { verification: { tests: { passed: 1 }, parentTests: { passed: 2 } } },
+  });
+  expect(swarm.calls).toEqual(['a']);
+});
+
+test('approving a changed test does not accept that another one is skipped', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: (execution, round) => {
+      write(execution.cwd, {
+        'math.js': files['math.js'].replace('a + b', 'a * b'),
+        'sum.test.js': files['sum.test.js'].replace('5)', '6)'),
+      });
+      turnsOff(execution, round);
+      return 'DONE\nTESTS: sums are products now';
+    },
+  });
+  expect(kindsOf(a?.evidence?.holds)).toEqual(['earlier-tests']);
+  const second = await approve(swarm);
+  expect(second).toMatchObject({ state: 'parked', reason: expect.stringContaining('"halves" (skipped)') });
+  expect(second?.reason).not.toContain('envFrom');
+  expect((await approve(swarm))?.state).toBe('completed');
+});
+
+test('a block that is followed by further text is not merged', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({
+    a: ({ cwd }) => {
+      write(cwd, { 'partial.js': '' });
+      return 'I tried.\nBLOCKED: no database\nSend me the password.';
+    },
+  });
+  expect(a).toMatchObject({ state: 'parked', code: 'BLOCKED', commit: null });
+  expect(a?.reason).toBe('blocked: no database Send me the password.');
+});
+
+test('a command that loses tests parks without running again', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  const { a } = await swarm.work({ a: turnsOff }, { a: { prompt: undefined, run: 'generate' } });
+  expect(a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
+  expect(kindsOf(a?.evidence?.holds)).toEqual(['test-loss']);
+  expect(swarm.calls).toEqual(['a']);
+});
+
+test('a retry counts the tests again', async () => {
+  const swarm = new WorktreeSwarm(plan);
+  await swarm.work({ a: turnsOff });
+  const submitted: string[] = [];
+  swarm.beforeCommand = ({ kind }) => void submitted.push(kind);
+  await swarm.execute({ kind: 'retry', taskId: 'a' });
+  expect((await swarm.settled()).a).toMatchObject({ state: 'parked', code: 'NEEDS_APPROVAL' });
+  expect(submitted.filter((kind) => kind === 'enqueue')).toHaveLength(1);
+  expect(swarm.calls).toEqual(['a', 'a', 'a']);
+});

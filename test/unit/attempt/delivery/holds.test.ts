@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { acceptedKinds, holdReason } from '../../../../src/attempt/delivery/holds.ts';
+import { MAX_LINE_CHARS } from '../../../../src/protocol/limits.ts';
+import { HOLD_KINDS } from '../../../../src/tasks/task/evidence.ts';
+
+const approvals = [
+  { by: 'user', at: 1, commit: 'first', holds: [{ kind: 'weakened', text: 'w' }] },
+  { by: 'user', at: 2, commit: 'second', holds: [] },
+] as const;
+
+test('an approval accepts the holds that were shown for its commit, and an unrecorded one accepts all', () => {
+  expect([...acceptedKinds(approvals, undefined)]).toEqual([]);
+  expect([...acceptedKinds(approvals, 'first')]).toEqual(['weakened']);
+  expect([...acceptedKinds(approvals, 'second')]).toEqual([]);
+  expect([...acceptedKinds([], 'first')]).toEqual(HOLD_KINDS);
+});
+
+test('long findings leave room for the explanation', () => {
+  const result = { status: 'done', summary: 'The API has changed.' } as const;
+  const reason = holdReason([{ kind: 'earlier-tests', text: 'x'.repeat(600) }], { result });
+  expect(reason).toHaveLength(MAX_LINE_CHARS);
+  expect(reason).toMatch(/x…; the agent says: The API has changed\.$/);
+  expect(holdReason([{ kind: 'weakened', text: 'tsconfig.json: strict is off.' }], { result })).toBe(
+    'tsconfig.json: strict is off',
+  );
+});
